@@ -105,10 +105,11 @@ export class Cluster {
   /** Sends a request to any broker, and to a second one if the first is slow. No retries. */
   async sendToAny<Response extends object>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
     try {
-      const first = this.send(this.pickBroker(), request)
+      const [address, otherAddress] = this.pickTwoBrokers()
+      const first = this.send(address, request)
       const response =
         (this.brokers.size > 1 ? await within(first, hedgeMs) : await first) ??
-        (await Promise.any([first, this.send(this.pickBroker(), request)]).catch(() => first))
+        (await Promise.any([first, this.send(otherAddress, request)]).catch(() => first))
       this.failuresInARow = 0
       return response
     } catch (error) {
@@ -117,10 +118,14 @@ export class Cluster {
     }
   }
 
-  /** When all known brokers have failed, the bootstrap list is tried too: the cluster may have other addresses now. */
-  private pickBroker(): Address | null {
+  /**
+   * Both are picked at once: other requests advance the rotation, so a later pick could be the same frozen broker. When all known
+   * brokers have failed, the bootstrap list (null) is tried too: the cluster may have other addresses now.
+   */
+  private pickTwoBrokers(): [Address | null, Address | null] {
     const candidates = [...this.brokers.values(), ...(this.failuresInARow >= this.brokers.size ? [null] : [])]
-    return candidates[this.nextBroker++ % candidates.length] ?? null
+    const index = this.nextBroker++
+    return [candidates[index % candidates.length] ?? null, candidates[(index + 1) % candidates.length] ?? null]
   }
 
   refreshIfOld(): void {

@@ -1,6 +1,6 @@
 // Brokers that are not Apache Kafka, that freeze, or that cannot store the group.
 import { errors } from '../../kafka/protocol.mjs'
-import { below, longestWait, quick, sleep } from '../helpers.mjs'
+import { below, longestWait, quick, range, sleep } from '../helpers.mjs'
 
 const invalidRequest = 42
 
@@ -34,19 +34,23 @@ const treatsProbe = unknownJoin => ({
 
 /** Freezes a broker, and measures how long records wait after the failover. Broker 1 is the coordinator. */
 const freezes = broker => ({
-  cluster: { brokers: 3, partitions: 12 },
+  cluster: { brokers: 3, partitions: 36 },
   row: 'broker failures',
   async run(sim) {
-    await sim.start()
+    // Which brokers a member asks for metadata depends on timing, so the members differ in it.
+    await Promise.all(range(12).map(i => sim.start({}, { heartbeatInterval: 1000, maxWaitTimeInMs: 500 + 130 * i })))
     await sleep(10_000)
     sim.cluster.stop(broker, { frozen: true, failOverMs: 9000 })
-    await sleep(9000)
+    // Unanswered commits make the members look up the coordinator while they also refresh the metadata.
     const end = sim.stream(20)
+    await sleep(9000)
+    const endsAtFailover = sim.cluster.partitions.map(partition => partition.end)
     await sleep(26_000)
     end()
     sim.cluster.start(broker)
     await sim.until(() => sim.handled.length >= sim.sent)
-    return { waitMs: longestWait(sim.handled), missing: sim.sent - sim.handled.length }
+    const sinceFailover = sim.handled.filter(({ partition, offset }) => offset >= endsAtFailover[partition])
+    return { waitMs: longestWait(sinceFailover), missing: sim.sent - sim.handled.length }
   },
   expect: { waitMs: below(3000), missing: 0 },
 })
