@@ -14,6 +14,8 @@ export class Cluster {
   transactions = new Map()
   /** Error codes with which all brokers respond: to a `fetch`, a `commit`, any request about the `group`, an `authentication`. */
   refusals = { fetch: 0, commit: 0, group: 0, authentication: 0 }
+  /** Until this time Heartbeat responses are held back, as by a coordinator that waits for a dead replica. */
+  heartbeatsWaitUntil = 0
   /** After how many ms a connection has to authenticate again (KIP-368); 0 for never. */
   saslLifetime = 0
   constructor({ clock, random, network, log, group, brokers, racks }) {

@@ -92,10 +92,11 @@ export const handlers = {
     else cluster.group.sync({ ...request, assignments }, synced)
   },
 
-  Heartbeat(request, { broker, cluster, log, respond }) {
+  Heartbeat(request, { broker, cluster, link, log, respond }) {
     const error = broker.groupError || cluster.group.heartbeat(request)
     if (error) log(`generation ${request.generation}`, error)
-    respond({ error })
+    if (cluster.clock.now >= cluster.heartbeatsWaitUntil) respond({ error })
+    else cluster.clock.at(cluster.heartbeatsWaitUntil, null, link.id, () => respond({ error }))
   },
 
   LeaveGroup(request, { broker, cluster, log, respond }) {

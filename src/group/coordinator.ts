@@ -73,8 +73,13 @@ export class Coordinator {
     this.closing.notify()
   }
 
+  /** Abandons the JoinGroup or SyncGroup in flight. Commits and heartbeats go on. */
+  abortJoin(): void {
+    this.connections?.join.reset()
+  }
+
   /** Rejects the requests in flight. The next request connects again. */
-  disconnect(): void {
+  private disconnect(): void {
     this.connections?.main.close()
     this.connections?.join.close()
     this.connections = null
@@ -172,7 +177,8 @@ export class Coordinator {
         ? whileOverdue(response, { dueMs: overdueMs }, () => this.find().catch(() => {}))
         : whileOverdue(response, { dueMs: livenessMs }, () => this.send(this.findCoordinator).catch(() => {})))
     } catch (error) {
-      if (used === null || used === this.connections) this.failed(error, used)
+      if (used === null || used === this.connections) this.failed(error)
+      if (used && used === this.connections && kindOf(error) === 'unreachable') this.connectionFailed(on)
       // If the member id has changed since the request, this member's own new JoinGroup has fenced it. That is
       // harmless.
       if (this.instanceId && isFenced(error)) throw memberId === this.memberId ? this.fenced() : disconnected()
@@ -180,13 +186,20 @@ export class Coordinator {
     }
   }
 
-  /** Reacts to the error of a request, or of one partition in a response: reconnects or looks the coordinator up again. */
-  failed(error: unknown, on: Connections | null = null): void {
+  /** Reacts to the error of a request, or of one partition in a response: looks the coordinator up again if it has moved. */
+  failed(error: unknown): void {
     this.lastFailure = error
     this.mayHaveReloaded ||= isTransient(error)
-    // Both connections are closed: nothing else would end a JoinGroup that waits at a dead host.
-    if (on && kindOf(error) === 'unreachable') this.disconnect()
     if (String(typeOf(error)).includes('COORDINATOR')) this.isInDoubt = true
+  }
+
+  /**
+   * When `main` fails, `join` is closed too: nothing else would end a JoinGroup that waits at a dead host. When `join` fails, `main`
+   * stays: the broker would still store a commit that was sent on it, perhaps over a later one from the next connection.
+   */
+  private connectionFailed(which: 'main' | 'join'): void {
+    if (which === 'main') this.disconnect()
+    else this.isInDoubt = true
   }
 
   /** Looks the coordinator up. The connections stay if it is the same broker. */

@@ -65,7 +65,7 @@ export class Heartbeats {
       if (membership.isInRound) {
         if (!isUnknownMember(error)) return undefined
         // The coordinator has dropped this member. If the round's response was lost, only a long timeout would end the round.
-        coordinator.disconnect()
+        coordinator.abortJoin()
       }
       if (isRebalancing(error) || isMembershipLost(error)) throw error
       return this.backoff.failed(error)

@@ -194,7 +194,7 @@ export class Member {
       this.handOver.lose('no progress within maxPollIntervalMs')
       await sendLeaveGroup(membership)
       // A JoinGroup may still wait at the coordinator.
-      membership.group.coordinator.disconnect()
+      membership.group.coordinator.abortJoin()
     } else if (!isStuck && membership.state === 'stuck') {
       membership.enter('joining')
       membership.rejoin('the handlers make progress again')

@@ -57,7 +57,7 @@ export class ProtocolProbe {
     for (let failures = 1; this.isSupported !== false; failures++) {
       const result = await within(this.probe(protocol), limitMs)
       if (typeof result === 'boolean') return result
-      if (result === undefined) this.membership.group.coordinator.disconnect()
+      if (result === undefined) this.membership.group.coordinator.abortJoin()
       const checkedAt = now()
       // Apache Kafka gives no usable response either while it is unavailable, or when the group is empty.
       if (!(await this.isStillMember())) return false

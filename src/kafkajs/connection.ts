@@ -50,9 +50,13 @@ class Reconnecting implements Connection {
     return this.socket.send(request)
   }
 
+  reset(): void {
+    this.socket?.close()
+  }
+
   close(): void {
     this.isClosed = true
-    this.socket?.close()
+    this.reset()
   }
 }
 

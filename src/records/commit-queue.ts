@@ -28,8 +28,7 @@ interface Pending extends Commit {
 
 /**
  * Sends OffsetCommit requests, and retries them while the partition is this member's. Each partition has one commit in
- * flight at most, and only the latest behind it, so offsets are sent in order. A broker may still process a request
- * late whose connection has timed out: see docs/faults.md. Partitions do not wait for each other.
+ * flight at most, and only the latest behind it, so offsets are sent in order. Partitions do not wait for each other.
  */
 export class CommitQueue {
   /** The last attempt has failed or is late. Handlers do not wait for auto commits meanwhile. */

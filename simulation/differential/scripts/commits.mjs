@@ -16,7 +16,36 @@ const commitsWith = argument => ({
   expect: { committed: [2] },
 })
 
+/** A commit waits at the broker behind a slow heartbeat. If its connection were replaced, the next commit would overtake it. */
+const commitsInOrder = meanwhile => ({
+  async run(sim) {
+    const service = await sim.start({}, { ...quick, sessionTimeout: 10_000 })
+    await sleep(3000)
+    await meanwhile?.(sim, service)
+    sim.cluster.heartbeatsWaitUntil = sim.now + 5000
+    await sleep(1000)
+    sim.cluster.heartbeatsWaitUntil = 0
+    sim.send()
+    await sleep(1000)
+    sim.send()
+    await sleep(30_000)
+    return { committed: sim.committed }
+  },
+  expect: { committed: [2] },
+})
+
 export default {
+  'a commit does not go back when the coordinator is slow': commitsInOrder(),
+  'a commit does not go back when the connection of a JoinGroup breaks': commitsInOrder(async (sim, service) => {
+    // The second member is cut off during the next rebalance, so the first one's JoinGroup has to wait.
+    const second = await sim.start()
+    await sleep(3000)
+    sim.network.cuts.set(second.name, sim.now + 10_000)
+    sim.service().start()
+    await sleep(1000)
+    setTimeout(() => service.sent('JoinGroup').at(-1).link.reset(true), 2500)
+  }),
+
   'commitOffsetsIfNecessary() with an offset commits all that is resolved': commitsWith('0'),
   'commitOffsetsIfNecessary() with an array commits all that is resolved': commitsWith([at(1)]),
 

@@ -3,7 +3,10 @@ import type { KafkaJSConnection, ProtocolRequest } from '../internals'
 
 /** A healthy broker begins its response within this time; within a third of the session, if that is shorter. */
 const silenceMs = 5000
-/** A commit may wait 5 s for replicas: offsets.commit.timeout.ms. */
+/**
+ * The timeout while a commit is in flight. A coordinator may hold that commit, or a heartbeat before it, for 5 s to wait for replicas
+ * (offsets.commit.timeout.ms). It would still store the commit after the connection is closed, over a later one from the next connection.
+ */
 const commitMs = 6000
 
 /**
@@ -21,23 +24,25 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
     let timer: NodeJS.Timeout | undefined
     let oldestSince = 0
     const keyOf = ({ request }: ProtocolRequest) => `${connection.broker} ${request.apiName}`
+    const hasCommit = () => inFlight.some(({ request }) => request.apiName === 'OffsetCommit')
 
-    const watchOldest = () => {
+    const watchOldest = (silentSince = now()) => {
       clearTimeout(timer)
       timer = undefined
       const [oldest] = inFlight
       if (!oldest) return
       const { socket } = connection
       const bytesRead = socket?.bytesRead
-      const usualMs =
-        oldest.request.apiName === 'OffsetCommit' ? commitMs : Math.min(silenceMs, sessionMs() / 3 || silenceMs)
+      const usualMs = hasCommit() ? commitMs : Math.min(silenceMs, sessionMs() / 3 || silenceMs)
       const limitMs = Math.max(usualMs, learnedMs.get(keyOf(oldest)) ?? 0)
-      const dueAt = now() + limitMs + mayWaitMs(oldest)
+      const dueAt = silentSince + limitMs + mayWaitMs(oldest)
       const check = () => {
         if (timer !== mine) return
         const wasThrottled = connection.requestQueue.throttledUntil > Date.now() - limitMs - mayWaitMs(oldest)
         // A late timer means that this process stood still, perhaps before it had sent the request.
         if (socket?.bytesRead !== bytesRead || wasThrottled || now() - dueAt > limitMs / 4) return watchOldest()
+        // A commit was sent after this timer had started, so the longer timeout applies.
+        if (limitMs < commitMs && hasCommit()) return watchOldest(silentSince)
         learnedMs.set(keyOf(oldest), 2 * limitMs)
         // kafkajs logs this as an error of the socket, and rejects the requests.
         socket?.destroy(
@@ -45,7 +50,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
         )
       }
       // The event loop reads what has arrived before the check runs.
-      const mine = setTimeout(() => setImmediate(check), Math.min(dueAt - now(), maxDelayMs)).unref()
+      const mine = setTimeout(() => setImmediate(check), Math.min(Math.max(0, dueAt - now()), maxDelayMs)).unref()
       timer = mine
     }
 
