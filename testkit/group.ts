@@ -169,7 +169,7 @@ export class Group {
   /** The last reports of every member, for error messages. */
   describe(): string {
     const lines = [...this.members.values()].flatMap(({ name, processState, joins, crashes, failures, logs }) => {
-      const reports = [joins.at(-1), ...crashes.slice(-2), ...failures.map(String), ...logs.slice(-6)]
+      const reports = [joins.at(-1), ...crashes.slice(-2), ...failures, ...logs.slice(-6)]
       return [`${name} (${processState})`, ...reports.map(report => `  ${JSON.stringify(report)}`)]
     })
     return lines.join('\n')

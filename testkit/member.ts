@@ -52,7 +52,7 @@ export class Member {
   readonly events: { at: number; payload: Record<string, unknown> }[] = []
   readonly crashes: { at: number; error: string; restart: boolean }[] = []
   /** Errors with which `run()` has rejected. */
-  readonly failures: Error[] = []
+  readonly failures: { at: number; error: string }[] = []
   processState: 'running' | 'paused' | 'exited' = 'running'
   private isConsuming = false
   private readonly process: WatchedProcess
@@ -109,7 +109,7 @@ export class Member {
   /** Connects, subscribes and joins in the background. `Group.settled` waits for the result. */
   run(): void {
     this.isConsuming = true
-    this.call('run').catch(error => this.failures.push(error))
+    this.call('run').catch(error => this.failures.push({ at: now(), error: String(error) }))
   }
 
   stop(): Promise<void> {

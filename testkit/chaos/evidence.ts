@@ -32,9 +32,10 @@ function* timeline({ faults }: ChaosResult, { service, history, violations }: Gr
   }
   for (const entry of history.log)
     yield [entry.at, `${entry.type} ${entry.type === 'commit' ? recordKey(entry) : JSON.stringify(entry.members)}`]
-  for (const { name, logs, crashes } of service.pods.flatMap(({ members }) => members)) {
+  for (const { name, logs, crashes, failures } of service.pods.flatMap(({ members }) => members)) {
     for (const { at, level, message, fields } of logs)
       yield [at, `${level} ${name}: ${message} ${JSON.stringify(fields)}`]
+    for (const { at, error } of failures) yield [at, `START FAILED ${name}: ${error}`]
     for (const { at, error, restart } of crashes) yield [at, `CRASH ${name}: ${JSON.stringify({ restart, error })}`]
   }
 }

@@ -123,7 +123,7 @@ export class Service {
 
   /** The last error of each pod. */
   lastErrors(): string {
-    const errorsOf = ({ failures, crashes }: Member) => [...failures, ...crashes.map(({ error }) => error)]
+    const errorsOf = ({ failures, crashes }: Member) => [...failures, ...crashes].map(({ error }) => error)
     return this.pods.map(({ name, members }) => `${name}: ${members.flatMap(errorsOf).at(-1) ?? 'none'}`).join('\n')
   }
 
