@@ -27,7 +27,7 @@ const mutants = [
   },
   {
     what: 'a batch that was fetched before the session ended is handled',
-    file: 'dist/records/records.js',
+    file: 'dist/records/consume-loop.js',
     from: 'this.run.partitions.delete(name)',
     to: "if (!state.buffer.isEmpty) { state.partition = { ...state.partition, phase: 'active' }; continue } $&",
     saved: 'frozen-member-drops-prefetched-batches',
@@ -41,7 +41,7 @@ const mutants = [
   },
   {
     what: 'kept partitions go back to an old offset when a topic grows',
-    file: 'dist/records/records.js',
+    file: 'dist/records/consume-loop.js',
     from: 'this.retries.forgiveAll()',
     to: 'for (const state of this.run.partitions.values()) if (!state.lookup) this.seeks.request(state.name, state.initial)',
     saved: 'transactions-while-topic-grows',

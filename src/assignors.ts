@@ -1,6 +1,6 @@
 import { type Consumer, consumerOf } from './consumer'
 import { type ConsumerStatus, notStarted } from './health'
-import type { Assigner, AssignerConfig } from './kafkajs/assigner'
+import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { type AssignorOptions, validateOptions } from './options'
 import type { Strategy } from './planner/types'
 

@@ -5,7 +5,7 @@ import { Partitions } from './group/partitions'
 import { ReportedGroup } from './group/testing/reported-group'
 import { Health } from './health'
 import { memberOptions } from './options'
-import type { Obstacle } from './records/records'
+import type { Obstacle } from './records/consume-loop'
 
 beforeEach(() => void jest.useFakeTimers({ now: 1_800_000_000_000 }))
 afterEach(() => {
@@ -26,7 +26,7 @@ function start(obstacleOf: () => Obstacle | null) {
   )
   membership.enter('consuming')
   const health = new Health(reporter)
-  health.watch({ membership, records: { obstacleOf, handledAt: 0 } })
+  health.watch({ membership, loop: { obstacleOf, handledAt: 0 } })
   health.started()
   return { health, membership, partitions, messages: () => lines.map(({ message }) => message) }
 }

@@ -3,7 +3,7 @@ import { describeError } from './errors'
 import type { MemberState, Membership } from './group/membership'
 import type { Partition } from './group/partitions'
 import type { Reporter } from './group/reporter'
-import type { Obstacle, Records } from './records/records'
+import type { ConsumeLoop, Obstacle } from './records/consume-loop'
 import { dateOf, now } from './timing'
 
 const checkEveryMs = 1000
@@ -46,7 +46,7 @@ export const notStarted: ConsumerStatus = {
 
 interface Watched {
   readonly membership: Membership
-  readonly records: Pick<Records, 'obstacleOf' | 'handledAt'>
+  readonly loop: Pick<ConsumeLoop, 'obstacleOf' | 'handledAt'>
 }
 
 interface Standstill extends Obstacle {
@@ -82,13 +82,13 @@ export class Health {
 
   status(): ConsumerStatus {
     if (!this.run) return notStarted
-    const { membership, records } = this.run
+    const { membership, loop } = this.run
     const [longest] = this.longestFirst
     return {
       state: membership.state,
       since: dateOf(membership.since),
       partitions: membership.group.partitions.assigned.length,
-      lastHandledAt: dateOf(records.handledAt),
+      lastHandledAt: dateOf(loop.handledAt),
       standstillMs: longest ? now() - longest.since : 0,
       ready: membership.isActive && membership.lastRound !== null,
       ...this.liveness(membership, longest),
@@ -122,12 +122,12 @@ export class Health {
   }
 
   /** @param blockedMs how late this check runs, which shows for how long the event loop was blocked */
-  private check({ membership, records }: Watched, blockedMs: number): void {
+  private check({ membership, loop }: Watched, blockedMs: number): void {
     const { sessionTimeout } = membership.config
     const before = this.standstills
     this.standstills = new Map()
     for (const partition of membership.group.partitions.held) {
-      const obstacle = records.obstacleOf(partition)
+      const obstacle = loop.obstacleOf(partition)
       if (!obstacle) continue
       const last = before.get(partition)
       this.standstills.set(partition, {

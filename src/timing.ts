@@ -45,7 +45,7 @@ export async function whileOverdue<Value>(
 }
 
 /** Yields to the event loop, so that timers and sockets are served. */
-export const nextTurn = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
+export const yieldToEventLoop = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
 /** A condition variable: waiters check their condition again after each `notify()`. */
 export class Condition {

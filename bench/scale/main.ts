@@ -65,8 +65,8 @@ function resultTable(stock: Result, ours: Result): string {
   return table(
     ['', ...comparisonHeads],
     [
-      compared('at rest after a process leaves, s', ({ leave }) => leave.seconds, ['<', 1]),
-      compared('at rest after it returns, s', ({ back }) => back.seconds, ['<', 1]),
+      compared('stable after a process leaves, s', ({ leave }) => leave.seconds, ['<', 1]),
+      compared('stable after it returns, s', ({ back }) => back.seconds, ['<', 1]),
       compared('longest stall of an event loop, ms', highest('stallMs'), ['≤', 1.2]),
       compared('peak memory of a process, MB', highest('megabytes'), ['≤', 1.2]),
       compared('CPU of all processes, s', total('cpuSeconds'), ['≤', 1.2]),
@@ -83,10 +83,10 @@ const page = (argv: string[], results: string, size: Size) => `# A large group, 
 ${origin('bench:scale', argv)}
 
 ${size.members} members in ${size.processes} processes read ${size.partitions} partitions of ${size.topics.length} topics, with default consumer options and ${perSecond} records a second in all.
-The group starts, the members of one process disconnect, and they start again. Each of these steps lasts ${size.stepSeconds} s, or until the group is at rest if that is later.
+The group starts, the members of one process disconnect, and they start again. Each of these steps lasts ${size.stepSeconds} s, or until the group is stable if that is later.
 
 ${results}
 
-A group is at rest when every partition has one owner, the shares are even and the broker reports it as stable. The time runs from the change to the last GROUP_JOIN event.
+A group is stable when every partition has one owner, the shares are even and the coordinator reports the state \`Stable\`. The time runs from the change to the last GROUP_JOIN event.
 Stalls, memory and CPU cover all three steps. Each figure is from one run.
 `

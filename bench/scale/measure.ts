@@ -50,13 +50,13 @@ export async function measure(broker: Broker, contender: 'stock' | 'ours', size:
     const before = owners
     const from = now()
     await Promise.all([change(), sleep(size.stepSeconds * 1000)])
-    const atRest = async () => {
+    const stableJoins = async () => {
       const joins = (await askAll<Join[]>('joins')).flat().filter(({ at }) => at > from)
       if (joins.length < members.length || !isComplete(joins, size.partitions)) return false
       const { groups } = await broker.admin.describeGroups([contender])
       return groups[0]!.state === 'Stable' && joins
     }
-    const joins = await until('that the group is at rest', atRest, { everyMs: 1000 })
+    const joins = await until('that the group is stable', stableJoins, { everyMs: 1000 })
     owners = new Map(joins.flatMap(({ name, partitions }) => partitions.map(partition => [partition, name])))
     return {
       seconds: (Math.max(...joins.map(({ at }) => at)) - from) / 1000,

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals'
 import { plan, planInSlices } from '../planner'
 import { assignments, oneLine } from '../planner/testing/notation'
-import { nextTurn } from '../timing'
+import { yieldToEventLoop } from '../timing'
 import { planDuringDelay } from './delay'
 
-const delayed = (group: string) => planInSlices(oneLine(group, 'cooperative-sticky'), nextTurn, planDuringDelay)
+const delayed = (group: string) => planInSlices(oneLine(group, 'cooperative-sticky'), yieldToEventLoop, planDuringDelay)
 
 test.each([
   ['a member left', 't=9 | a: *: t-0..2 | b: *: t-3..5', ['t-0,1,2', 't-3,4,5'], 3],

@@ -5,7 +5,7 @@ import { describeError } from '../errors'
 import { planBy, planInSlices } from '../planner'
 import { roundRobin } from '../planner/roundrobin'
 import type { Plan, PlanMember, Strategy, TopicSpec } from '../planner/types'
-import { runInTurns, type Work } from '../planner/work'
+import { runInSlices, type Work } from '../planner/work'
 import {
   claimsOf,
   decodeSubscription,
@@ -17,7 +17,7 @@ import {
 import { tracePlan } from '../report/channels'
 import { list } from '../report/log-lines'
 import type { GroupPlanReport, UnreadableMember } from '../report/rebalance-report'
-import { nextTurn } from '../timing'
+import { yieldToEventLoop } from '../timing'
 import { changesSince, hasNewPartitions, type PlannedGroup, plannedGroup } from './changes'
 import type { Coordinator } from './coordinator'
 import { planDuringDelay } from './delay'
@@ -86,7 +86,7 @@ export class Leader {
   ): Promise<GroupPlan> {
     const start = performance.now()
     try {
-      const group = this.withRememberedClaims(await runInTurns(readGroup(members, strategy), nextTurn))
+      const group = this.withRememberedClaims(await runInSlices(readGroup(members, strategy), yieldToEventLoop))
       this.warnOfMembers(group)
       const topics = new Map(await this.readTopics(group.topics))
       // If no member has a rack, only partition counts matter.
@@ -99,18 +99,18 @@ export class Leader {
       const now = plannedGroup(group.members, topics)
       const override = mayWait && !(this.last && hasNewPartitions(this.last, now)) ? planDuringDelay : undefined
       let fallback = false
-      const plan = await tracePlan(trace, () => planInSlices(request, nextTurn, override)).catch(error => {
+      const plan = await tracePlan(trace, () => planInSlices(request, yieldToEventLoop, override)).catch(error => {
         fallback = true
         this.reporter.error(
           'plan-failed',
           { strategy, error: describeError(error) },
           'Planning failed; falling back to round robin',
         )
-        return runInTurns(planBy(request, roundRobin, false), nextTurn)
+        return runInSlices(planBy(request, roundRobin, false), yieldToEventLoop)
       })
       const { generation } = this.coordinator
       return {
-        assignments: await runInTurns(this.encode(plan, strategy), nextTurn),
+        assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
         report: {
           ...plan.report,
           planMs: performance.now() - start,

@@ -61,7 +61,7 @@ export class ProtocolProbe {
       const checkedAt = now()
       // Apache Kafka gives no usable response either while it is unavailable, or when the group is empty.
       if (!(await this.isStillMember())) return false
-      // The broker may just be slow, so the next timeout grows with the time that DescribeGroups took.
+      // The broker may just be slow, so the next timeout grows with the time that `isStillMember()` took.
       limitMs = timeoutMs + 4 * (now() - checkedAt)
       if (failures >= maxFailures) this.giveUp(result ?? 'no response')
     }

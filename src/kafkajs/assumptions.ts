@@ -1,7 +1,11 @@
 /**
- * What this package assumes of kafkajs' internals, by object, type and path. They are checked before a run is taken over: if
- * one fails, the warning `eager-instead` names it, and kafkajs runs by itself. integration/kafkajs-releases.test.ts checks
- * them against each release from 2.2.0 on.
+ * What this package assumes of kafkajs' internals, by object, type and path. consumer.ts checks them before it takes over a run:
+ * if one fails, the warning `eager-instead` names it, and kafkajs runs its own consume loop. A `connection` that fails them only
+ * goes without the fixes in repairs/.
+ *
+ * There is no fallback for what is needed to send a request at all: kafkajs' `Broker`, its connection pool, and
+ * `cluster.findGroupCoordinator`. If those change, the consumer fails at its start. integration/kafkajs-releases.test.ts runs
+ * against each release from 2.2.0 on.
  */
 export const assumptions = {
   modules: { function: ['Runner', 'Batch', 'Decoder', 'decodeMessages', 'protocolErrors.createErrorFromCode'] },

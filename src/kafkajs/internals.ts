@@ -1,7 +1,7 @@
 import type { Broker, GroupConfig, MetadataResponse, Offsets } from '../cluster/requests'
 import type { TopicPartitions } from '../protocol'
 import type { Batch } from '../records/service'
-import type { KafkaJSLogger } from './assigner'
+import type { KafkaJSLogger } from './assigner-types'
 
 // The parts of kafkajs 2.2 that this package touches and that kafkajs' own types leave out. assumptions.ts checks them.
 

@@ -77,7 +77,7 @@ function classify(members: readonly PlanMember[], names: readonly string[]) {
   return { classes, missing }
 }
 
-/** By partition: its topic. */
+/** Maps each partition's index in the group to the index of its topic. */
 export function topicsByPartition({ topics, start }: Pick<Group, 'topics' | 'start'>): Int32Array {
   const topicOf = new Int32Array(start.at(-1)!)
   for (let t = 0; t < topics.length; t++) topicOf.fill(t, start[t], start[t + 1])

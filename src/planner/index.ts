@@ -9,7 +9,7 @@ import { reportOn } from './report'
 import { roundRobin } from './roundrobin'
 import { planSticky } from './sticky'
 import type { Plan, PlanRequest } from './types'
-import { runAtOnce, runInTurns, type Work } from './work'
+import { runAtOnce, runInSlices, type Work } from './work'
 
 /**
  * Assigns the partitions of `request.topics` to `request.members`, synchronously. Invalid claims never throw: they are
@@ -30,7 +30,7 @@ export const planInSlices = (
   request: PlanRequest,
   pause: () => Promise<void>,
   override?: PlanOverride,
-): Promise<Plan> => runInTurns(planningWithLists(request, override), pause)
+): Promise<Plan> => runInSlices(planningWithLists(request, override), pause)
 
 function* planningWithLists(request: PlanRequest, override?: PlanOverride): Work<Plan> {
   const result = yield* planning(request, override)

@@ -21,15 +21,15 @@ export function runAtOnce<Result>(work: Work<Result>): Result {
 }
 
 /** Milliseconds of work between two pauses. Timing never affects the result. */
-const turnMs = 10
+const sliceMs = 10
 
-/** Runs the work to its end, awaiting `pause` every `turnMs`. */
-export async function runInTurns<Result>(work: Work<Result>, pause: () => Promise<void>): Promise<Result> {
+/** Runs the work to its end, awaiting `pause` every `sliceMs`. */
+export async function runInSlices<Result>(work: Work<Result>, pause: () => Promise<void>): Promise<Result> {
   let start = performance.now()
   for (;;) {
     const step = work.next()
     if (step.done) return step.value
-    if (performance.now() - start < turnMs) continue
+    if (performance.now() - start < sliceMs) continue
     await pause()
     start = performance.now()
   }

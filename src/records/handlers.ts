@@ -1,5 +1,5 @@
 import type { Offsets } from '../cluster/requests'
-import { nextTurn, now } from '../timing'
+import { now, yieldToEventLoop } from '../timing'
 import { offsetOf } from './commit-queue'
 import type { Commits } from './commits'
 import type { OpenBatch } from './fetch-buffer'
@@ -157,7 +157,7 @@ export class HandlerTurn implements Turn {
 
   private async yield(): Promise<void> {
     const { membership } = this.run
-    await (membership.isHeartbeatLate ? membership.catchUpHeartbeat() : nextTurn())
+    await (membership.isHeartbeatLate ? membership.catchUpHeartbeat() : yieldToEventLoop())
     this.yieldedAt = now()
   }
 }

@@ -1,4 +1,4 @@
-import { nextTurn, now } from '../timing'
+import { now, yieldToEventLoop } from '../timing'
 import type { Commits } from './commits'
 import type { OpenBatch } from './fetch-buffer'
 import { HandlerTurn } from './handlers'
@@ -63,7 +63,7 @@ export class Workers {
     run.turns.set(state.name, turn)
     try {
       // The next Fetch goes out before a handler can block the event loop.
-      const [open] = await Promise.all([state.buffer.take(), state.buffer.mayHaveBacklog && nextTurn()])
+      const [open] = await Promise.all([state.buffer.take(), state.buffer.mayHaveBacklog && yieldToEventLoop()])
       if (run.membership.isHeartbeatLate) await run.membership.catchUpHeartbeat()
       if (turn.mayContinue && state.position <= open.startOffset) await this.handle(turn, open)
     } catch (error) {

@@ -29,7 +29,8 @@ serve(({ brokers, clientId, groupId, topics }) => {
     },
   })
   consumer.on('consumer:group:join', ({ memberId, isLeader, assignments }) => {
-    // The client resumes at the committed offsets. Without one it would resume here, after the records skipped below.
+    // A partition without a committed offset would resume at `offsetsToFetch`, which is past the records that `run()`
+    // has dropped during the rebalance.
     stream?.offsetsToFetch.clear()
     rebalancing = false
     report('join', {

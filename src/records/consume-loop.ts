@@ -23,8 +23,9 @@ export interface Obstacle {
 /**
  * The consume loop of one `run()`: positions → fetcher → a fetch buffer for each partition → workers → handler → commits.
  * Whatever happens calls `wake()`, and `update()` lets each stage start what it can.
+ * In this folder "the service" is the user's application: its handlers and options.
  */
-export class Records implements PartitionConsumer {
+export class ConsumeLoop implements PartitionConsumer {
   readonly commits: Commits
   readonly seeks: Seeks
   private readonly run: RunState
@@ -74,6 +75,7 @@ export class Records implements PartitionConsumer {
     this.fetcher.update()
   }
 
+  /** Called after each round of a rebalance, with the partitions that this member has gained in it. */
   assigned(partitions: readonly Partition[]): void {
     const { service, membership } = this.run
     for (const partition of partitions) {
