@@ -15,7 +15,7 @@ import { leave, sendLeaveGroup } from './leave'
 import type { MemberListener, Membership, PartitionConsumer } from './membership'
 import { ProtocolProbe } from './protocol-probe'
 import { Rounds } from './rounds'
-import { factoryOf } from './subscription'
+import { adviceFor } from './subscription'
 import { TopicWatch } from './topic-watch'
 
 /** A new member gets its partitions in the second round of a cooperative rebalance. `start()` waits so long for it. */
@@ -169,7 +169,7 @@ export class Member {
       reporter.error(
         'protocol-refused',
         { speaks, offers },
-        `The group uses the protocol ${speaks}, and this member offers ${offers}: add ${factoryOf(speaks)} to its partitionAssigners; retrying`,
+        `The group uses the protocol ${speaks}, and this member offers ${offers}: ${adviceFor(speaks)}; retrying`,
       )
     } else if (typeOf(error) === 'UNKNOWN')
       reporter.error(

@@ -87,6 +87,10 @@ export class Reporter {
     if (options.logger) this.log = logTo(options.logger)
   }
 
+  hasCallback(name: PartitionsCallbackName): boolean {
+    return this.options[name] !== undefined
+  }
+
   error(event: string, fields: LogFields, message: string): void {
     this.log.error({ event, groupId: this.groupId, ...fields }, message)
   }

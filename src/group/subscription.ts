@@ -89,8 +89,11 @@ const factories: Readonly<Record<string, string>> = {
   roundrobin: 'roundRobinAssignor()',
 }
 
-/** What to write into `partitionAssigners` for a group that uses this protocol. */
-export const factoryOf = (protocol: string): string => factories[protocol] ?? 'an assigner of that name'
+/** What the user can do about a group that uses this protocol, and refuses this member. */
+export const adviceFor = (protocol: string): string =>
+  protocol === 'NestReplyPartitionAssigner'
+    ? "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
+    : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners`
 
 /** Under the name of stock kafkajs' protocol our leader plans sticky: stock members take any assignment. */
 export const strategyOf = (protocol: string): Strategy => (protocol === stockName ? 'sticky' : (protocol as Strategy))

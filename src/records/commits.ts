@@ -137,7 +137,7 @@ export class Commits {
       return membership.group.reporter.warnOnce(
         'commit-dropped',
         { topic, partition: Number(entry.partition) },
-        `A commit for ${name} was left out: the partition does not belong to this member any more`,
+        `A commit for ${name} was left out: this member has released the partition, so its records may be handled again. Commit in onPartitionsRevoked to avoid that`,
       )
     if (turn) turn.pendingCommits++
     if (state && offset >= state.position) this.dirty.delete(state)

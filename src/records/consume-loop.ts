@@ -171,6 +171,6 @@ export class ConsumeLoop implements PartitionConsumer {
     if (buffer.isEmpty && broker === undefined) return 'it has no leader'
     if (buffer.isEmpty && (cause || lookup)) return `it cannot be fetched from broker ${broker}${cause}`
     const hasRecords = !buffer.isEmpty || buffer.hasBacklog
-    return hasRecords ? 'it waits for the handlers of other partitions' : null
+    return hasRecords ? 'it waits for the handlers of other partitions (see partitionsConsumedConcurrently)' : null
   }
 }

@@ -20,7 +20,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   if (strategy === stockName)
     return {
       fields: { ...group, ...(joined ? { joined } : {}), ...(left ? { left } : {}) },
-      message: `${cause}: all partitions were paused and reassigned, because a member still runs stock kafkajs`,
+      message: `${cause}: all partitions were paused and reassigned, because a member runs stock kafkajs`,
     }
   return {
     fields: {
@@ -59,7 +59,7 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
   const gaveUp = lostMembership ? {} : report.gaveUp
   const [got, gave] = [sizeOf(gained), sizeOf(gaveUp)]
   if (got + gave === 0) return null
-  const parts = [got > 0 && `got ${describe(gained)}`, gave > 0 && `gave up ${describe(gaveUp)}`].filter(Boolean)
+  const parts = [got > 0 && `got ${describe(gained)}`, gave > 0 && `gives up ${describe(gaveUp)}`].filter(Boolean)
   return {
     fields: {
       event: 'assignment',
@@ -72,7 +72,7 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
     message:
       `Has ${counted(sizeOf(assigned), 'partition')}: ${parts.join(', ')}` +
       (role === 'broker-assigned' ? '; the broker assigns this group (KIP-848), strategies do not apply' : '') +
-      (strategy === stockName ? '; a member still runs stock kafkajs, so each rebalance pauses the whole group' : ''),
+      (strategy === stockName ? '; a member runs stock kafkajs, so each rebalance pauses the whole group' : ''),
   }
 }
 

@@ -46,6 +46,21 @@ export default {
     setTimeout(() => service.sent('JoinGroup').at(-1).link.reset(true), 2500)
   }),
 
+  'a service that may discard its buffer at GROUP_JOIN is warned': {
+    row: 'rebalance',
+    cluster: { partitions: 4 },
+    async run(sim) {
+      const services = await Promise.all([false, true].map(autoCommit => sim.start({ autoCommit }, quick)))
+      await sleep(5000)
+      sim.fill(3)
+      await sleep(2000)
+      await sim.start({}, quick)
+      await sleep(5000)
+      return { warned: services.map(service => service.hasLogged(/listener discards them/)) }
+    },
+    expect: { warned: [true, false] },
+  },
+
   'commitOffsetsIfNecessary() with an offset commits all that is resolved': commitsWith('0'),
   'commitOffsetsIfNecessary() with an array commits all that is resolved': commitsWith([at(1)]),
 

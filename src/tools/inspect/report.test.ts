@@ -59,14 +59,14 @@ node-1
   Client      client-node-1 at 10.0.0.1
   Subscribes  audit, orders
   Assigned    4: audit 0 · orders 0-2
-  Claimed     7: audit 0-1 · orders 0-4; generation 7, released when it last joined
+  Before      7: audit 0-1 · orders 0-4; generation 7, released when it last joined
   Lag         unknown
 
 node-2
   Client      client-node-2 at 10.0.0.1
   Subscribes  audit, orders (rack r1)
   Assigned    4: audit 2 · orders 5-7
-  Claimed     1: orders 5; no generation, released when it last joined
+  Before      1: orders 5; no generation, released when it last joined
   Lag         unknown
 
 Balance     2 to 4 partitions a member, not the optimum: that is 3 to 4 partitions, 2 moves away
@@ -100,7 +100,7 @@ test('renders a cooperative plan without changes, and notes a stock kafkajs grou
   const nothing = { add: [], remove: [], partitions: new Map() }
   const plan = whatIf({ ...requestFor(uneven, 'cooperative-sticky'), reasons: true }, nothing)
   const text = renderText({ group: reportOn(uneven), whatIf: plan })
-  expect(text).toContain('Claimed     1: t 0; generation 2, held when it last joined\n')
+  expect(text).toContain('Before      1: t 0; generation 2, held when it last joined\n')
   expect(text).toContain('What if the group rebalances as it is? With cooperative-sticky:\n')
   expect(text).toContain('Moves       2 of 4 partitions; the fewest for the best balance is 2; 2 stay\n')
   expect(text).toContain('  a  3 → 2      gives up t 2\n  b  0 → 2      gets t 2-3\n')

@@ -48,7 +48,7 @@ function memberLines(member: MemberReport, isStable: boolean): string[] {
     const generation = claimed.generation === null ? 'no generation' : `generation ${claimed.generation}`
     lines.push(
       line(
-        'Claimed',
+        'Before',
         `${countAndList(claimed.partitions)}; ${generation}, ${claimed.held ? 'held' : 'released'} when it last joined`,
       ),
     )
