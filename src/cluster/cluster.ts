@@ -21,9 +21,9 @@ const newForMs = 300_000
 export const keyOf = ({ host, port }: Address): string => `${host}:${port}`
 
 export interface MetadataListener {
-  /** A refresh has ended, and the next one may begin. Also called as soon as new metadata are here. */
+  /** Called when new metadata have arrived, and again when the next refresh may begin. */
   refreshed(): void
-  /** The brokers refuse this client for good. */
+  /** Called when a Metadata request has failed with an error that is not retried. */
   failed(error: unknown): void
 }
 
@@ -36,7 +36,7 @@ export interface MetadataListener {
 export class Cluster {
   brokers: ReadonlyMap<number, Address> = new Map()
   private readonly topics = new Map<string, readonly PartitionMetadata[]>()
-  /** By topic: its number of partitions, the number before it last grew, and when that was seen. */
+  /** Each topic's partition count, its count before it last grew, and when the growth was seen. */
   private readonly growth = new Map<string, { size: number; before: number; at: number }>()
   /** The topics whose metadata are kept; null while the cluster is closed. */
   private subscribed: readonly string[] | null = null
@@ -119,8 +119,8 @@ export class Cluster {
   }
 
   /**
-   * Both are picked at once: other requests advance the rotation, so a later pick could be the same frozen broker. When all known
-   * brokers have failed, the bootstrap list (null) is tried too: the cluster may have other addresses now.
+   * Picks the brokers for both attempts at once: other requests advance the rotation, so a later pick could repeat the
+   * first. After as many failures as there are brokers, bootstrap brokers (null) count too: addresses may have changed.
    */
   private pickTwoBrokers(): [Address | null, Address | null] {
     const candidates = [...this.brokers.values(), ...(this.failuresInARow >= this.brokers.size ? [null] : [])]

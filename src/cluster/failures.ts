@@ -104,7 +104,7 @@ export const isInconsistentProtocol = (error: unknown): boolean => typeOf(error)
 /** The instance id belongs to another member id now (KIP-345). */
 export const isFenced = (error: unknown): boolean => typeOf(error) === 'FENCED_INSTANCE_ID'
 
-/** The same request may succeed later, without a rebalance and without a person. */
+/** Whether the same request may succeed later, without a rebalance and without an operator's help. */
 export const isTransient = (error: unknown): boolean =>
   (kindOf(error) === 'retriable' || kindOf(error) === 'unreachable') &&
   !(isRebalancing(error) || isMembershipLost(error) || isInconsistentProtocol(error))

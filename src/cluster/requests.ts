@@ -38,7 +38,7 @@ export type Connect = (address: Address | null, options?: ConnectionOptions) => 
 export interface ConnectionOptions {
   /** The `group.instance.id` to send with a request of this member id. */
   readonly instanceIdOf?: (memberId: string | undefined) => string | null
-  /** A socket without requests for so long is not used again. */
+  /** A socket that has been idle for this long is replaced before the next request. */
   readonly maxIdleMs?: number
   /** Overrides the consumer's setting. */
   readonly allowAutoTopicCreation?: false

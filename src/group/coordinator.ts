@@ -33,7 +33,7 @@ interface Connections {
 
 /** The group's coordinator: finds it, sends requests to it, and holds the ids by which it knows this member. */
 export class Coordinator {
-  /** Kept from the first JoinGroup response on, also a MEMBER_ID_REQUIRED: the group would wait for an id that was dropped. */
+  /** Set by each JoinGroup response, even MEMBER_ID_REQUIRED: the group waits for every id that it has issued. */
   memberId = ''
   /** `group.instance.id` of a static member (KIP-345). */
   instanceId: string | null = null
@@ -73,7 +73,7 @@ export class Coordinator {
     this.closing.notify()
   }
 
-  /** Abandons the JoinGroup or SyncGroup in flight. Commits and heartbeats go on. */
+  /** Abandons the JoinGroup or SyncGroup in flight. The connection for commits and heartbeats stays open. */
   abortJoin(): void {
     this.connections?.join.reset()
   }
@@ -92,7 +92,7 @@ export class Coordinator {
         broker => broker.joinGroup({ ...config, memberId: this.memberId, groupProtocols }),
         'join',
       )
-      // Later joins do not renew the session, heartbeats do: a response may have waited while this process was frozen.
+      // Only the first join counts as contact: a later response may have lain unread while this process was frozen.
       if (this.generation < 0) this.lastContact = Date.now()
       this.memberId = response.memberId
       this.generation = response.generationId
@@ -156,7 +156,7 @@ export class Coordinator {
     }
   }
 
-  /** Ends early at `close()`. */
+  /** Waits for `ms`, or until `close()` is called. */
   async sleep(ms: number): Promise<void> {
     if (!this.isClosed) await this.closing.wait(ms)
   }
@@ -194,8 +194,8 @@ export class Coordinator {
   }
 
   /**
-   * When `main` fails, `join` is closed too: nothing else would end a JoinGroup that waits at a dead host. When `join` fails, `main`
-   * stays: the broker would still store a commit that was sent on it, perhaps over a later one from the next connection.
+   * When `main` fails, `join` is closed too, or a JoinGroup would wait on at a dead host. When `join` fails, `main`
+   * stays open: the broker may still store a commit from a closed connection, and so overwrite a newer offset.
    */
   private connectionFailed(which: 'main' | 'join'): void {
     if (which === 'main') this.disconnect()

@@ -3,7 +3,7 @@ import type { Membership, PartitionConsumer } from './membership'
 import { listOf, type Partition } from './partitions'
 import type { PartitionsCallbackName } from './reporter'
 
-/** How partitions come to a member and go from it, with the service's callbacks. */
+/** Activates assigned partitions and releases revoked ones, and calls the user's partition callbacks for both. */
 export class HandOver {
   constructor(
     private readonly membership: Membership,

@@ -40,7 +40,7 @@ export class Heartbeats {
     }
   }
 
-  /** Short after a round, and growing from there: the second round of a cooperative rebalance usually follows at once. */
+  /** The interval is short after a round, then grows: a cooperative rebalance's second round usually follows soon. */
   private get intervalMs(): number {
     const { syncedAt, options, config } = this.membership
     const afterRound = minIntervalMs + (now() - syncedAt) / 4

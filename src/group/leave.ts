@@ -3,9 +3,9 @@ import { now, within } from '../timing'
 import type { HandOver } from './hand-over'
 import type { Membership, PartitionConsumer } from './membership'
 
-/** How long each step of leaving waits for the coordinator. One that does not respond drops the member when its session ends. */
+/** The timeout of each step of leaving. If LeaveGroup gets no response, the session timeout removes the member. */
 const timeoutMs = 3000
-/** How long a member that stops during its first JoinGroup waits for its id. Without a LeaveGroup the group would wait for it. */
+/** How long a member that stops during its first JoinGroup waits for its member id, which LeaveGroup needs. */
 const memberIdMs = 500
 
 /** Ends a membership: the last commits, the service's callback, LeaveGroup. */

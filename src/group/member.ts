@@ -18,11 +18,11 @@ import { Rounds } from './rounds'
 import { adviceFor } from './subscription'
 import { TopicWatch } from './topic-watch'
 
-/** A new member gets its partitions in the second round of a cooperative rebalance. `start()` waits so long for it. */
+/** How long `start()` waits for the second round of a cooperative rebalance, which gives a new member partitions. */
 const secondRoundMs = 2000
 /** The least time between two rounds, so that slower members get their SyncGroup response before the next round begins. */
 const betweenRoundsMs = 25
-/** So many failed joins in a row are logged, and then each power of two. */
+/** A failed join is logged at this many consecutive failures, and again whenever their number has doubled. */
 const failuresToLog = 4
 
 const groupIsRebalancing = 'the group is rebalancing'
@@ -96,7 +96,7 @@ export class Member {
     }
   }
 
-  /** One rebalance: rounds, until this member holds nothing that the group has taken from it. */
+  /** Runs one rebalance: repeats JoinGroup and SyncGroup until this member has released all revoked partitions. */
   private async rebalance(): Promise<void> {
     const { membership } = this
     await this.waitWhileFailing()
@@ -125,7 +125,7 @@ export class Member {
       await membership.changed.wait(deadline - now())
   }
 
-  /** Waits before the next attempt to join. Throws what is not to be retried this way. */
+  /** Handles a failed round: backs off and requests another join. Rethrows an error that must not be retried. */
   private async recover(error: unknown): Promise<void> {
     if (!this.membership.isAlive) return
     if (isRebalancing(error) || isMembershipLost(error)) return this.refused(error)
@@ -185,7 +185,7 @@ export class Member {
       )
   }
 
-  /** Leaves the group while a handler makes no progress, as Java's consumer does after max.poll.interval.ms, and returns after. */
+  /** Leaves the group while a handler is stuck, as Java does after max.poll.interval.ms. Rejoins when it recovers. */
   private async leaveIfStuck(): Promise<void> {
     const { membership } = this
     const isStuck = this.consumer.isStuck()

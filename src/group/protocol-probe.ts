@@ -23,7 +23,7 @@ const maxFailures = 3
 export class ProtocolProbe {
   /** Whether the broker responds as Apache Kafka does; null until that is known. */
   private isSupported: boolean | null = null
-  /** On the leader: whether all members offered kafkajs' own protocol after that round. */
+  /** Whether all members offered stock kafkajs' protocol when the leader probed after `round`. */
   private stock: { readonly round: Round | null; readonly isOffered: boolean } | null = null
 
   constructor(private readonly membership: Membership) {}

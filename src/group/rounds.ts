@@ -63,7 +63,7 @@ export class Rounds {
 
   private async plan({ groupProtocol, members }: Joined): Promise<GroupPlan> {
     const { group, options, withheld, lastRound } = this.membership
-    // A stock member has joined after the others' probes. An empty plan makes them release their partitions first.
+    // A stock kafkajs member has joined while others still hold partitions. An empty plan makes them release those.
     if (groupProtocol === stockName && members.some(holdsPartitions)) return noPlan(members)
     this.delayEndsAt = Math.min(this.delayEndsAt, now() + options.rebalanceDelayMs)
     // No delay for withheld partitions or in a group with stock members: those are unclaimed although nobody has left.

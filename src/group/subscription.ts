@@ -43,7 +43,7 @@ export class Subscription {
     const generationId = last?.generation ?? null
     const metadata = encodeSubscription({
       topics,
-      // A partition that the metadata do not list yet is claimed too: the leader's are newer.
+      // A partition that this member's metadata do not list yet is claimed too: the group leader had newer metadata.
       ownedPartitions: this.subscribed(
         listOf(held.filter(partition => !partition.wasInMetadata || this.exists(partition.topic, partition.id))),
       ),
@@ -95,7 +95,7 @@ export const adviceFor = (protocol: string): string =>
     ? "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
     : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners`
 
-/** Under the name of stock kafkajs' protocol our leader plans sticky: stock members take any assignment. */
+/** The strategy for a group protocol. Stock kafkajs' protocol gets `sticky`: its members accept any assignment. */
 export const strategyOf = (protocol: string): Strategy => (protocol === stockName ? 'sticky' : (protocol as Strategy))
 
 /** Whether a member says that it may still be working on partitions. */

@@ -28,7 +28,7 @@ export class TopicWatch {
     private readonly onChange: (reason: string) => void,
   ) {}
 
-  /** On the leader: `planned` maps a topic that was missing to null. */
+  /** Starts watching on the group leader. In `planned`, a topic that was missing maps to null. */
   lead(planned: ReadonlyMap<string, TopicRacks | null>): void {
     this.start(new Map(planned), true)
   }
@@ -57,7 +57,7 @@ export class TopicWatch {
     }, handOverMs).unref()
   }
 
-  /** By topic how many partitions the members of the group are assigned, of the topics that they subscribe. */
+  /** Counts the group's assigned partitions for each topic, ignoring those whose owner does not subscribe to it. */
   private async countAssigned(): Promise<ReadonlyMap<string, number>> {
     const counts = new Map<string, number>()
     const description = await this.group.coordinator.describeGroup().catch(() => undefined)
@@ -71,8 +71,8 @@ export class TopicWatch {
   }
 
   /**
-   * Partitions of a deleted topic have to go at once: the topic may be created again, and their positions would skip its records.
-   * Never rejects.
+   * Requests a rebalance if an assigned topic was deleted: if it is created again, the old positions would skip its
+   * records. Never rejects.
    */
   async checkForDeleted(): Promise<void> {
     const { cluster, partitions, topics } = this.group

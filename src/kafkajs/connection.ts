@@ -14,7 +14,7 @@ import type { KafkaJSBroker, KafkaJSCluster, KafkaJSConnection, ProtocolRequest 
 
 /** An idle socket is closed after this time, before a firewall or load balancer silently drops it. */
 const defaultMaxIdleMs = 60_000
-/** In the responses to these, the error of one partition concerns only that partition. kafkajs would throw it for all. */
+/** Requests whose partitions fail independently. kafkajs would fail the whole response for one partition's error. */
 const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
 
 /** Connections with the settings of this consumer: TLS, SASL, timeouts, socket factory, events. */
@@ -29,7 +29,7 @@ export function metadataMaxAgeOf({ brokerPool }: KafkaJSCluster): number {
   return ms > 0 && ms <= maxDelayMs ? ms : 300_000
 }
 
-/** kafkajs shows the client id only on connections. This one is never opened. */
+/** Reads the client id, which kafkajs exposes only on connection pools. The pool built here never connects. */
 export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Promise<string> {
   return (await connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 }))?.clientId ?? ''
 }

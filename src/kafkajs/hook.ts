@@ -5,7 +5,7 @@ import type { KafkaJSCluster, Modules, Runner } from './internals'
 /** Runs the consumer in place of kafkajs' runner. Returns null to leave this run to kafkajs. */
 export type Start = (runner: Runner, modules: Modules) => Promise<void> | null
 
-/** By cluster, of which each consumer has its own. */
+/** The `Start` function of each consumer, keyed by the kafkajs cluster object that only this consumer uses. */
 const starts = new WeakMap<object, Start>()
 const hookedPrototypes = new WeakSet<object>()
 
@@ -20,7 +20,7 @@ export function hookRunner(cluster: KafkaJSCluster, start: Start): void {
   if (!modules) throw new Error('the modules of kafkajs')
   assume({ modules })
   assume({ batch: new modules.Batch('', '0', { messages: [] }) })
-  // From an instance, because some tracers replace the class with a wrapper.
+  // The prototype is read from an instance, because some tracers replace the class with a wrapper.
   const prototype: Runner = Object.getPrototypeOf(new modules.Runner({ logger: cluster.rootLogger }))
   starts.set(cluster, start)
   if (hookedPrototypes.has(prototype)) return
@@ -31,7 +31,7 @@ export function hookRunner(cluster: KafkaJSCluster, start: Start): void {
   }
 }
 
-/** The peer dependency. The paths are literals, so that bundlers follow them. */
+/** Loads the modules from the kafkajs peer dependency. The paths are literals, so that bundlers follow them. */
 function peerModules(cluster: KafkaJSCluster): Modules | undefined {
   try {
     if (!(cluster instanceof require('kafkajs/src/cluster/index.js'))) return undefined
@@ -48,7 +48,7 @@ function peerModules(cluster: KafkaJSCluster): Modules | undefined {
   }
 }
 
-/** A second copy, a fork, or a kafkajs outside the bundle that this package is in. */
+/** Finds the modules through Node's module cache: for a second copy of kafkajs, a fork, or one outside the bundle. */
 function loadedModules(cluster: KafkaJSCluster): Modules | undefined {
   const cache = (Module as unknown as { _cache?: NodeJS.Require['cache'] })._cache ?? {}
   const filename = Object.keys(cache).find(name => cache[name]?.exports === cluster.constructor)

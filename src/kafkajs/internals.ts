@@ -81,7 +81,7 @@ export interface KafkaJSCluster {
   findGroupCoordinator(options: { groupId: string }): Promise<Broker>
   refreshMetadataIfNecessary(): Promise<void>
   addMultipleTargetTopics(topics: string[]): Promise<void>
-  /** By topic and partition. Shared by all clients of one Kafka instance: `sendOffsets()` of a transaction writes to it. */
+  /** Offsets by topic and partition, shared within a Kafka instance. A transaction's `sendOffsets()` writes them. */
   committedOffsets(options: { groupId: string }): Record<string, Record<string, string>>
   brokerPool: {
     metadata: MetadataResponse | null
@@ -109,7 +109,7 @@ export interface KafkaJSBroker extends Broker {
 export interface ProtocolRequest {
   request: { apiName: string; apiVersion: number }
   response: { decode(bytes: Buffer): Promise<unknown>; parse(data: unknown): Promise<unknown> }
-  /** Of a Fetch: a little more than its `maxWaitTime`. */
+  /** For a Fetch, kafkajs sets this timeout to a little more than `maxWaitTime`. */
   requestTimeout?: number
   logResponseError?: boolean
 }
@@ -140,7 +140,7 @@ export interface KafkaJSConnection {
   connect(): Promise<unknown>
   disconnect(): Promise<unknown>
   rejectRequests(error: Error): void
-  /** Of an incomplete response: its pieces, their length, and the length that they must reach. */
+  /** The chunks of a partly received response, their total length, and the length that completes the response. */
   chunks: Buffer[]
   bytesBuffered: number
   bytesNeeded: number

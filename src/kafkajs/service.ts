@@ -67,7 +67,7 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
   }
 }
 
-/** Joined after decoding, because each response has its own list of aborted transactions. */
+/** Concatenates batches. They are decoded first, because each Fetch response lists its own aborted transactions. */
 function join(batches: readonly KafkaJSBatch[]): Batch {
   const first = batches[0]!
   if (batches.length === 1) return first

@@ -61,11 +61,11 @@ export class StockMember {
     return { state, reason: state, since: dateOf(this.since), partitions: this.partitions, ready: this.hasJoined }
   }
 
-  /** On the leader, when one of our assigners was chosen. */
+  /** Computes the assignments. kafkajs calls this on the group leader if one of this package's assigners is chosen. */
   async assign(members: readonly GroupMember[]): Promise<MemberAssignment[]> {
     const { cluster, coordinator, leader } = this.group
     const { groupProtocol } = this.joined
-    // Under the stock protocol nothing would be withheld that cooperative members still work on.
+    // If members still hold partitions under the stock protocol, plan cooperatively, so that none gets two owners.
     const strategy =
       groupProtocol === stockName && members.some(holdsPartitions) ? 'cooperative-sticky' : strategyOf(groupProtocol)
     // The leader reads the other members' topics on a connection of its own.
@@ -99,7 +99,7 @@ export class StockMember {
     const startedAt = now()
     const response = await coordinator.joinGroup({ ...request, groupProtocols: [...request.groupProtocols, ...added] })
     this.joined = { ...response, startedAt, joinMs: now() - startedAt, sessionMs: request.sessionTimeout }
-    // A leading kafkajs looks for an assigner of the chosen name.
+    // On the group leader, kafkajs looks the assigner up by protocol name, and has none for the name added above.
     const needsOurName = response.groupProtocol === added[0]?.name && response.leaderId === response.memberId
     return needsOurName ? { ...response, groupProtocol: subscription.strategies[0]! } : response
   }

@@ -11,10 +11,10 @@ export interface Candidates {
   /** Candidate i consists of cells[first[i]] .. cells[first[i + 1] - 1]. */
   readonly first: Int32Array
   readonly cells: Int32Array
-  /** By candidate: its topic and that topic's even share. */
+  /** Each candidate's topic, and how many of that topic's partitions a subscriber would get in an even split. */
   readonly topic: Int32Array
   readonly evenShare: Int32Array
-  /** By class: 1 if none of its candidates has a replica in its rack. */
+  /** For each class, 1 if none of its candidates has a replica in the rack of its members. */
   readonly isOffRack: Uint8Array
 }
 

@@ -15,9 +15,9 @@ export interface Claims {
    * `several`. Always `nobody` in an eager group.
    */
   readonly holder: Int32Array
-  /** By partition: 1 if the owner must wait for other holders, as it released the partition or one got it later. */
+  /** 1 for a partition whose owner must wait for other holders, as it has released it or a holder has a newer claim. */
   readonly ownerMustWait: Uint8Array
-  /** By partition: a returning member whose released claim lost to the owner's newer one. */
+  /** Maps a partition to an earlier owner that has rejoined, and whose claim lost to that of a newer generation. */
   readonly former: ReadonlyMap<number, number>
   readonly rejected: readonly RejectedClaims[]
 }

@@ -13,18 +13,18 @@ export interface Grid {
   /** The partitions of row r, ascending: partitions[start[r]] .. partitions[start[r + 1] - 1]. */
   readonly partitions: Int32Array
   readonly start: Int32Array
-  /** By row: its topic. */
+  /** The topic index of each row. */
   readonly topic: Int32Array
-  /** By class: its members, ascending. */
+  /** The member indexes of each class, in ascending order. */
   readonly members: readonly (readonly number[])[]
   /** Class c has the cells first[c] .. first[c + 1] - 1, rows ascending. */
   readonly first: Int32Array
-  /** By cell: its row and its class. */
+  /** The row and the class of each cell. */
   readonly row: Int32Array
   readonly class: Int32Array
-  /** By cell: 1 if no replica is in the rack of the members. */
+  /** For each cell, 1 if the row's partitions have no replica in the rack of the class's members. */
   readonly offRack: Uint8Array
-  /** By row: its cells. */
+  /** The cells of each row, one for each class that subscribes to it. */
   readonly cellsOf: readonly (readonly number[])[]
 }
 

@@ -19,9 +19,9 @@ export interface Costs {
 export interface InitialCounts {
   /** By row: the number of partitions left to assign. Negative if members took more than the row has. */
   readonly surplus: Int32Array
-  /** By member: 1 if its partition count equals its level, 0 if it is one less. */
+  /** For each member, 1 if its partition count equals its level (see `findLevels`), 0 if it is one less. */
   readonly extra: Uint8Array
-  /** By row: the even share of the row's topic. `correctCounts` derives the row's initial price from it. */
+  /** For each row, a subscriber's partition count if the topic is split evenly. It sets the row's initial price. */
   readonly evenShare: Int32Array
 }
 

@@ -17,7 +17,7 @@ export class NumberedPlan implements Plan {
     private readonly group: Group,
     private readonly claims: Claims,
     private readonly racks: Racks | undefined,
-    /** By partition: the member that it is planned for. */
+    /** The index of the member that each partition is planned for, or `nobody`. */
     private readonly plan: Int32Array,
   ) {
     this.memberIds = group.members.map(({ memberId }) => memberId)

@@ -4,9 +4,9 @@ import type { Work } from './work'
 
 /** The racks of members and replicas, for rack-aware assignment (KIP-881). */
 export interface Racks {
-  /** By member: its rack. Empty means no rack, which matches every partition. */
+  /** The rack of each member. An empty string means no rack, which matches every partition. */
   readonly rackOf: readonly string[]
-  /** By partition: its entry in `localRacks`. */
+  /** For each partition, the index of its set in `localRacks`. */
   readonly localRacksOf: Int32Array
   /** Sets of member racks that hold a replica. A replica with an unknown rack matches all racks. */
   readonly localRacks: readonly ReadonlySet<string>[]

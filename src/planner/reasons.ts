@@ -77,7 +77,7 @@ function pairUp(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
   return { next, previous }
 }
 
-/** By partition: the chain of pairs that it is in. */
+/** Maps each moved partition to the chain of moves that contains it. */
 function chainsOf(
   moves: readonly number[],
   next: ReadonlyMap<number, number>,

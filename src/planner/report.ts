@@ -27,7 +27,7 @@ export function* reportOn(
   let rackMismatches = 0
   let waiting = 0
   let sumOfSquares = 0
-  /** By member: its number of partitions of the current topic. */
+  /** How many partitions of the current topic each member gets. */
   const counts = new Int32Array(members.length)
   yield* forEach(group.topics, (_, t) => {
     for (let p = start[t]!; p < start[t + 1]!; p++) {

@@ -94,7 +94,7 @@ export class Commits {
       await queue.changed.wait()
   }
 
-  /** The coordinator accepts commits again, and handlers of kept partitions may be waiting for one. */
+  /** Retries failed commits as soon as a rebalance round ends: handlers of kept partitions may be waiting for one. */
   roundEnded(): void {
     this.queue.retryNow()
   }

@@ -107,8 +107,8 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   /**
-   * Whether a handler has exceeded `maxPollIntervalMs`; after `stop()` one session, as it may be awaiting that very
-   * call.
+   * Whether a handler has made no progress for `maxPollIntervalMs`. After `stop()` the session timeout is a limit too,
+   * because the handler itself may be awaiting `stop()`.
    */
   isStuck(): boolean {
     const { options, config } = this.run.membership

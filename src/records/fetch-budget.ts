@@ -26,13 +26,13 @@ export function fetchBudget(
     return { fetchable: candidates.filter(hasRoom), maxBytes: fetch.maxBytes, isFull: false }
   }
 
-  // 2. Full, but workers have nothing to do: one batch for each.
+  // 2. The buffers are full, but some workers have nothing to do: fetch one batch for each of them.
   const empty = candidates.filter(({ buffer }) => buffer.isEmpty)
   const unfedWorkers = Math.min(idleWorkers, concurrency - states.filter(({ buffer }) => !buffer.isEmpty).length)
   const maxBytes = Math.min(fetch.maxBytes, Math.max(1, unfedWorkers) * maxBytesPerPartition)
   if (unfedWorkers > 0) return { fetchable: empty, maxBytes, isFull: true }
 
-  // 3. Full and busy. `eachMessage` takes turns, so new records need not wait for the backlog of other partitions.
+  // 3. The workers are busy too. `eachMessage` alternates between partitions, so fetch those without a backlog.
   const mayOvertake = eachMessage && buffered < 2 * fetch.maxBytes
   return { fetchable: mayOvertake ? empty.filter(({ buffer }) => !buffer.mayHaveBacklog) : [], maxBytes, isFull: true }
 }

@@ -68,7 +68,7 @@ export class FetchBuffer {
     if (this.waiting[0]) this.decode(this.waiting[0]).catch(() => {})
   }
 
-  /** The open batch, or else the next one: as much as one Fetch would bring now, since a call of `eachBatch` may be costly. */
+  /** Returns the open batch, or opens the next. Responses are merged up to one Fetch's size, to save handler calls. */
   async take(): Promise<OpenBatch> {
     if (this.open) return this.open
     const maxBytes = Math.min(this.service.maxBytesPerPartition, this.service.fetch.maxBytes)

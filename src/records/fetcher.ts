@@ -11,7 +11,7 @@ import type { PartitionState, RunState } from './state'
 const lingerMs = 100
 /** Bounds of a short poll's `maxWaitTime`. It is reset by a response with records, and doubled by an empty one. */
 const shortWait = { minMs: 10, maxMs: 200 }
-/** While a Fetch is later than this, the metadata are refreshed: its broker may be frozen, and others lead by now. */
+/** While a Fetch is overdue by this long, metadata are refreshed: its broker may be frozen and no longer the leader. */
 const overdueMs = 500
 
 /** Fills the fetch buffers while the handlers work. */

@@ -15,7 +15,7 @@ type Results = ReturnType<typeof byName<{ offset: string }>>
 
 /** Finds out where partitions begin: at their committed offset, or at one end of their log. */
 export class Positions {
-  /** The partitions with a request in flight, and to whom. A partition whose leader moves is looked up again at once. */
+  /** Where each partition's lookup in flight was sent. If the leader moves, the lookup is repeated at once. */
   private readonly inFlight = new Map<PartitionState, number | 'coordinator'>()
 
   constructor(
@@ -130,7 +130,7 @@ export class Positions {
       this.retries.requestFailed(state, retriableError(`Offset ${offset} is out of range`))
       return
     }
-    // Overtaken by retention, a partition goes on at its oldest record, whatever `fromBeginning` says.
+    // If retention has deleted the offset, resume at the oldest record, whatever `fromBeginning` says.
     const resetTo = offset < start || this.run.service.fromBeginning(state.topic) ? start : end
     this.begin(state, resetTo)
     // Marked as a backlog, the partition is fetched at once and does not wait alone for `minBytes`.

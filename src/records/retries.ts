@@ -15,7 +15,7 @@ interface Streak {
   isOver: boolean
 }
 
-/** What an error does to a partition. Only that partition backs off, until its retries are used up and the consumer crashes. */
+/** Retries after errors. Only the failing partition backs off; when its retries are used up, the consumer crashes. */
 export class Retries {
   private readonly streaks = new WeakMap<PartitionState, Streak>()
   private readonly backoffEnded = new Condition()

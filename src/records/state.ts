@@ -70,7 +70,7 @@ export interface Turn {
 
 /** The state that the stages of one `run()` share. */
 export class RunState {
-  /** By name: the partitions that this member holds. */
+  /** The partitions that this member holds, keyed by `topic-partition`. */
   readonly partitions = new Map<string, PartitionState>()
   /** The running handlers. Keyed by partition name, because one may outlast its `PartitionState`. Written by `Workers`. */
   readonly turns = new Map<string, Turn>()

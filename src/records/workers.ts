@@ -76,8 +76,8 @@ export class Workers {
     if (run.service.autoCommit && (!state.buffer.open || !run.mayHandle(state) || commits.isOverdue)) {
       commits.autoCommit()
       state.awaitsCommit = true
-      // In a backlog the next batch waits only until the commit is sent. That saves a round trip, and survives a crash
-      // too.
+      // In a backlog the next batch waits only until the commit is sent. That saves a round trip, and the broker stores
+      // the commit even if this process then crashes.
       void commits.waitBriefly(state, state.buffer.hasBacklog ? 'sent' : 'accepted').then(() => {
         state.awaitsCommit = false
         if (!state.buffer.isEmpty) run.wake()
@@ -123,7 +123,7 @@ export class Workers {
     }
   }
 
-  /** While `eachBatch` waits for its database, the batch that comes next is decoded. */
+  /** Decodes the next batch while the `eachBatch` handler of `current` is waiting for I/O. */
   private decodeAhead(current: PartitionState): void {
     const [next = current] = this.waiting
     if (this.run.turns.has(current.name)) next.buffer.decodeAhead()

@@ -4,8 +4,8 @@ import type { KafkaJSConnection, ProtocolRequest } from '../internals'
 /** A healthy broker begins its response within this time; within a third of the session, if that is shorter. */
 const silenceMs = 5000
 /**
- * The timeout while a commit is in flight. A coordinator may hold that commit, or a heartbeat before it, for 5 s to wait for replicas
- * (offsets.commit.timeout.ms). It would still store the commit after the connection is closed, over a later one from the next connection.
+ * The timeout while a commit is in flight. It exceeds the 5 s that a coordinator may wait for replicas
+ * (offsets.commit.timeout.ms), because a commit from a closed connection is still stored and may overwrite a newer one.
  */
 const commitMs = 6000
 
