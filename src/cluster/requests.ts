@@ -26,8 +26,6 @@ export interface Broker {
 export interface Connection {
   /** Sends a request, without retries. */
   send<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response>
-  /** Closes the socket, and rejects the requests in flight at once. The next request opens a new one. */
-  reset(): void
   /** Closes the connection permanently, and rejects the requests in flight at once. */
   close(): void
 }

@@ -4,7 +4,6 @@ import type {
   Address,
   Broker,
   Connection,
-  ConnectionOptions,
   GroupConfig,
   GroupDescription,
   GroupProtocol,
@@ -28,7 +27,7 @@ const joinIdleMs = 2000
 interface Connections {
   readonly address: Address
   readonly main: Connection
-  readonly join: Connection
+  join: Connection
 }
 
 /** The group's coordinator: finds it, sends requests to it, and holds the ids by which it knows this member. */
@@ -75,7 +74,9 @@ export class Coordinator {
 
   /** Abandons the JoinGroup or SyncGroup in flight. The connection for commits and heartbeats stays open. */
   abortJoin(): void {
-    this.connections?.join.reset()
+    if (!this.connections) return
+    this.connections.join.close()
+    this.connections.join = this.connect(this.connections.address, 'join')
   }
 
   /** Rejects the requests in flight. The next request connects again. */
@@ -167,18 +168,20 @@ export class Coordinator {
     on: 'main' | 'join' = 'main',
   ): Promise<Response> {
     const { memberId } = this
-    let used: Connections | null = null
+    let used: Connection | undefined
     try {
       if (this.isInDoubt && !this.isClosed) await this.find()
-      used = this.connections
+      used = this.connections?.[on]
       if (!used) throw disconnected()
-      const response = used[on].send(request)
+      const response = used.send(request)
       return await (on === 'main'
         ? whileOverdue(response, { dueMs: overdueMs }, () => this.find().catch(() => {}))
         : whileOverdue(response, { dueMs: livenessMs }, () => this.send(this.findCoordinator).catch(() => {})))
     } catch (error) {
-      if (used === null || used === this.connections) this.failed(error)
-      if (used && used === this.connections && kindOf(error) === 'unreachable') this.connectionFailed(on)
+      // An error from a connection that this member has replaced itself says nothing about the coordinator.
+      const wasReplaced = used && used !== this.connections?.[on]
+      if (!wasReplaced) this.failed(error)
+      if (used && !wasReplaced && kindOf(error) === 'unreachable') this.connectionFailed(on)
       // If the member id has changed since the request, this member's own new JoinGroup has fenced it. That is
       // harmless.
       if (this.instanceId && isFenced(error)) throw memberId === this.memberId ? this.fenced() : disconnected()
@@ -219,16 +222,18 @@ export class Coordinator {
       this.disconnect()
       this.mayHaveReloaded = true
     }
-    const connect = (options?: ConnectionOptions) =>
-      this.cluster.connect(address, {
-        ...options,
-        // Without an instance id a group of the new protocol (KIP-848) would take the probe for a new member.
-        instanceIdOf: memberId => (memberId?.startsWith(probeId) ? probeId : this.instanceId),
-        // The leader reads the metadata of other members' topics here.
-        allowAutoTopicCreation: false,
-      })
-    this.connections ??= { address, main: connect(), join: connect({ maxIdleMs: joinIdleMs }) }
+    this.connections ??= { address, main: this.connect(address, 'main'), join: this.connect(address, 'join') }
     this.isInDoubt = false
+  }
+
+  private connect(address: Address, which: 'main' | 'join'): Connection {
+    return this.cluster.connect(address, {
+      ...(which === 'join' && { maxIdleMs: joinIdleMs }),
+      // Without an instance id a group of the new protocol (KIP-848) would take the probe for a new member.
+      instanceIdOf: memberId => (memberId?.startsWith(probeId) ? probeId : this.instanceId),
+      // The leader reads the metadata of other members' topics here.
+      allowAutoTopicCreation: false,
+    })
   }
 
   private readonly findCoordinator = (broker: Broker) =>

@@ -50,13 +50,9 @@ class Reconnecting implements Connection {
     return this.socket.send(request)
   }
 
-  reset(): void {
-    this.socket?.close()
-  }
-
   close(): void {
     this.isClosed = true
-    this.reset()
+    this.socket?.close()
   }
 }
 

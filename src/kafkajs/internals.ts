@@ -98,7 +98,6 @@ export interface KafkaJSCluster {
 
 export interface KafkaJSBroker extends Broker {
   connect(): Promise<void>
-  connectionPool: ConnectionPool
   /** Set by `connect()`: finds the encoder of a request, in the highest version that both sides know. */
   lookupRequest(
     apiKey: number,
