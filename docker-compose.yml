@@ -1,6 +1,6 @@
 # A Kafka, its topic, a producer, and consumers that scale: see examples/README.md for a walk through it.
 #   npm ci && npm run build && docker compose up -d --build --scale consumer=3
-# Compose v2, or docker-compose 1.29.
+# Needs Compose v2, or docker-compose 1.29.
 services:
   kafka:
     image: ${KAFKA_IMAGE:-apache/kafka:4.3.1}
@@ -67,7 +67,7 @@ services:
     image: localhost/kafkajs-sticky-assignor-orders
     command: examples/orders/consumer.js
     init: true
-    # SIGTERM, then time to end the handlers, commit, and leave the group.
+    # The time after SIGTERM in which to finish the handlers, commit, and leave the group.
     stop_grace_period: 10s
     environment:
       <<: *environment
@@ -76,7 +76,7 @@ services:
       topics:
         condition: service_completed_successfully
 
-  # docker compose --profile monitoring up -d: what the consumers do, at http://127.0.0.1:3000.
+  # `docker compose --profile monitoring up -d` adds a dashboard of the consumers at http://127.0.0.1:3000.
   prometheus:
     image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0}
     profiles: [monitoring]

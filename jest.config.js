@@ -12,7 +12,7 @@ const common = { testEnvironment: 'node', transform, moduleFileExtensions: ['ts'
 module.exports = {
   testSequencer: '<rootDir>/scripts/lib/longest-first.cjs',
   projects: [
-    // Pure parts and kafkajs parts against a scripted coordinator: seconds, no network.
+    // Tests that need no broker and take seconds.
     {
       ...common,
       displayName: 'unit',
@@ -22,7 +22,7 @@ module.exports = {
     },
     // The tarball as its users get it.
     { ...common, displayName: 'packaging', roots: ['<rootDir>/test/packaging'], testMatch: ['**/*.test.ts'] },
-    // The page in a real Chromium; skipped where there is none.
+    // The lab's pages in a real Chromium; skipped if Chromium is missing.
     { ...common, displayName: 'e2e', roots: ['<rootDir>/lab/e2e'], testMatch: ['**/*.test.ts'] },
     // A real broker and real consumer processes.
     {

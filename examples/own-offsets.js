@@ -25,7 +25,7 @@ async function save(topic, partition, row) {
   await rename(`${file}.new`, file)
 }
 
-// Called with new partitions only, after their previous owner has finished. They are fetched when it has returned.
+// Called with new partitions only, after their previous owner has finished. Fetching starts when this returns.
 async function onPartitionsAssigned({ partitions }) {
   for (const [topic, ids] of Object.entries(partitions))
     for (const partition of ids) consumer.seek({ topic, partition, offset: (await load(topic, partition)).offset })

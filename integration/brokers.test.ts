@@ -75,7 +75,7 @@ test('records are read from the nearest replica, before and after a join', async
 })
 
 test('members, links, brokers and topics fail at random: the group breaks no rule, and recovers', async () => {
-  // The first minute of this seed has every fault of members and brokers, and most of links.
+  // The first minute of this seed has every kind of member and broker fault, and most kinds of link fault.
   const seed = Number(process.env.RANDOM_SEED ?? 55)
   const result = await runChaos(kafka, { seed, minutes: process.env.FULL ? 10 : 1, withStock: false, onEvent: say })
   say(`timeline in ${await saveEvidence(kafka, seed, result)}\n${figureTable(result)}`)

@@ -24,7 +24,7 @@ test('a group changes from stock to cooperative, to static members, and back to 
   await group.add('a1', 'b1', 'c1')
   await group.settled()
   expect(await deploy(group, 2, () => ours)).toEqual([stockProtocol, stockProtocol, ours])
-  // As docs/operations.md says: before the way back, static members have to leave the group when they stop.
+  // As docs/operations.md says: before a rollback, static members have to leave the group when they stop.
   const staticMember = (groupInstanceId: string) => ({ name: ours, options: { groupInstanceId, onStop: 'leave' } })
   expect(await deploy(group, 3, staticMember)).toEqual([ours, ours, ours])
   expect(await deploy(group, 4, () => stock)).toEqual([stockProtocol, stockProtocol, stockProtocol])

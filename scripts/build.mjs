@@ -12,7 +12,7 @@ const filesIn = extension =>
     .filter(file => file.endsWith(extension))
     .map(file => join(dist, file))
 
-// First, so that no file of an older layout is packed.
+// Start empty, so that the output of a deleted source file is never packed.
 rmSync(dist, { recursive: true, force: true })
 const tsc = spawnSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.build.json'], {
   cwd: root,
@@ -27,7 +27,7 @@ keepDeclarationsOf(['index', 'planner-entry', 'metrics-entry', 'platformatic-ent
 chmodSync(join(dist, 'tools/main.js'), 0o755)
 checkThatServicesLoadNoTools()
 
-/** Removes the declarations that those of the entry points do not lead to: nobody can import them. */
+/** Removes the declarations that are not reachable from an entry point, because nobody can import them. */
 function keepDeclarationsOf(entries) {
   const reached = new Set()
   const visit = file => {

@@ -38,7 +38,7 @@ export async function main(args: string[]): Promise<number> {
   const flags = [`--minutes ${minutes} --seed ${seed}`, values.secure && '--secure', only && `--only ${only}`]
   const command = `npm run chaos -- ${flags.filter(Boolean).join(' ')}`
   console.log(command)
-  // A broker that is back gets its partitions again soon. Else most faults would hit brokers that lead nothing.
+  // A restarted broker must soon lead its partitions again, or most faults would hit brokers that lead nothing.
   const properties = { ...clusterOptions.properties, 'leader.imbalance.check.interval.seconds': '5' }
   const kafka = await (values.secure ? startSecuredKafka : startKafka)({ ...clusterOptions, properties })
   try {

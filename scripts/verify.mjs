@@ -1,4 +1,4 @@
-// npm run verify: sets up what the tests need and runs them. `--full` adds integration/long, and longer chaos and fuzzing.
+// npm run verify: sets up what the tests need and runs them. `--full` adds the long tests that CONTRIBUTING.md lists.
 // In the final counts, a step that is not a jest run is one test.
 import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'

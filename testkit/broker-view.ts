@@ -1,4 +1,4 @@
-/** Who owns which partition. The checks throw what is not yet true, so they can be polled with `until`. */
+/** Who owns which partition. The checks throw while their condition is false, so they can be polled with `until`. */
 import { ok } from 'node:assert/strict'
 import { type Admin, AssignerProtocol, Kafka, logLevel } from 'kafkajs'
 import type { KafkaAddress } from './kafka/types'

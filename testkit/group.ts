@@ -26,7 +26,7 @@ export interface Settled {
   protocol: string
   /** How many partitions have changed their owner since the last call of `settled()`. */
   moved: number
-  /** The fields of the leader's last `rebalance` log line, if it uses this package. */
+  /** The fields of the leader's last `rebalance` log line, if the leader uses this package. */
   rebalance: Record<string, unknown> | undefined
 }
 

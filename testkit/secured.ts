@@ -12,7 +12,7 @@ export const passwords = { admin: 'admin-pw', operator: 'operator-pw', half: 'ha
 
 /**
  * The broker closes a connection that sends a request later than this without having authenticated again. By default
- * kafkajs authenticates again ten seconds before, which must be later than `inspect` needs.
+ * kafkajs authenticates again ten seconds earlier, and a run of `inspect` must have finished by then.
  */
 export const lifetimeMs = 16_000
 

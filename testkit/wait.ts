@@ -10,7 +10,7 @@ export function sayAs(name: string): void {
   prefix = `${name}: `
 }
 
-/** Prints a line straight to the terminal; jest's console would wrap each into five. */
+/** Prints a line straight to the terminal; jest's console would turn each line into five. */
 export function say(text: string): void {
   process.stderr.write(`    ${prefix}${text}\n`)
 }

@@ -73,12 +73,12 @@ link_java() {
   # jlink leaves the JDK's own class archive out.
   "$root/opt/java/bin/java" -Xshare:dump >/dev/null
   copy_program "$root" "$root"/opt/java/lib/server/libjvm.so "$root"/opt/java/bin/java "$root"/opt/java/lib/lib{zip,net,nio,java,management}.so
-  # The runtime's own files were copied a second time, below the path of the build.
+  # copy_program has also copied the runtime's own files, under their temporary path. Remove those copies.
   rm -rf "${root:?}${work:?}"
   ln -s /opt/java/bin/java "$root/usr/bin/java"
 }
 
-# The directory that testkit/kafka/java.ts fills too.
+# Downloads Kafka's jars and prints their directory. testkit/kafka/java.ts uses the same cache.
 fetch_jars() {
   local jars
   jars=$project/.cache/kafka/jars-$(sha256sum <"$project/scripts/kafka/pom.xml" | cut -c1-12)
@@ -90,7 +90,7 @@ fetch_jars() {
   echo "$jars"
 }
 
-# add_class_archives KEY: starts one broker off any network and keeps the classes that it and its setup have loaded.
+# add_class_archives KEY: starts one broker without a network and keeps the classes that it and its setup have loaded.
 # That halves the CPU time of every later start. Only the finished image gets the label.
 add_class_archives() {
   # shellcheck disable=SC2016 # expanded in the container

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Root file systems from programs of this machine; sourced by build.sh.
+# Builds root file systems from programs of this machine; sourced by build.sh.
 
 # copy_program ROOT FILE...: copies programs to the same place below ROOT, with every shared library that they load.
 copy_program() {
@@ -15,7 +15,7 @@ copy_program() {
   done
 }
 
-# new_root ROOT USER: busybox, bash, name resolution, certificates, and a user of id 1000.
+# new_root ROOT USER: creates a root with busybox, bash, name resolution, certificates, and a user of id 1000.
 new_root() {
   local root=$1 user=$2 directory applet
   mkdir -p "$root"/{usr/{bin,sbin,lib,lib64,local/bin},etc,proc,sys,dev,run,opt,root,var/{lib,log}} "$root/home/$user"
@@ -35,7 +35,7 @@ new_root() {
   chown 1000:1000 "$root/home/$user"
 }
 
-# import_root ROOT IMAGE CHANGE...: makes an image of it, with Dockerfile instructions.
+# import_root ROOT IMAGE CHANGE...: makes an image of ROOT. Each CHANGE is a Dockerfile instruction.
 import_root() {
   local root=$1 image=$2 change changes=()
   shift 2

@@ -1,4 +1,4 @@
-// Each contender's way to connect. Each resolves to a function that starts consuming with the given handler.
+// Each function connects one client, and resolves to a function that starts consuming with the given handler.
 const { kafkajsConsumer } = require('../live/measured.cjs')
 
 function runOptions({ eachBatch, workers = 1 }, handle) {
@@ -19,7 +19,7 @@ async function confluent({ packagePath, brokers, groupId, topic, service }) {
   const { Kafka, logLevel } = require(packagePath).KafkaJS
   const consumer = new Kafka({ kafkaJS: { brokers, logLevel: logLevel.ERROR } }).consumer({
     kafkaJS: { groupId, fromBeginning: true, ...service.fetch },
-    // The defaults, 32 records a batch and a second's pause after a full queue, would be all that a backlog measures.
+    // The defaults (32 records a batch, and a pause of a second when the queue is full) would dominate the result.
     'js.consumer.max.batch.size': -1,
     'fetch.queue.backoff.ms': 10,
   })

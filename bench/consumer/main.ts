@@ -1,5 +1,5 @@
 /**
- * One consumer between rebalances, beside stock kafkajs and two other clients.
+ * Measures one consumer in a stable group, beside stock kafkajs and two other clients.
  *
  *     npm run bench:consumer -- [--only ROW,ROW] [--no-others] [--runs 1] [--write]
  */
@@ -30,7 +30,7 @@ export async function main(argv: string[]): Promise<number> {
   const others = values['no-others'] ? [] : await installOthers()
   const lines: Cell[][] = []
   await withBroker(async broker => {
-    // Without this the first contender would meet a broker that has not compiled its code yet.
+    // Without this the first contender would be measured against a broker whose JVM has not warmed up.
     await measure(broker, chosen[0]!, { id: 'stock' })
     for (const row of chosen) lines.push(...(await compare(broker, row, runs, others)))
   })

@@ -9,7 +9,7 @@ import { idle, type Metric, type Row, steady } from './rows'
 export interface Contender {
   /** Its name in clients.cjs. */
   id: 'stock' | 'ours' | 'platformatic' | 'confluent'
-  /** Another Node than the one that runs the benchmark. */
+  /** The Node executable, if it differs from the one that runs the benchmark. */
   execPath?: string | undefined
   packagePath?: string | undefined
 }

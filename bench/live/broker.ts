@@ -43,7 +43,7 @@ export async function ensureBacklog({ admin, producer }: Broker, backlog: Backlo
   const { topic, partitions, records, recordsPerBatch, recordBytes, gzip } = backlog
   if ((await admin.listTopics()).includes(topic)) return
   await createTopics(admin, { [topic]: partitions })
-  // A random fifth, repeated: it compresses about five to one.
+  // Each value is the same random bytes five times over, so it compresses about five to one.
   const values = Array.from({ length: recordsPerBatch }, () => Buffer.alloc(recordBytes, randomBytes(recordBytes / 5)))
   const compression = gzip ? CompressionTypes.GZIP : CompressionTypes.None
   for (let batch = 0; batch < records / recordsPerBatch; batch++)

@@ -1,4 +1,4 @@
-// This package's planner as a contender: see `linesOf` in main.mjs. The mode `leader` times a consumer's whole work.
+// This package's planner as a contender: see `linesOf` in main.mjs. The mode `leader` includes decoding and encoding.
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'

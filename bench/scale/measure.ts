@@ -7,7 +7,7 @@ export interface Size {
   members: number
   processes: number
   topics: string[]
-  /** Of all topics together. */
+  /** The partition count of all topics together. */
   partitions: number
   /** The least time from one change to the next. It makes both contenders use CPU for equally long. */
   stepSeconds: number
@@ -26,7 +26,7 @@ type Change = Record<'seconds' | 'moved' | 'fewest', number>
 export interface Result {
   leave: Change
   back: Change
-  /** Of each process. */
+  /** One entry for each process. */
   usage: Usage[]
 }
 

@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- A shopping list: dependency:copy-dependencies fetches a Kafka broker with its command line tools. -->
+  <!-- Nothing is built here: dependency:copy-dependencies fetches a Kafka broker with its command line tools. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>local</groupId>
   <artifactId>kafka-broker</artifactId>

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { root } from './run.mjs'
 
 /**
- * Bundles `entry` and calls the `main(argv)` that it exports. Resolves to the exit status; 1 with a plain message where
- * no Kafka can run.
+ * Bundles `entry` and calls the `main(argv)` that it exports. Resolves to the exit status, which is 1 if `main` throws.
+ * A KafkaUnavailable error is printed without its stack.
  */
 export async function runMain(entry, argv) {
   const { build } = await import('esbuild')

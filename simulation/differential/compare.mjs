@@ -48,7 +48,7 @@ function* commits({ plan, stock, ours }) {
         offset >= 0 && offset <= log.end && log.nextRecord(offset, readUncommitted) === undefined
       let row
       if (isAtEnd(mine) && theirs < 0 && plan.run.autoCommit && !plan.consumer.fromBeginning) row = 'no skipped records'
-      // After retention stock commits -1 or -2, even without autoCommit.
+      // If retention has deleted the committed offset, stock commits -1 or -2, even without autoCommit.
       else if (theirs < 0 && mine >= 0 && mine === plan.partitions[i].committed && mine < log.start)
         row = 'no skipped records'
       else if (isAtEnd(mine) && theirs < 0 && plan.run.autoCommit && plan.partitions[i].committed >= 0)

@@ -31,7 +31,7 @@ function rowOf(plan, phase, stock, ours) {
   if (phase === 'start') return ours.ms <= stock.ms + 1.1 * 12 * plan.cluster.latency + 5 ? 'start' : undefined
   // A handler with a fixed cost per call must not get a backlog in smaller batches.
   if (phase === 'backlog' && plan.handler === 'bulk' && ours.calls > stock.calls + 1) return undefined
-  // Workers were as busy, but took the partitions in another order.
+  // Workers were as busy as stock's, but took the partitions in another order.
   if (isIdleAtMost(0)) return plan.handler === 'message' ? 'turns' : 'prefetch'
   // With minBytes a new record waits for the Fetch in flight, which starts at different times in the two runs.
   if (minBytes && phase === 'wait' && ours.ms <= withNoise(plan, maxWaitTimeInMs + plan.handlerMs)) return 'prefetch'

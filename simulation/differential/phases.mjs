@@ -21,7 +21,7 @@ export async function runPhases(sim, plan) {
   await rebalanced
   // A pause at the end of the backlog must not count towards the duration of the next phase.
   await sim.until(() => ledger.paused.size === 0)
-  // With fromBeginning false, records count from when their partition's end has been looked up.
+  // With fromBeginning false, records are skipped until the consumer has looked up their partition's end offset.
   await sleep(500)
 
   const sendTraffic = async partition => {
@@ -51,7 +51,7 @@ export async function runPhases(sim, plan) {
   return { ledger, phases, services: sim.services, committedBeforeStop, committed: sim.committed }
 }
 
-/** From `begin()` until all is read: the time, the idle part of it, and the calls of the handler. Gives up without progress. */
+/** Measures the time, idle time and handler calls from `begin()` until all records are read, or progress stops. */
 async function measureReading(sim, ledger, begin) {
   ledger.update()
   const [since, idleMs, calls] = [sim.now, ledger.idleMs, ledger.calls]

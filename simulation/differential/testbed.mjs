@@ -9,7 +9,7 @@ export class Testbed extends Simulation {
   /** The records whose eachMessage has returned, of all services: `{ partition, offset, waitMs }`. */
   handled = []
 
-  /** `assigner`: `stock`, or the name of a factory of the package. `latency`: of one way, in ms. */
+  /** `assigner`: `stock`, or the name of a factory of the package. `latency` is one-way, in ms. */
   constructor({ assigner, brokers = 1, partitions = 1, latency = 1, ...options }) {
     super({ ...options, brokers, latency: [latency * 0.9, latency * 1.1] })
     this.assigner = assigner

@@ -23,7 +23,7 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
   // kafkajs sees new partitions when it refreshes its metadata.
   if (kinds.includes('grow') || kinds.includes('deleteTopic'))
     config.metadataMaxAge = Math.min(config.metadataMaxAge, 10_000)
-  // Avoids the two bugs of stock kafkajs in rack-aware fetching that README.md lists.
+  // Avoids the two bugs of stock kafkajs in rack-aware fetching that simulation/README.md lists.
   if (config.racks && hasStock) Object.assign(config, { metadataMaxAge: 3000, maxWait: 250 })
   // The limit grows with the latency, because a partition may queue behind handlers that commit each record.
   if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]

@@ -241,7 +241,7 @@ export class Member {
     if (this.stopping || this.gone) return
     this.stopping = true
     this.stopAt = this.clock.now
-    // `start` disconnects later if kafkajs would leak sockets now: in connect(), subscribe(), or a stock member's join.
+    // disconnect() leaks sockets during connect(), subscribe() or a stock member's join, so `start` calls it later.
     this.process.run(() => {
       if (this.isStock ? this.ran : this.runCalled) this.end()
     })

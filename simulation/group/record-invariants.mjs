@@ -12,7 +12,7 @@ export class RecordInvariants {
   /** Whether any fault has been injected in this run. */
   hadFault = false
   records = 0
-  /** When the session of a member ends that was killed for leaking timers or sockets. */
+  /** If a member was killed for leaking timers or sockets: the time at which its session expires. */
   faultAt = 0
   constructor(sim) {
     this.sim = sim

@@ -1,6 +1,6 @@
 // The steps of a scenario, by their `do`. A step may return how long its effect lasts, in ms. `who`, `part` and `topic`
-// are indexes, modulo the length, into the live members, partitions and topics. `who` of `start`, and `as`, number a new
-// member.
+// are indexes, modulo the length, into the live members, partitions and topics. The number of a new member is `who` in
+// a `start` step, and `as` in other steps.
 import { Member } from './member.mjs'
 
 const maxMembers = 6

@@ -1,4 +1,4 @@
-// Adds to the group what its coordinator does: offset commits, persistence in __consumer_offsets, and failover.
+// Extends `Group` with the coordinator's other work: offset commits, persistence in __consumer_offsets, and failover.
 import { Group, joinError, noBytes } from './group.mjs'
 import { Offsets } from './offsets.mjs'
 import { errors } from './protocol.mjs'

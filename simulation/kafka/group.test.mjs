@@ -1,4 +1,4 @@
-// The simulated coordinator against rules of Kafka 4.x that were seen on a real broker.
+// Tests the simulated coordinator against rules of Kafka 4.x that were seen on a real broker.
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
 import { createRandom } from '../runtime/random.mjs'

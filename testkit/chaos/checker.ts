@@ -1,4 +1,4 @@
-/** Checks the history of a consumer group against what any Kafka consumer should guarantee. It knows no client. */
+/** Checks the history of a consumer group against what any Kafka consumer should guarantee. It fits any client. */
 import { type Handling, partitionKey, recordKey } from '../ledger'
 import type { Commit, History, LogEntry } from './history'
 
@@ -100,7 +100,7 @@ function* checkOwners(calls: Handling[], ownerships: Ownership[]): Iterable<Viol
   }
 }
 
-/** The log does not say who sent a commit. One from a former owner shows because the owner has not done that work. */
+/** The log does not say who sent a commit. A commit counts as foreign if the owner has not handled its last record. */
 function* checkCommits(commits: OwnedCommit[], finishedByRecord: Map<string, Handling[]>): Iterable<Violation> {
   let previous = 0
   for (const commit of commits) {

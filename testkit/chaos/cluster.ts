@@ -57,7 +57,7 @@ export class Cluster {
     await this.producer.start()
   }
 
-  /** Uses a new client each time, since kafkajs' admin does not get over a deleted topic. */
+  /** Uses a new client each time, since kafkajs' admin keeps failing after a topic is deleted. */
   async withAdmin<T>(action: (admin: Admin) => Promise<T>): Promise<T> {
     const admin = new Kafka({ ...this.client, retry: { retries: 2, initialRetryTime: 50 } }).admin()
     try {
@@ -83,7 +83,7 @@ export class Cluster {
     return this.kafka.nodes[epochs.indexOf(Math.max(...epochs))]!
   }
 
-  /** Cuts the producer off from the node meanwhile. Else it would wait for the node too, and hide that consumers do. */
+  /** Freezes the node during `wait`. The producer is cut off from it: a stalled producer would hide consumer stalls. */
   async whileFrozen(node: KafkaNode, wait: () => Promise<void>): Promise<void> {
     const link = this.links[node.id - 1]!
     link.cut()
@@ -130,7 +130,7 @@ export class Cluster {
 
   /** kafkajs' producer keeps its metadata for minutes, and its list of topics for ever. */
   private async restartProducer(): Promise<void> {
-    // Its connect() fails if a broker dies in that moment.
+    // The producer's connect() fails if a broker dies in that moment.
     await until('that the producer is connected', async () => {
       await this.producer.stop()
       await this.producer.start()

@@ -37,7 +37,7 @@ export interface FaultContext {
   announce(fault: string): void
 }
 
-/** Up to two sessions, so that about half of the faults outlast one. */
+/** A fault lasts up to twice the session timeout, so that about half of the faults outlast a session. */
 const duration = ({ random, end }: FaultContext): number =>
   Math.max(0, Math.min(random.between(500, 2 * sessionTimeout), end - now()))
 
@@ -51,7 +51,7 @@ async function inEachGroup({ services }: FaultContext, name: PodName, action: (p
 
 async function member(context: FaultContext): Promise<void> {
   const { random, services, announce } = context
-  // Between two faults of members, so that a restart never collides with one.
+  // Dead pods are restarted between member faults, so that a restart never overlaps with such a fault.
   await Promise.all(services.map(service => service.restartDeadPods()))
   const kind = random.pick(['stop', 'kill', 'freeze', 'block'])
   const name = random.pick(kind === 'block' ? nodePods : podNames)

@@ -38,7 +38,7 @@ function figures({ longFreezes }: ChaosResult, group: GroupResult): Record<strin
     })
   const waits = records.map(({ waitMs }) => waitMs)
   const freezeWaits = longFreezes.map(({ from, to }) =>
-    // How Kafka's Java client gets over a frozen broker is not measured here.
+    // How Kafka's Java client recovers from a frozen broker is not measured here.
     records.filter(({ at, calls }) => at >= from && at <= to && calls[0]?.member !== 'java').map(each => each.waitMs),
   )
   const lateRounds = (key: 'stableMs' | 'caughtUpMs') => recoveries.filter(each => each[key] > stableLimitMs).length

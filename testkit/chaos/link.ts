@@ -10,7 +10,7 @@ const host = '127.0.0.1'
 export interface Impairment {
   delayMs?: number
   bytesPerSecond?: number
-  /** Nothing arrives and nobody is told. The bytes arrive when this ends, as TCP would retransmit them. */
+  /** Bytes are held back without an error. They arrive when the impairment ends, as TCP would retransmit them. */
   swallowed?: boolean
 }
 

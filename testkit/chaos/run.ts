@@ -86,7 +86,7 @@ export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Prom
     for (let round = 0; round < minutes; round++) {
       const from = now()
       const end = from + Math.min(1, minutes - round) * roundMs
-      // Each kind has its own numbers, so that the timing of one does not change the choices of another.
+      // Each kind of fault has its own random numbers, so that the timing of one does not change the choices of another.
       const context = (kind: string) => {
         return { cluster, services, end, announce, random: new Random(`${seed} ${round} ${kind}`) }
       }

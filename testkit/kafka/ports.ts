@@ -3,7 +3,7 @@ import { createServer } from 'node:net'
 const taken = new Set<number>()
 
 /**
- * A port that nobody listens on. Below the range from which the kernel picks ports of outgoing connections, since a
+ * Returns a free port. It lies below the range from which the kernel picks ports of outgoing connections, since a
  * killed node must find its port free when it comes back.
  */
 export async function freePort(): Promise<number> {

@@ -1,4 +1,4 @@
-# Alert rules worth having. Why, and what to do: docs/metrics.md.
+# Recommended alert rules. docs/metrics.md describes the metrics, and docs/operations.md the matching log lines.
 groups:
   - name: kafkajs-sticky-assignor
     rules:

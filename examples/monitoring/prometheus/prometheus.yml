@@ -1,4 +1,4 @@
-# What `docker compose --profile monitoring up` runs Prometheus with: each consumer of the demo, however many there are.
+# The configuration for `docker compose --profile monitoring up`. Prometheus finds all consumers through DNS.
 global:
   scrape_interval: 5s
   evaluation_interval: 15s

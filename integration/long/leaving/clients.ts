@@ -4,7 +4,7 @@ import { installed } from '../../../testkit/cache'
 import { root } from '../../../testkit/root'
 
 const program = (name: string) => join(root, 'integration/long/leaving', name)
-/** @platformatic/kafka needs 22.22 or newer. */
+/** @platformatic/kafka needs Node 22.22 or newer. */
 const node22 = () => installed('node', '22.23.3')
 
 export async function platformatic(): Promise<string[]> {

@@ -44,7 +44,7 @@ serve(({ brokers, clientId, groupId, topics }) => {
   async function handleAndCommit(message) {
     await handle(message)
     const { topic, partition, offset, leaderEpoch } = message
-    // Refused where the group has given the partition to another member, which handles the record again.
+    // The commit fails if the partition has moved to another member, which then handles the record again.
     await consumer
       .commit({ offsets: [{ topic, partition, offset: offset + 1n, leaderEpoch }] })
       .catch(error => console.error(error))

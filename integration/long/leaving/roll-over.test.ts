@@ -32,7 +32,7 @@ test('to @platformatic/kafka and back', async () => {
   await overAndBack('to-platformatic', await platformatic())
 })
 
-// Where its binary cannot be downloaded it is compiled, which takes minutes.
+// If the client's binary cannot be downloaded, it is compiled, which takes minutes.
 test(
   'to @confluentinc/kafka-javascript and back',
   async () => overAndBack('to-confluent', await confluent()),
