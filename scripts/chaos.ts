@@ -14,7 +14,7 @@ import { root } from '../testkit/root'
 import { startSecuredKafka } from '../testkit/secured'
 
 const kinds = [...Object.keys(faults), 'long-freeze']
-const usage = `usage: npm run chaos -- [--minutes 20] [--seed 1] [--secure] [--only ${kinds.join('|')}] [--write]`
+const usage = `usage: npm run chaos -- [--minutes 20] [--seed 1] [--rate 40] [--secure] [--only ${kinds.join('|')}] [--write]`
 
 /** @returns the exit status: 1 if the group with this package has broken a rule. */
 export async function main(args: string[]): Promise<number> {
@@ -23,6 +23,7 @@ export async function main(args: string[]): Promise<number> {
     options: {
       minutes: { type: 'string', default: '20' },
       seed: { type: 'string', default: String(Date.now() % 1_000_000) },
+      rate: { type: 'string' },
       only: { type: 'string' },
       secure: { type: 'boolean' },
       write: { type: 'boolean' },
@@ -30,19 +31,25 @@ export async function main(args: string[]): Promise<number> {
   })
   const minutes = Number(values.minutes)
   const seed = Number(values.seed)
+  const rate = values.rate === undefined ? undefined : Number(values.rate)
   const only = values.only as ChaosOptions['only']
-  if (!(minutes > 0) || !Number.isInteger(seed) || (only && !kinds.includes(only))) {
+  if (!(minutes > 0) || !((rate ?? 1) > 0) || !Number.isInteger(seed) || (only && !kinds.includes(only))) {
     console.error(usage)
     return 2
   }
-  const flags = [`--minutes ${minutes} --seed ${seed}`, values.secure && '--secure', only && `--only ${only}`]
+  const flags = [
+    `--minutes ${minutes} --seed ${seed}`,
+    rate && `--rate ${rate}`,
+    values.secure && '--secure',
+    only && `--only ${only}`,
+  ]
   const command = `npm run chaos -- ${flags.filter(Boolean).join(' ')}`
   console.log(command)
   // A restarted broker must soon lead its partitions again, or most faults would hit brokers that lead nothing.
   const properties = { ...clusterOptions.properties, 'leader.imbalance.check.interval.seconds': '5' }
   const kafka = await (values.secure ? startSecuredKafka : startKafka)({ ...clusterOptions, properties })
   try {
-    const result = await runChaos(kafka, { seed, minutes, only, withStock: true, onEvent: console.log })
+    const result = await runChaos(kafka, { seed, minutes, rate, only, withStock: true, onEvent: console.log })
     const setting = `Node ${process.versions.node}, ${availableParallelism()} cores${javaMissing ? ', no Java member' : ''}`
     const report = `${result.faults.length} faults; ${setting}.\n\n${figureTable(result)}`
     console.log(`\n${report}\n\nTimelines and broker logs: ${await saveEvidence(kafka, seed, result)}`)

@@ -10,7 +10,6 @@ const { routedSockets } = require('../routed-sockets.cjs')
 
 /** Both groups read this topic. It grows, and is never deleted. */
 export const mainTopic = 'chaos'
-const recordsPerSecond = 40
 
 /** Options of the Kafka that a chaos run needs. */
 export const clusterOptions = {
@@ -34,6 +33,7 @@ export class Cluster {
   constructor(
     readonly kafka: RunningKafka,
     private readonly links: Link[],
+    recordsPerSecond = 40,
   ) {
     const { brokers } = kafka
     const credentials = { ...kafka.credentials, socketFactory: routedSockets(routesOf(links)) }

@@ -21,6 +21,8 @@ const recoveryTimeoutMs = 120_000
 export interface ChaosOptions {
   seed: number
   minutes: number
+  /** Records per second. */
+  rate?: number | undefined
   /** Whether a group of stock kafkajs gets the same faults. */
   withStock: boolean
   /** Injects one kind of fault only. */
@@ -56,7 +58,7 @@ export interface ChaosResult {
 /** @param kafka has `clusterOptions`, and has not seen a chaos run yet. */
 export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Promise<ChaosResult> {
   const { seed, minutes, only, onEvent } = options
-  const cluster = new Cluster(kafka, await openLinks(kafka.brokers))
+  const cluster = new Cluster(kafka, await openLinks(kafka.brokers), options.rate)
   const metadataMaxAge = !only || only === 'topic' ? topicChangeMs : 300_000
   const services = [new Service('ours', cluster, metadataMaxAge)]
   if (options.withStock) services.push(new Service('stock', cluster, metadataMaxAge))

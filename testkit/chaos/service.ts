@@ -118,7 +118,9 @@ export class Service {
   /** Names a record that was acknowledged before `time` and is not handled; undefined if there is none. */
   backlog(time: number): string | undefined {
     const waiting = this.acknowledged.find(record => record.at < time && !this.handled.has(recordKey(record)))
-    return waiting && `${recordKey(waiting)} is not handled`
+    if (!waiting) return undefined
+    const owner = this.pods.find(({ member }) => member.assignment[waiting.topic]?.includes(waiting.partition))
+    return `${recordKey(waiting)} is not handled by ${owner?.name ?? 'anybody'}`
   }
 
   /** The last error of each pod. */
