@@ -14,6 +14,7 @@ test.each(['sticky', 'cooperative-sticky'])('%s: one topic grows, the other is d
   const after = await group.settled()
   for (const [key, owner] of before.owners) expect(after.owners.get(key)).toBe(owner)
   expect(after.moved).toBe(4)
+  await until('that a new partition is read', () => group.ledger.handlings.some(({ partition }) => partition === 9))
   await group.deleteTopic(deleted)
   const isGone = () => members.every(({ assignment }) => !assignment[deleted]?.length)
   await until('that nobody is assigned the topic', isGone, { explain: () => group.describe() })

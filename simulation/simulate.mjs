@@ -81,6 +81,7 @@ await runAll(tasks(), {
     console.log(`${verdict(violations.length > 0)} ${name}: ${events} events, ${figures}`)
   },
 })
+if (Object.keys(summaries).length === 0) throw new Error('nothing matches these options')
 for (const [name, summary] of Object.entries(summaries).sort()) {
   console.log(`${verdict(summary.failed)} ${name}: ${summary}`)
   if (summary.failed) process.exitCode = 1

@@ -96,6 +96,7 @@ export class Group {
     await this.admin.createPartitions({ topicPartitions: [{ topic, count }] })
     await topicsReady(this.admin, { [topic]: count })
     this.producer.topics.set(topic, count)
+    if (this.producer.running) await this.producer.restart()
   }
 
   /** Stops a topic's traffic, waits until its records are handled, and deletes it. */
@@ -154,7 +155,7 @@ export class Group {
     deepEqual(this.ledger.overlaps().slice(0, 3), [])
   }
 
-  /** As `nothingLost()`, and fails if a record was handled again after its commit. */
+  /** As `nothingLost()`, and fails if a member handles a record that was committed before it joined. */
   async everyRecordOnce(): Promise<void> {
     await this.nothingLost()
     deepEqual(this.ledger.needlessDuplicates().slice(0, 3), [])

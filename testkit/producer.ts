@@ -5,12 +5,12 @@
 import { Kafka, logLevel, type Producer } from 'kafkajs'
 import type { KafkaAddress } from './kafka'
 import type { Ledger } from './ledger'
-import { sleep } from './wait'
+import { sleep, until } from './wait'
 
 export class SteadyProducer {
   private producer: Producer | undefined
   private loop: Promise<void> | undefined
-  private running = false
+  running = false
   private turn = 0
 
   constructor(
@@ -35,6 +35,16 @@ export class SteadyProducer {
     await this.loop
     await this.producer?.disconnect()
     this.producer = undefined
+  }
+
+  /** kafkajs' producer keeps its metadata for minutes, and silently drops records for partitions that it does not know. */
+  async restart(): Promise<void> {
+    // connect() fails if a broker dies in that moment.
+    await until('that the producer is connected', async () => {
+      await this.stop()
+      await this.start()
+      return true
+    })
   }
 
   private async connect(): Promise<void> {

@@ -2,7 +2,7 @@
 # Builds stand-ins for the two images that the tests and the compose file need, on a machine that reaches no container
 # registry, from what it does have: a JDK, Maven, Node and busybox.
 #
-#   kafka   localhost/kafka:4.3.1   for apache/kafka:4.3.1: same entry point, KAFKA_* variables, tools, user, volumes
+#   kafka   localhost/kafka:4.3.1   for apache/kafka:4.3.1: same entry point, KAFKA_* variables, user, volumes
 #   node    localhost/node:20       for node:20-bookworm-slim, without npm
 #
 # usage: build.sh [kafka|node]...   (default: both)
@@ -36,7 +36,7 @@ trap clean_up EXIT
 build_kafka() {
   need javac openjdk-17-jdk-headless
   need mvn maven
-  local key root tool class began=$SECONDS
+  local key root began=$SECONDS
   key=$({ content_of "$here"/kafka/*/* "$project"/scripts/kafka/{pom.xml,log4j2.yaml}; javac -version; } 2>&1 | sha256sum | cut -c1-16)
   if is_made_from "$kafka_image" "$key"; then say "$kafka_image is there"; return; fi
   say "building $kafka_image"
@@ -47,10 +47,6 @@ build_kafka() {
   mkdir -p "$root"/opt/kafka/{bin,libs,logs,config} "$root"/etc/kafka/{docker,secrets} "$root"/mnt/shared/config "$root"/var/lib/kafka/data
   cp "$(fetch_jars)"/*.jar "$root/opt/kafka/libs/"
   install -m 755 "$here"/kafka/bin/*.sh "$root/opt/kafka/bin/"
-  while IFS=$'\t' read -r tool class; do
-    printf '#!/usr/bin/env bash\nexec /opt/kafka/bin/kafka-run-class.sh %s "$@"\n' "$class" >"$root/opt/kafka/bin/$tool"
-    chmod 755 "$root/opt/kafka/bin/$tool"
-  done <"$here/kafka/config/tools.tsv"
   install -m 755 "$here/kafka/bin/run" "$root/etc/kafka/docker/run"
   cp "$here"/kafka/config/{server.properties,tools-log4j2.yaml} "$project/scripts/kafka/log4j2.yaml" "$root/etc/kafka/docker/"
   cp "$root"/etc/kafka/docker/*.yaml "$root/opt/kafka/config/"

@@ -36,8 +36,16 @@ export function startGroup(kafka: KafkaAddress, groupId: string): Promise<Group>
 }
 
 const faultHeads = ['redelivered', 'at once', 'lost']
-export const deployHeads = ['', 'generations', 'moved', 'pause before', 'kept', ...faultHeads]
-export const resizeHeads = ['', 'moved (fewest)', 'duration', 'pause before', 'kept', 'moved', ...faultHeads]
+export const deployHeads = ['', 'generations', 'moved', 'pause before', 'pause, kept', ...faultHeads]
+export const resizeHeads = [
+  '',
+  'moved (fewest)',
+  'duration',
+  'pause before',
+  'pause, kept',
+  'pause, moved',
+  ...faultHeads,
+]
 export const resizeSteps = ['6 → 8', '8 → 4', '4 → 3 (kill)']
 
 /** Replaces the pods one by one. Returns the cells under `deployHeads`. */

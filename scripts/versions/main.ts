@@ -64,7 +64,7 @@ ${table}
 
 ${scenarios.map(({ name, expects }) => `- **${name}**: ${expects}.`).join('\n')}
 
-In all scenarios no record may be lost, handled by two members at once, or handled again after its commit.
+In all scenarios no record may be lost, handled by two members at once, or repeated by a new owner after its commit.
 No member with this package may crash.
 
 Managed services and other implementations of the protocol are not tested.

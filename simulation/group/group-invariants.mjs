@@ -167,7 +167,8 @@ export class GroupInvariants {
   /** With a sticky assignor, remaining members must keep their partitions unless the group has grown. */
   checkStickiness() {
     const { checker, cluster, config, group, clock } = this.sim
-    if (!['cooperative-sticky', 'sticky'].includes(group.protocol) || group.state !== 'stable') {
+    if (group.state !== 'stable' && group.state !== 'empty') return
+    if (!['cooperative-sticky', 'sticky'].includes(group.protocol) || group.state === 'empty') {
       this.lastAssignment = null
       return
     }

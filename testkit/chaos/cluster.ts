@@ -110,12 +110,12 @@ export class Cluster {
       return false
     })
     this.topics.set(mainTopic, count)
-    await this.restartProducer()
+    await this.producer.restart()
   }
 
   async deleteTopic(topic: string): Promise<void> {
     this.topics.delete(topic)
-    await this.restartProducer()
+    await this.producer.restart()
     await this.until(`that ${topic} is deleted`, async admin => {
       if (!(await admin.listTopics()).includes(topic)) return true
       await admin.deleteTopics({ topics: [topic] })
@@ -126,16 +126,6 @@ export class Cluster {
   async close(): Promise<void> {
     await this.producer.stop()
     for (const link of this.links) link.cut()
-  }
-
-  /** kafkajs' producer keeps its metadata for minutes, and its list of topics for ever. */
-  private async restartProducer(): Promise<void> {
-    // The producer's connect() fails if a broker dies in that moment.
-    await until('that the producer is connected', async () => {
-      await this.producer.stop()
-      await this.producer.start()
-      return true
-    })
   }
 
   private until<T>(what: string, probe: (admin: Admin) => Promise<T | undefined | false>): Promise<T> {

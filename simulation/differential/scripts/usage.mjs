@@ -39,6 +39,7 @@ const silentJob = (brokers, options) => ({
     await sleep(1_500_000)
     return { offsets: sim.offsets, committed: sim.committed }
   },
+  expect: { offsets: [0, 1] },
 })
 
 const computes = ms => ({
@@ -147,6 +148,7 @@ export default {
       await sleep(200_000)
       return { lost: 40 - written.size, committed: sim.committed }
     },
+    expect: { lost: 0 },
   },
   'commits that fail for minutes are logged': {
     async run(sim) {
@@ -156,6 +158,7 @@ export default {
       await sleep(600_000)
       return { isLogged: warningCount(service) > 0, committed: sim.committed }
     },
+    expect: { isLogged: true },
   },
   'a large minBytes does not slow a backlog': {
     cluster: { partitions: 6 },
@@ -191,6 +194,7 @@ export default {
       await service.consumer.disconnect()
       return { isLogged: warningCount(service) > 0 }
     },
+    expect: { isLogged: true },
   },
   'a seek at GROUP_JOIN rewinds an idle partition without a commit': {
     cluster: { partitions: 2 },
@@ -204,6 +208,7 @@ export default {
       await sleep(5000)
       return { handled: sim.handled.length - sim.duplicates }
     },
+    expect: { handled: 5 },
   },
   'records are consumed with maxBytesPerPartition 0': {
     async run(sim) {
@@ -212,6 +217,7 @@ export default {
       await sleep(40_000)
       return { handled: sim.handled.length }
     },
+    expect: { handled: 6 },
   },
   'an added partition is not replayed at each restart': {
     async run(sim) {
@@ -225,6 +231,7 @@ export default {
       await sleep(10_000)
       return { duplicates: sim.duplicates }
     },
+    expect: { duplicates: 0 },
   },
   'disconnect() during a crash ends the consumer': {
     cluster: { partitions: 2 },
@@ -238,6 +245,7 @@ export default {
       await sleep(60_000)
       return { joinsAfterwards: service.emitted('GROUP_JOIN', since).length }
     },
+    expect: { joinsAfterwards: 0 },
   },
   'a seek past a bad record ends the standstill': {
     async run(sim) {
