@@ -1,4 +1,4 @@
-import { Backoff, isRebalancing, typeOf } from '../cluster/failures'
+import { Backoff, isMembershipLost, isRebalancing, typeOf } from '../cluster/failures'
 import { byName, byTopic, errorOf, type PartitionOffset } from '../cluster/requests'
 import { describeError } from '../errors'
 import { Condition, now } from '../timing'
@@ -112,7 +112,10 @@ export class CommitQueue {
       // After `stop()` commits are retried for one session at most, or it would wait as long as the brokers are down.
       const stoppingMs = now() - stoppedAt
       if (stoppingMs >= (membership.hasSession ? membership.config.sessionTimeout : 0)) throw error
-      if (pending.backoff.failures >= failuresToLog)
+      const keepsFailing = pending.backoff.failures >= failuresToLog
+      // An invalid generation lasts until the next round ends, and that round may wait a whole session for a dead member.
+      if (stoppingMs >= 0 && keepsFailing && isMembershipLost(error)) throw error
+      if (keepsFailing)
         reporter.warnOnce(
           'commit-failed',
           { error: describeError(error) },

@@ -1,6 +1,6 @@
 // Automatic, manual and transactional commits.
 import { errors } from '../../kafka/protocol.mjs'
-import { at, outcome, quick, sleep } from '../helpers.mjs'
+import { at, below, outcome, quick, sleep } from '../helpers.mjs'
 
 const commitsWith = argument => ({
   async run(sim) {
@@ -114,6 +114,18 @@ export default {
       return { committed: sim.committed }
     },
     expect: { committed: [7] },
+  },
+
+  'a stop does not wait for a commit whose generation the coordinator has lost in a failover': {
+    async run(sim) {
+      const eachMessage = () => consumer.commitOffsets([at(1)]).catch(() => {})
+      const { consumer } = await sim.start({ eachMessage, autoCommit: false }, { maxWaitTimeInMs: 500 })
+      sim.cluster.refusals.commit = errors.illegalGeneration
+      sim.send()
+      await sleep(1000)
+      return { ms: await sim.time(consumer.disconnect()) }
+    },
+    expect: { ms: below(5000) },
   },
 
   'a handler can still commit during a stop': {
