@@ -68,6 +68,27 @@ export default {
   'a firewall silently drops the connection for heartbeats': blackholes('Heartbeat'),
   'a firewall silently drops the connection for commits': blackholes('OffsetCommit'),
 
+  'a dropped connection is replaced in time although the event loop was blocked a minute ago': {
+    row: 'broker failures',
+    async run(sim) {
+      const service = await sim.start()
+      const atNextCommit = action => {
+        service.onRequest = (api, link) => {
+          if (api !== 'OffsetCommit') return
+          service.onRequest = null
+          action(link)
+        }
+        sim.send()
+      }
+      atNextCommit(() => (sim.clock.now += 12_000))
+      await sleep(60_000)
+      atNextCommit(link => (link.isBlackholed = true))
+      await sleep(1000)
+      return { ms: await timeToCommit(sim) }
+    },
+    expect: { ms: below(8000) },
+  },
+
   'a member whose JoinGroup response is lost is back after a session': {
     row: 'broker failures',
     cluster: { partitions: 2 },

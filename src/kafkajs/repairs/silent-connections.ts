@@ -14,8 +14,11 @@ const commitMs = 6000
  * `requestTimeout`, and so does the next one. Here each connection is closed when its oldest request gets no bytes in time.
  */
 export function closeSilentConnections(sessionMs: () => number): (connection: KafkaJSConnection) => void {
-  /** Timeouts by broker and API. One grows after a timeout or a late response, so that a slow broker gets its time. */
-  const learnedMs = new Map<string, number>()
+  /**
+   * Longer timeouts by broker and API, so that a slow broker gets its time. One that was learned from a late response expires:
+   * the cause may have been a single pause, and a dead connection would go unnoticed for long.
+   */
+  const learned = new Map<string, { ms: number; expiresAt: number }>()
 
   return connection => {
     const send = connection.send.bind(connection)
@@ -34,7 +37,8 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       const { socket } = connection
       const bytesRead = socket?.bytesRead
       const usualMs = hasCommit() ? commitMs : Math.min(silenceMs, sessionMs() / 3 || silenceMs)
-      const limitMs = Math.max(usualMs, learnedMs.get(keyOf(oldest)) ?? 0)
+      const longer = learned.get(keyOf(oldest))
+      const limitMs = Math.max(usualMs, longer && oldestSince < longer.expiresAt ? longer.ms : 0)
       const dueAt = silentSince + limitMs + mayWaitMs(oldest)
       const check = () => {
         if (timer !== mine) return
@@ -43,7 +47,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
         if (socket?.bytesRead !== bytesRead || wasThrottled || now() - dueAt > limitMs / 4) return watchOldest()
         // A commit was sent after this timer had started, so the longer timeout applies.
         if (limitMs < commitMs && hasCommit()) return watchOldest(silentSince)
-        learnedMs.set(keyOf(oldest), 2 * limitMs)
+        learned.set(keyOf(oldest), { ms: 2 * limitMs, expiresAt: Number.POSITIVE_INFINITY })
         // kafkajs logs this as an error of the socket, and rejects the requests.
         socket?.destroy(
           Object.assign(new Error(`no response for ${Math.round(limitMs / 1000)} s`), { code: 'ETIMEDOUT' }),
@@ -61,7 +65,8 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       }
       try {
         const response = await send(request)
-        learnedMs.set(keyOf(request), 2 * (now() - oldestSince - mayWaitMs(request)))
+        const ms = 2 * (now() - oldestSince - mayWaitMs(request))
+        learned.set(keyOf(request), { ms, expiresAt: now() + ms })
         return response
       } finally {
         inFlight.splice(inFlight.indexOf(request), 1)
