@@ -40,6 +40,8 @@ function* suite({ seed: first, runs = 1000 }) {
     const options = { assigner: assigners[i % assigners.length], faults: i % 2 ? 'all' : 'joins', ms: 8000 }
     yield { ...randomScenario(seed, options), twice: i < 10 }
   }
+  for (const kind of [{ assigner: 'mixed' }, { assigner: 'changeover' }, { assigner: 'cooperative', statics: true }])
+    yield* seeds(first, 0.03 * runs).map(seed => randomScenario(seed, { ...kind, faults: 'all', ms: 8000 }))
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
 }
 

@@ -25,6 +25,8 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
     config.metadataMaxAge = Math.min(config.metadataMaxAge, 10_000)
   // Avoids the two bugs of stock kafkajs in rack-aware fetching that simulation/README.md lists.
   if (config.racks && hasStock) Object.assign(config, { metadataMaxAge: 3000, maxWait: 250 })
+  // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch that the handler leaves in a rebalance.
+  if (hasStock) config.autoResolve = false
   // The limit grows with the latency, because a partition may queue behind handlers that commit each record.
   if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
   const steps = []
