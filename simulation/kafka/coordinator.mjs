@@ -1,9 +1,10 @@
 // Extends `Group` with the coordinator's other work: offset commits, persistence in __consumer_offsets, and failover.
-import { Group, joinError, noBytes } from './group.mjs'
+import { Group, joinError } from './group.mjs'
 import { Offsets } from './offsets.mjs'
 import { errors } from './protocol.mjs'
 
 export class Coordinator extends Group {
+  /** True while a new coordinator reads the group from its log. It refuses most requests meanwhile: see requests.mjs. */
   loading = false
   saved = { generation: 0, protocol: null, leader: null, members: [] }
   constructor({ onCommit, ...more }) {
@@ -11,20 +12,9 @@ export class Coordinator extends Group {
     this.offsets = new Offsets(this.clock, onCommit)
   }
 
-  join(request, reply) {
-    if (this.loading) reply(joinError(errors.loadInProgress, request.memberId))
-    else super.join(request, reply)
-  }
-  sync(request, reply) {
-    if (this.loading) reply({ error: errors.loadInProgress, assignment: noBytes })
-    else super.sync(request, reply)
-  }
   /** As in Kafka, a coordinator that is still loading accepts every heartbeat. */
   heartbeat(request) {
     return this.loading ? 0 : super.heartbeat(request)
-  }
-  leave(member) {
-    return this.loading ? errors.loadInProgress : super.leave(member)
   }
   commit({ generation, memberId, instanceId, topics }) {
     const error = this.commitError(generation, memberId, instanceId)
@@ -36,7 +26,6 @@ export class Coordinator extends Group {
   }
 
   commitError(generation, memberId, instanceId) {
-    if (this.loading) return errors.loadInProgress
     if (generation < 0 && this.state === 'empty') return 0
     const error = this.memberError(memberId, instanceId)
     if (error) return error

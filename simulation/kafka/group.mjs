@@ -28,7 +28,7 @@ export class Group {
     Object.assign(this, { clock, random, log, initialDelay })
   }
 
-  /** Called when the group is written to the log. */
+  /** Writes the group to __consumer_offsets; `Coordinator` implements it. */
   save() {}
 
   after(ms, run) {
@@ -72,7 +72,6 @@ export class Group {
     const same = sameProtocols(member.protocols, protocols)
     if (this.state === 'completing' && same) return reply(this.joinResponse(member))
     if (this.state === 'stable' && memberId !== this.leader && same) return reply(this.joinResponse(member))
-    if (this.state === 'empty') return reply(joinError(errors.unknownMemberId, memberId))
     // As in Kafka, an earlier JoinGroup of this member that still waits never gets a response.
     Object.assign(member, settings, { joining: reply })
     this.rebalanceOrComplete(`${memberId} joins again`)
@@ -211,7 +210,7 @@ export class Group {
 
   sync({ generation, memberId, instanceId, assignments }, reply) {
     const fail = error => reply({ error, assignment: noBytes })
-    const error = this.state === 'empty' ? errors.unknownMemberId : this.memberError(memberId, instanceId)
+    const error = this.memberError(memberId, instanceId)
     if (error) return fail(error)
     if (generation !== this.generation) return fail(errors.illegalGeneration)
     if (this.state === 'preparing') return fail(errors.rebalanceInProgress)
@@ -242,7 +241,7 @@ export class Group {
   // ---- Heartbeat, LeaveGroup, expiry
 
   heartbeat({ generation, memberId, instanceId }) {
-    const error = this.state === 'empty' ? errors.unknownMemberId : this.memberError(memberId, instanceId)
+    const error = this.memberError(memberId, instanceId)
     if (error) return error
     if (generation !== this.generation) return errors.illegalGeneration
     this.renewSession(this.members.get(memberId))
@@ -272,10 +271,8 @@ export class Group {
       this.removePending(memberId, 'it left')
       return 0
     }
-    // An admin client can remove a static member by its instance id alone.
-    const id = memberId || this.staticMembers.get(instanceId)
-    const error = this.memberError(id, instanceId)
-    if (!error) this.evict(this.members.get(id), 'it left')
+    const error = this.memberError(memberId, instanceId)
+    if (!error) this.evict(this.members.get(memberId), 'it left')
     return error
   }
 

@@ -74,7 +74,8 @@ export const handlers = {
       respond(response)
     }
     const isUnknown = memberId && instanceId && !group.staticMembers.has(instanceId)
-    if (broker.groupError) joined(joinError(broker.groupError, memberId))
+    const error = coordinatorError(broker)
+    if (error) joined(joinError(error, memberId))
     else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
     // `unknownJoin` simulates brokers that treat unknown ids differently from Apache Kafka.
     else if (unknownJoin === 'accepts') group.join({ ...request, clientId, memberId: '' }, joined)
@@ -88,7 +89,8 @@ export const handlers = {
       log(`generation ${request.generation}: ${partitionsOf(response.assignment).join(' ')}`, response.error)
       respond(response)
     }
-    if (broker.groupError) synced({ error: broker.groupError, assignment: noBytes })
+    const error = coordinatorError(broker)
+    if (error) synced({ error, assignment: noBytes })
     else cluster.group.sync({ ...request, assignments }, synced)
   },
 
@@ -102,7 +104,7 @@ export const handlers = {
   LeaveGroup(request, { broker, cluster, log, respond }) {
     const error = coordinatorError(broker)
     const members = error ? [] : request.members.map(member => ({ ...member, error: cluster.group.leave(member) }))
-    log(members.map(m => m.memberId || m.instanceId).join(' '), error || members[0]?.error)
+    log(members.map(m => m.memberId).join(' '), error || members[0]?.error)
     respond({ error, members })
   },
 
@@ -117,7 +119,7 @@ export const handlers = {
   OffsetCommit(request, { broker, cluster, link, log, respond }) {
     const { clock, group, random, refusals } = cluster
     const existing = request.topics.filter(t => cluster.topics.has(t.topic))
-    const error = broker.groupError || refusals.commit || group.commit({ ...request, topics: existing })
+    const error = coordinatorError(broker) || refusals.commit || group.commit({ ...request, topics: existing })
     const offsets = request.topics.flatMap(t => t.partitions.map(p => `${t.topic}-${p.partition}@${p.offset}`))
     log(`generation ${request.generation}: ${offsets.join(' ')}`, error)
     const topics = mapPartitions(request.topics, (topic, { partition }) => ({
