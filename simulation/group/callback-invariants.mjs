@@ -49,7 +49,7 @@ export class CallbackInvariants {
     }
     if (what === 'lost') release()
     if (what === 'assigned' && config.seeksBack) for (const key of keys) member.seekBack(key)
-    await sleep(config.callbackMs ?? 1)
+    await sleep(config.callbackMs)
     if (what === 'revoked') release()
     member.callback = member.assigning = null
   }

@@ -7,7 +7,6 @@ const nameOf = ({ id, instanceId }) => instanceId ?? id
 export class GroupInvariants {
   /** By partition: how far it has been handled, by which member, and since when it has made no progress. */
   progress = new Map()
-  reportedStalls = new Set()
   stableAt = 0
   unstableAt = 0
   /** The last complete and balanced assignment. */
@@ -43,16 +42,10 @@ export class GroupInvariants {
       group.state === 'stable' &&
       clock.now > this.unstableAt + 5000 &&
       this.assignmentProblem() === null &&
+      group.members.size === live().length &&
       live().every(m => this.sim.inGroup(m))
     // After any fault, a late rebalance is legitimate.
-    if (
-      !member.instance ||
-      member.step.onStop === 'leave' ||
-      checker.hadFault ||
-      !isStable ||
-      group.members.size !== live().length
-    )
-      return null
+    if (!member.instance || member.step.onStop === 'leave' || checker.hadFault || !isStable) return null
     const { generation } = group
     const { steps } = this.sim
     const [owners, goneAt] = [this.owners(), clock.now]
@@ -111,20 +104,13 @@ export class GroupInvariants {
     // A rebalance may wait one session for each dead member, and two for one that died while joining.
     if (group.state !== 'stable') this.unstableAt = clock.now
     else this.stableAt = clock.now
-    if (
-      working().length > 0 &&
-      !this.reportedUnstable &&
-      clock.now - Math.max(this.stableAt, faultAt) > this.convergenceMs
-    ) {
-      this.reportedUnstable = true
+    if (working().length > 0 && clock.now - Math.max(this.stableAt, faultAt) > this.convergenceMs) {
       const absent = working().find(m => m.isStock && !this.sim.inGroup(m))
       checker.fail('group not stable', `the group is ${group.state} since ${this.stableAt}`, absent)
     }
     if (clock.now < faultAt + this.convergenceMs) this.generation = group.generation
-    else if (group.generation > this.generation + 8 && !this.reportedEndless) {
-      this.reportedEndless = true
+    else if (group.generation > this.generation + 8)
       checker.fail('endless rebalances', `${group.generation - this.generation} generations without a cause`)
-    }
     for (const partition of this.sim.cluster.partitions) this.checkProgress(partition, faultAt)
     this.checkStickiness()
   }
@@ -140,15 +126,13 @@ export class GroupInvariants {
       const by = checker.handled.get(key)?.at(-1)?.by
       if (known?.isKept && handled > known.handled && by === known.by) this.checkKeptStall(key, known)
       this.progress.set(key, { handled, by, since: clock.now, idleSince: clock.now, isKept: true })
-      this.reportedStalls.delete(key)
       return
     }
     // A partition that moves away and returns to the same member does not count as kept.
     known.isKept &&= known.by === undefined || group.loading || this.sim.owns(known.by, key)
     if ([...checker.running.values()].flat().some(run => run.member === known.by)) known.idleSince = clock.now
     const limit = config.maxStallMs ?? config.sessionTimeout + this.delay + 10_000 + config.slowMs
-    if (clock.now - Math.max(known.since, faultAt, this.unstableAt) <= limit || this.reportedStalls.has(key)) return
-    this.reportedStalls.add(key)
+    if (clock.now - Math.max(known.since, faultAt, this.unstableAt) <= limit) return
     const owner = group.all.find(m => partitionsOf(m.assignment).includes(key))
     const since = `since ${Math.round(known.since)}, last fault at ${Math.round(faultAt)}`
     checker.fail('partition stalls', `${key} at ${handled} of ${end} ${since}; owner ${owner?.id}`)
@@ -229,8 +213,8 @@ export class GroupInvariants {
       checker.fail('group not stable', `the group is ${group.state}`)
     else if (missing.length + surplus === 0 && this.assignmentProblem())
       checker.fail('wrong assignment', this.assignmentProblem())
-    for (const { key, missing, end, first, skipped } of checker.missing())
-      checker.fail(skipped ? 'lost' : 'not handled', `${key}: ${missing} of ${end} from ${first} on`)
+    for (const { key, end, first, skipped } of checker.missing())
+      checker.fail(skipped ? 'lost' : 'not handled', `${key}@${first}, of ${end} records`)
     for (const m of members)
       if (m.failed && !m.stopping) checker.fail('start failed', `${m.name}: ${m.failed.message}`, m)
     for (const m of live())

@@ -45,7 +45,8 @@ export class Member {
   }
 
   async start() {
-    const { config, consumer } = Object.assign(this, { consumer: this.create() })
+    this.consumer = this.create()
+    const { config, consumer } = this
     // Retry until the cluster is reachable, as a real service would.
     for (let ready = false; !ready; )
       try {
@@ -136,9 +137,9 @@ export class Member {
     }
     this.assignor = factories[name]({
       ...(config.callbacks && sim.callbacks.of(this)),
-      ...(this.rack && { rackId: this.rack }),
-      ...(this.instance && { groupInstanceId: this.instance }),
-      ...(this.step.onStop && { onStop: this.step.onStop }),
+      rackId: this.rack,
+      groupInstanceId: this.instance,
+      onStop: this.step.onStop,
       ...config.options,
     })
     return this.assignor
@@ -148,7 +149,7 @@ export class Member {
     const text = JSON.stringify(more, (key, value) => (key === 'stack' ? undefined : value))
     const line = `[${namespace}] ${message} ${text.length > 400 ? `${text.slice(0, 400)}…` : text}`
     this.log(`${{ 1: 'ERROR', 2: 'WARN', 4: 'INFO', 5: 'DEBUG' }[level]} ${line}`)
-    // The member now knows that it was evicted, so it has no more excuse for handling those partitions.
+    // The member now knows that it was evicted, so it must not handle those partitions any more.
     if (more.event === 'partitions-lost')
       this.mayBeEvictedUntil = Math.min(this.mayBeEvictedUntil, (this.lostAt = this.clock.now))
     this.sim.checker.logged(this, level === 1, line)
@@ -201,7 +202,7 @@ export class Member {
     const { cluster, group } = this.sim
     const partition = cluster.partitions.find(p => p.key === key)
     const offset = group.offsets.get(key) - 3
-    if (!this.ran || !partition || offset < (partition.start ?? 0)) return
+    if (!this.ran || !partition || offset < partition.start) return
     this.seek(partition, offset)
     this.sought.set(key, offset)
   }
@@ -290,17 +291,10 @@ export class Member {
   }
 
   kill() {
-    if (this.gone) return
     this.log('is killed')
     this.gone = this.killed = true
     this.process.kill()
     this.sim.network.processDied(this.process)
     this.sim.checker.killed(this)
-  }
-
-  freeze(ms) {
-    if (this.gone) return
-    this.log(`is frozen for ${Math.round(ms)} ms`)
-    this.process.freeze(ms)
   }
 }

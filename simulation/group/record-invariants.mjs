@@ -19,12 +19,12 @@ export class RecordInvariants {
     this.clock = sim.clock
   }
 
-  /** Records a violation. That of a stock kafkajs member gets a prefix, and does not fail the run. */
+  /** Records the first violation of each kind. That of a stock kafkajs member gets a prefix, and does not fail the run. */
   fail(kind, text, member = null) {
     const name = member?.isStock ? `stock kafkajs: ${kind}` : kind
+    if (this.violations.some(violation => violation.kind === name)) return
     this.sim.log(`VIOLATION ${name}: ${text}`)
-    if (this.violations.filter(v => v.kind === name).length < 20)
-      this.violations.push({ kind: name, text, at: this.clock.now })
+    this.violations.push({ kind: name, text, at: this.clock.now })
   }
 
   /** A handler starts a record, in a batch started at `batchAt`. Returns `done(succeeded)`, to be called at its end. */
@@ -154,19 +154,15 @@ export class RecordInvariants {
       if (line.includes(text)) this.fail('forbidden log line', line, member)
   }
 
-  /** The partitions of subscribed topics that have unhandled records. */
+  /** The partitions of subscribed topics that have unhandled records, each with the `first` such offset. */
   missing() {
     const list = []
-    for (const { topic, key, start = 0, end } of this.sim.cluster.partitions) {
+    for (const { topic, key, start, end } of this.sim.cluster.partitions) {
       if (!this.sim.readers(topic).length) continue
       const byOffset = this.handled.get(key) ?? []
-      let [first, missing] = [-1, 0]
-      for (let offset = start; offset < end; offset++)
-        if (!byOffset[offset]) {
-          if (first < 0) first = offset
-          missing++
-        }
-      if (missing) list.push({ key, first, missing, end, skipped: byOffset.length > first + 1 })
+      let first = start
+      while (first < end && byOffset[first]) first++
+      if (first < end) list.push({ key, first, end, skipped: byOffset.length > first + 1 })
     }
     return list
   }

@@ -5,7 +5,7 @@ import { Member } from './member.mjs'
 
 const maxMembers = 6
 const at = (list, index) => list[index % list.length]
-/** These steps are normal operation: they excuse no duplicate record and no logged error. */
+/** These steps are normal operation: after them no record may be handled twice, and no error logged. */
 export const nonFaults = ['start', 'stop', 'restart', 'pause', 'seek', 'describe']
 
 /** Starts a member. If another has the same instance id, the one that joins last fences the other. */
@@ -22,14 +22,25 @@ function startMember(sim, step) {
   }
 }
 
-function replace(sim, old, ms, as, onStarted) {
+/** Ends a member with `end(member)`. After `ms`, once it is gone, starts one with the same settings and instance id. */
+function replace(sim, { who, ms, as }, end) {
   const { clock } = sim
-  const next = () => {
-    if (!old.gone) return clock.at(clock.now + 100, null, 3, next)
+  const old = at(sim.live(), who)
+  if (!old) return
+  const onStarted = sim.groupInvariants.expectNoRebalance(old)
+  end(old)
+  const startNext = () => {
+    if (!old.gone) return clock.at(clock.now + 100, null, 3, startNext)
     steps.start(sim, { ...old.step, who: as })
     onStarted?.(sim.members.at(-1))
   }
-  clock.at(clock.now + ms, null, 3, next)
+  clock.at(clock.now + ms, null, 3, startNext)
+  return ms
+}
+
+function kill(sim, member) {
+  sim.checker.allowDuplicates(sim.config.sessionTimeout + 5000)
+  member.kill()
 }
 
 export const steps = {
@@ -39,15 +50,7 @@ export const steps = {
   stop(sim, { who }) {
     if (sim.live().length > 1) at(sim.live(), who).stop()
   },
-  /** Stops a member, and starts one with the same settings and instance id after `ms`. */
-  restart(sim, { who, ms, as }) {
-    const old = at(sim.live(), who)
-    if (!old) return
-    const onStarted = sim.groupInvariants.expectNoRebalance(old)
-    old.stop()
-    replace(sim, old, ms, as, onStarted)
-    return ms
-  },
+  restart: (sim, step) => replace(sim, step, member => member.stop()),
 
   // ---- Member faults
 
@@ -58,20 +61,9 @@ export const steps = {
     member.process.clockOffsetMs = by
   },
   kill(sim, { who }) {
-    if (sim.live().length < 2) return
-    sim.checker.allowDuplicates(sim.config.sessionTimeout + 5000)
-    at(sim.live(), who).kill()
+    if (sim.live().length > 1) kill(sim, at(sim.live(), who))
   },
-  /** Like `restart`, without a graceful shutdown. */
-  killAndRestart(sim, { who, ms, as }) {
-    const old = at(sim.live(), who)
-    if (!old) return
-    sim.checker.allowDuplicates(sim.config.sessionTimeout + 5000)
-    const onStarted = sim.groupInvariants.expectNoRebalance(old)
-    old.kill()
-    replace(sim, old, ms, as, onStarted)
-    return ms
-  },
+  killAndRestart: (sim, step) => replace(sim, step, member => kill(sim, member)),
   /** Starts a second process with the same instance id, which has to fence the first. */
   duplicateInstance(sim, { who, as }) {
     const old = at(sim.live(), who)
@@ -85,7 +77,8 @@ export const steps = {
     const { sessionTimeout } = sim.config
     if (ms > sessionTimeout * 0.3) sim.checker.allowDuplicates(ms + sessionTimeout + 5000)
     sim.mayBeEvicted(member, ms)
-    member.freeze(ms)
+    member.log(`is frozen for ${Math.round(ms)} ms`)
+    member.process.freeze(ms)
     return ms
   },
   throw(sim, { who }) {

@@ -64,6 +64,7 @@ export class Clock {
     })
   }
 
+  /** Takes the next event from the queue. Returns false if there is none up to the time `until`. */
   next(until) {
     const event = pop(this.heap)
     if (!event || event.time > until) {
@@ -76,18 +77,14 @@ export class Clock {
     else if (++this.eventsAtThisTime > 200_000) throw new Error('livelock: endless events without time advancing')
     // A handler that computes has moved the clock past the events that were due meanwhile.
     this.now = Math.max(this.now, event.time)
-    this.take(event)
-    drainMicrotasks()
-    return true
-  }
-
-  take(event) {
     const { process } = event
-    if (process && !process.admits(event)) return
+    if (process && !process.admits(event)) return true
     this.events++
     progress[0]++
     this.hash = mix(this.hash, event.time * 1000 + (process ? process.id : 0))
     this.dispatch(event, process)
+    drainMicrotasks()
+    return true
   }
 
   dispatch(event, process) {
@@ -110,6 +107,7 @@ export class Process {
     this.name = name
   }
 
+  /** Whether the event can run now. While the process is frozen or busy, the event waits in its backlog. */
   admits(event) {
     if (this.dead) return false
     if (clock.now < this.freeAt || this.backlog.length > 0) {

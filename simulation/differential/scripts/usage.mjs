@@ -176,11 +176,11 @@ export default {
     cluster: { partitions: 3, brokers: 3 },
     async run(sim) {
       sim.fill(1, { batches: 200, size: 900 })
-      let largest = 0
-      const eachBatch = ({ batch }) => sleep(100, (largest = Math.max(largest, batch.messages.length)))
+      const sizes = []
+      const eachBatch = ({ batch }) => sleep(100).then(() => sizes.push(batch.messages.length))
       await sim.start({ eachBatch }, { maxBytes: 10_000 })
       await sleep(20_000)
-      return { largest }
+      return { largest: Math.max(...sizes) }
     },
   },
   'a stop while commits fail logs a warning': {
@@ -251,7 +251,11 @@ export default {
     async run(sim) {
       sim.fill(1)
       const service = sim.service()
-      await service.start({ eachMessage: () => Promise.reject(new Error('bad record', service.consumer.seek(at(1)))) })
+      const eachMessage = async () => {
+        service.consumer.seek(at(1))
+        throw new Error('bad record')
+      }
+      await service.start({ eachMessage })
       await sleep(120_000)
       return { standstillMs: service.assignor.status?.().standstillMs ?? 0 }
     },
