@@ -13,8 +13,7 @@ const { values } = parseArgs({
     differential: { type: 'boolean' },
     script: { type: 'string' },
     scenario: { type: 'string' },
-    only: { type: 'string' },
-    seed: { type: 'string', default: '1' },
+    seed: { type: 'string' },
     runs: { type: 'string' },
     assigner: { type: 'string', default: 'cooperative' },
     faults: { type: 'string', default: 'all' },
@@ -22,17 +21,15 @@ const { values } = parseArgs({
     statics: { type: 'boolean' },
     set: { type: 'string', default: '{}' },
     jobs: { type: 'string', default: '2' },
-    seconds: { type: 'string', default: 'Infinity' },
     module: { type: 'string', default: fileURLToPath(new URL('..', import.meta.url)) },
     shrink: { type: 'string' },
     trace: { type: 'boolean' },
-    check: { type: 'boolean' },
     each: { type: 'boolean' },
   },
 })
 
 /** All saved scenarios and scripts, and random runs of both kinds. The first of these are checked for determinism. */
-function* suite({ seed: first, runs = 1000 }) {
+function* suite({ seed: first = 1, runs = 1000 }) {
   yield* savedFiles().flatMap(loadScenarios)
   yield* matchingScripts('.')
   const assigners = ['cooperative', 'cooperative', 'sticky', 'cooperative', 'cooperative', 'range', 'roundrobin']
@@ -45,9 +42,9 @@ function* suite({ seed: first, runs = 1000 }) {
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
 }
 
-function* selection({ scenario, only, script, differential, seed: first, runs = 1 }) {
-  if (scenario) return yield* loadScenarios(scenario).filter(({ seed }) => !only || seed === Number(only))
-  for (const seed of seeds(first, runs)) {
+function* selection({ scenario, script, differential, seed: first, runs = 1 }) {
+  if (scenario) return yield* loadScenarios(scenario).filter(({ seed }) => !first || seed === Number(first))
+  for (const seed of seeds(first ?? 1, runs)) {
     if (script) yield* matchingScripts(script, seed)
     else yield differential ? randomService(seed) : randomScenario(seed, values)
   }
@@ -55,7 +52,7 @@ function* selection({ scenario, only, script, differential, seed: first, runs = 
 
 function* tasks() {
   for (const task of values.suite ? suite(values) : selection(values))
-    yield { ...task, config: { ...task.config, ...JSON.parse(values.set) }, twice: task.twice || values.check }
+    yield { ...task, config: { ...task.config, ...JSON.parse(values.set) } }
 }
 
 if (values.trace || values.shrink) {
@@ -67,13 +64,13 @@ if (values.trace || values.shrink) {
 
 const summaries = {}
 const verdict = failed => (failed ? 'FAILED' : 'ok    ')
-let deadline = Date.now() + values.seconds * 1000
+let isInterrupted = false
 // Ctrl-C still prints the results so far.
-process.once('SIGINT', () => (deadline = 0))
+process.once('SIGINT', () => (isInterrupted = true))
 await runAll(tasks(), {
   module: values.module,
   jobs: Number(values.jobs),
-  shouldStop: () => Date.now() > deadline,
+  shouldStop: () => isInterrupted,
   onResult(task, result) {
     summaries[task.name] ??= new Summary()
     summaries[task.name].add(task, result)

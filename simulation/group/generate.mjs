@@ -49,22 +49,20 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
   }
   for (let i = random.int(1, 4); i > 0; i--)
     start(random.chance(0.5) ? random.between(0, 200) : random.between(0, 8000))
-  if (faults !== 'none') {
-    const gap = random.logUniform(300, 15_000)
-    const next = () => (random.chance(0.3) ? random.logUniform(1, 1000) : gap * random.between(0.2, 2))
-    for (let at = random.between(500, Math.min(12_000, config.durationMs / 3)); at < config.durationMs; at += next()) {
-      const kind = random.pick(kinds)
-      if (kind === 'start') start(at)
-      else if (['restart', 'killAndRestart', 'duplicateInstance'].includes(kind))
-        add(at, kind, { who: random.int(0, 99), ms: random.logUniform(1, 5000), as: count++ })
-      else if (kind === 'broker') {
-        const broker = random.int(1, config.brokers)
-        const loseMs = random.chance(0.3) ? random.logUniform(1, 1000) : 0
-        const how = random.pick([{ clean: true }, { clean: true }, {}, { silent: true }, { frozen: true }])
-        add(at, 'brokerStop', { broker, ...how, failOverMs: random.logUniform(300, 9000), loseMs })
-        add(at + random.logUniform(200, 30_000), 'brokerStart', { broker })
-      } else add(at, kind, details(kind, random, config))
-    }
+  const gap = random.logUniform(300, 15_000)
+  const next = () => (random.chance(0.3) ? random.logUniform(1, 1000) : gap * random.between(0.2, 2))
+  for (let at = random.between(500, Math.min(12_000, config.durationMs / 3)); at < config.durationMs; at += next()) {
+    const kind = random.pick(kinds)
+    if (kind === 'start') start(at)
+    else if (['restart', 'killAndRestart', 'duplicateInstance'].includes(kind))
+      add(at, kind, { who: random.int(0, 99), ms: random.logUniform(1, 5000), as: count++ })
+    else if (kind === 'broker') {
+      const broker = random.int(1, config.brokers)
+      const loseMs = random.chance(0.3) ? random.logUniform(1, 1000) : 0
+      const how = random.pick([{ clean: true }, { clean: true }, {}, { silent: true }, { frozen: true }])
+      add(at, 'brokerStop', { broker, ...how, failOverMs: random.logUniform(300, 9000), loseMs })
+      add(at + random.logUniform(200, 30_000), 'brokerStart', { broker })
+    } else add(at, kind, details(kind, random, config))
   }
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
   const name = `--assigner ${assigner} --faults ${faults}${ms ? ` --ms ${ms}` : ''}`
