@@ -65,7 +65,8 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
     } else add(at, kind, details(kind, random, config))
   }
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
-  const name = `--assigner ${assigner} --faults ${faults}${ms ? ` --ms ${ms}` : ''}`
+  // The name is the command line that reproduces the scenario, together with its seed.
+  const name = `--assigner ${assigner} --faults ${faults}${ms ? ` --ms ${ms}` : ''}${statics ? ' --statics' : ''}`
   return { name, seed, config, steps: inTime.sort((a, b) => a.at - b.at) }
 }
 
