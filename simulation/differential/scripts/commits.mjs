@@ -34,7 +34,31 @@ const commitsInOrder = meanwhile => ({
   expect: { committed: [2] },
 })
 
+/** A member is evicted and regains its partition while a handler works on it. Then that handler commits. */
+const commitsLate = meanwhile => ({
+  cluster: { partitions: 2 },
+  async run(sim) {
+    sim.send(1, 10)
+    const eachMessage = () => sim.now < 1000 && sleep(20_000).then(() => consumer.commitOffsets([at(1, 1)]))
+    const { consumer, name } = await sim.start({ eachMessage, autoCommit: false }, quick)
+    await sleep(1000)
+    sim.network.cuts.set(name, 10_000)
+    // As if another member had consumed the partition during the eviction.
+    sim.commit(1, 8)
+    await sleep(15_000)
+    meanwhile?.(sim)
+    await sleep(10_000)
+    return { committed: sim.committed[1] }
+  },
+  expect: { committed: 8 },
+})
+
 export default {
+  'a handler from before an eviction does not lower the offset': commitsLate(),
+  'a handler from before an eviction does not lower the offset during a revocation': commitsLate(sim =>
+    sim.start({ autoCommit: false }, quick),
+  ),
+
   'a commit does not go back when the coordinator is slow': commitsInOrder(),
   'a commit does not go back when the connection of a JoinGroup breaks': commitsInOrder(async (sim, service) => {
     // The second member is cut off during the next rebalance, so the first one's JoinGroup has to wait.

@@ -158,6 +158,26 @@ export default {
     expect: { ms: below(3000) },
   },
 
+  'disconnect() ends the connection attempts of a consumer that starts during an outage': {
+    stockFails: true,
+    async run(sim) {
+      const service = sim.service()
+      await service.subscribe()
+      sim.cluster.kill(sim.cluster.brokers[0])
+      await sleep(100)
+      service.consumer.run({ eachMessage: async () => {} })
+      await sleep(1000)
+      await service.consumer.disconnect()
+      await sleep(3000)
+      const { length } = service.requests
+      sim.cluster.start(1)
+      await sleep(60_000)
+      const open = [...sim.network.links].filter(({ socket }) => !socket.ended).length
+      return { requests: service.requests.length - length, open }
+    },
+    expect: { requests: 0, open: 0 },
+  },
+
   'a broker that is down for minutes causes no CRASH': {
     row: 'broker failures',
     async run(sim) {

@@ -96,6 +96,19 @@ export default {
     expect: { ms: below(3000) },
   },
 
+  'a partition that is taken over does not wait for the long poll of another': {
+    cluster: { partitions: 2 },
+    async run(sim) {
+      const start = () => sim.start({}, { ...quick, maxWaitTimeInMs: 20_000 })
+      const [first] = [await start(), await start()]
+      const [partition] = first.assigned
+      await first.consumer.disconnect()
+      sim.send(partition)
+      return { ms: await sim.until(() => sim.handled.length > 0) }
+    },
+    expect: { ms: below(2500) },
+  },
+
   'a static member that stops during a rebalance leaves, so that the others do not wait for it': {
     async run(sim) {
       const first = await sim.start({}, { assignor: { groupInstanceId: 'pod' } })
