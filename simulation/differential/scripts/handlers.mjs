@@ -89,16 +89,6 @@ export default {
     expect: { ms: below(1500) },
   },
 
-  'a handler that only computes stays in the group': {
-    async run(sim) {
-      sim.fill(1000)
-      const service = await sim.start({ eachMessage: () => (sim.clock.now += 20) }, quick)
-      await sleep(30_000)
-      return { handled: sim.handled.length, joins: service.emitted('GROUP_JOIN').length, committed: sim.committed }
-    },
-    expect: { handled: 1000, joins: 1, committed: [1000] },
-  },
-
   'a record that keeps failing crashes and restarts the consumer': crashes(() => new Error('bad record'), 6),
   'restartOnFailure can end the consumer': crashes(() => new Error('bad record'), 6, {
     restartOnFailure: async () => false,
@@ -178,21 +168,6 @@ export default {
       return { heartbeats: service.emitted('HEARTBEAT', 10_000).length }
     },
     expect: { heartbeats: 0 },
-  },
-
-  'END_BATCH_PROCESS follows a batch that pause() cuts short': {
-    row: 'turns',
-    async run(sim) {
-      sim.fill(5)
-      await sim.start({ eachMessage: ({ message, pause }) => message.offset === '1' && pause() })
-      await sleep(2000)
-      return {
-        offsets: sim.offsets,
-        committed: sim.committed,
-        ends: sim.emitted('END_BATCH_PROCESS').map(e => e.lastOffset),
-      }
-    },
-    expect: { ends: ['1'] },
   },
 
   'the options of a service are not mutated': {

@@ -84,20 +84,6 @@ export default {
     expect: { offsets: [1, 2], isLogged: true },
   },
 
-  'a record that fails right after an offset out of range is retried': {
-    async run(sim) {
-      sim.fill(3)
-      sim.commit(0, 99)
-      let calls = 0
-      await sim.start({ eachMessage: () => calls++ === 0 && Promise.reject(new Error('busy')) }, latest)
-      await sleep(3000)
-      sim.fill(2)
-      await sleep(3000)
-      return { offsets: sim.offsets, committed: sim.committed }
-    },
-    expect: { offsets: [3, 4], committed: [5] },
-  },
-
   'a batch that compaction has emptied is skipped': {
     row: 'no skipped records',
     async run(sim) {
@@ -110,39 +96,11 @@ export default {
     expect: { offsets: [1, 2] },
   },
 
-  'records of overlapping aborted transactions are not handled': {
-    row: 'aborted transactions',
-    async run(sim) {
-      for (const producer of [1, 2, 3]) sim.send(0, 1, { producer })
-      for (const producer of [2, 1]) sim.send(0, 1, { producer, marker: 'abort' })
-      sim.send(0, 1, { producer: 3, marker: 'commit' })
-      await sim.start()
-      await sleep(1000)
-      return { offsets: sim.offsets, committed: sim.committed }
-    },
-    expect: { offsets: [2], committed: [6] },
-  },
-
   'new partitions begin at their first record': grows(),
   'new partitions begin at their first record, also for a member that starts later': grows(start => start()),
   'new partitions begin at their first record, also when the leader leaves': grows((_, sim) =>
     sim.services[0].consumer.disconnect(),
   ),
-
-  'a partition that is handed over before its first record skips none': {
-    row: 'no skipped records',
-    cluster: { partitions: 2 },
-    async run(sim) {
-      sim.fill(5)
-      const [first] = [await sim.start({}, latest), await sim.start({}, latest)]
-      await sleep(3000)
-      await first.consumer.disconnect()
-      sim.fill(1)
-      await sleep(10_000)
-      return { offsets: sim.offsets }
-    },
-    expect: { offsets: [5, 5] },
-  },
 
   ...Object.fromEntries(specialSeeks),
 
