@@ -99,6 +99,8 @@ class GroupSimulation extends Simulation {
     ) {
       before = checker.records
       await clock.runUntil(clock.now + config.sessionTimeout + 10_000 + config.slowMs, () => this.converged)
+      // Members that repeat records without end would look like a backlog that shrinks.
+      if (checker.violations.some(({ kind }) => kind === 'handled twice')) break
     }
     groupInvariants.checkConverged()
     const { generation } = group
