@@ -46,7 +46,7 @@ export const notStarted: ConsumerStatus = {
 
 interface Watched {
   readonly membership: Membership
-  readonly loop: Pick<ConsumeLoop, 'obstacleOf' | 'handledAt'>
+  readonly loop: Pick<ConsumeLoop, 'obstacleOf' | 'handledAt' | 'longestSilenceMs'>
 }
 
 interface Standstill extends Obstacle {
@@ -91,21 +91,21 @@ export class Health {
       lastHandledAt: dateOf(loop.handledAt),
       standstillMs: longest ? now() - longest.since : 0,
       ready: membership.isActive && membership.lastRound !== null,
-      ...this.liveness(membership, longest),
+      ...this.liveness(this.run, longest),
     }
   }
 
-  private liveness(
-    { state, options, config }: Membership,
-    longest?: Standstill,
-  ): Pick<ConsumerStatus, 'healthy' | 'reason'> {
+  private liveness({ membership, loop }: Watched, longest?: Standstill): Pick<ConsumerStatus, 'healthy' | 'reason'> {
+    const { state, options, config } = membership
     if (this.failure) return { healthy: false, reason: describeError(this.failure) }
     if (state === 'stuck')
       return {
         healthy: false,
         reason: `no progress for ${options.maxPollIntervalMs} ms: the consumer has left the group`,
       }
-    // Still healthy: a restart does not bring a broker back, and a hanging handler makes the member `stuck` in time.
+    if (loop.longestSilenceMs > options.maxPollIntervalMs)
+      return { healthy: false, reason: `a handler has made no progress for ${seconds(loop.longestSilenceMs)}` }
+    // A standstill alone leaves the consumer healthy: a restart does not bring a broker back.
     return {
       healthy: true,
       reason: longest && now() - longest.since > config.sessionTimeout ? describe(longest) : state,

@@ -38,7 +38,9 @@ export interface AssignorOptions {
   /**
    * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A
    * handler makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns.
-   * Default: 300000, or `sessionTimeout` if that is longer.
+   *
+   * Default: 300000, or `sessionTimeout` if that is longer. With the default the member leaves only where stock kafkajs
+   * would have lost its membership too; otherwise `status()` just reports it as unhealthy.
    */
   readonly maxPollIntervalMs?: number | undefined
   /**
@@ -72,6 +74,7 @@ export const memberOptions = (
   instanceId: () => instanceIdOf(options),
   heartbeatIntervalMs: options.heartbeatIntervalMs ?? Math.min(1000, heartbeatInterval),
   maxPollIntervalMs: options.maxPollIntervalMs ?? Math.max(300_000, sessionTimeout),
+  isMaxPollIntervalSet: options.maxPollIntervalMs !== undefined,
   drainTimeoutMs: options.drainTimeoutMs ?? 500,
   rebalanceDelayMs: options.rebalanceDelayMs ?? 0,
   onStop: options.onStop ?? 'default',

@@ -35,6 +35,8 @@ export interface MemberOptions {
   instanceId(): string | null
   readonly heartbeatIntervalMs: number
   readonly maxPollIntervalMs: number
+  /** False if `maxPollIntervalMs` is the default. */
+  readonly isMaxPollIntervalSet: boolean
   readonly drainTimeoutMs: number
   readonly rebalanceDelayMs: number
   readonly onStop: 'default' | 'leave' | 'remain'

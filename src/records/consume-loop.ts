@@ -9,7 +9,7 @@ import { Positions } from './positions'
 import { Retries } from './retries'
 import { Seeks } from './seeks'
 import type { Service } from './service'
-import { PartitionState, RunState } from './state'
+import { PartitionState, RunState, type Turn } from './state'
 import { Workers } from './workers'
 
 /** Why a partition is not being read. */
@@ -107,13 +107,27 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   /**
-   * Whether a handler has made no progress for `maxPollIntervalMs`. After `stop()` the session timeout is a limit too,
-   * because the handler itself may be awaiting `stop()`.
+   * Whether the member has to leave its group, because a handler has made no progress for `maxPollIntervalMs`. After
+   * `stop()` the session timeout is a limit too, because the handler itself may be awaiting `stop()`.
    */
   isStuck(): boolean {
     const { options, config } = this.run.membership
-    const longest = Math.max(0, ...this.silences)
-    return longest > options.maxPollIntervalMs || Math.min(longest, now() - this.run.stoppedAt) > config.sessionTimeout
+    if (Math.min(this.longestSilenceMs, now() - this.run.stoppedAt) > config.sessionTimeout) return true
+    // A long job looks like a hang, and would be repeated for ever. So the default spares the jobs that stock kafkajs survives.
+    return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
+  }
+
+  /**
+   * Whether stock kafkajs would have lost its membership over the running handlers. It cannot rejoin while a handler runs,
+   * and it sends heartbeats only as long as the fetcher of some broker does not wait for a handler.
+   */
+  private wouldEvictStock(): boolean {
+    const { turns, membership, service } = this.run
+    const silent = [...turns.values()].filter(turn => silenceOf(turn) > membership.config.sessionTimeout)
+    if (silent.some(({ state, progressAt }) => state.partition.phase !== 'active' || progressAt < membership.syncedAt))
+      return true
+    const waitingForWorker = silent.length === service.concurrency ? this.withRecords : []
+    return this.coversAllBrokers([...silent.map(({ state }) => state), ...waitingForWorker])
   }
 
   isFailing(): boolean {
@@ -126,19 +140,25 @@ export class ConsumeLoop implements PartitionConsumer {
    * heartbeats. While a worker is idle, a handler has to be silent for a whole session.
    */
   hangsFor(ms: number): boolean {
-    const { silences, run } = this
+    const { run } = this
+    const silences = [...run.turns.values()].map(silenceOf)
     if (silences.length === 0 || Math.min(...silences, now() - run.handledAt) <= ms) return false
-    const waiting = [...run.partitions.values()].filter(({ buffer }) => !buffer.isEmpty)
-    if (new Set(waiting.map(state => this.fetcher.brokerOf(state))).size < run.membership.group.cluster.brokers.size)
-      return false
-    return run.idleWorkers === 0 || Math.max(...silences) > run.membership.config.sessionTimeout
+    if (!this.coversAllBrokers(this.withRecords)) return false
+    return run.idleWorkers === 0 || this.longestSilenceMs > run.membership.config.sessionTimeout
   }
 
-  /** For each running handler, the time since its last progress in ms. */
-  private get silences(): number[] {
-    return [...this.run.turns.values()].map(({ progressAt, pendingCommits }) =>
-      pendingCommits > 0 ? 0 : now() - progressAt,
-    )
+  private get withRecords(): PartitionState[] {
+    return [...this.run.partitions.values()].filter(({ buffer }) => !buffer.isEmpty)
+  }
+
+  private coversAllBrokers(states: readonly PartitionState[]): boolean {
+    const { brokers } = this.run.membership.group.cluster
+    return new Set(states.map(state => this.fetcher.brokerOf(state))).size >= brokers.size
+  }
+
+  /** The longest time for which a running handler has made no progress; 0 if none runs. */
+  get longestSilenceMs(): number {
+    return Math.max(0, ...[...this.run.turns.values()].map(silenceOf))
   }
 
   /** When a handler last finished a record; 0 if none has. */
@@ -174,3 +194,6 @@ export class ConsumeLoop implements PartitionConsumer {
     return hasRecords ? 'it waits for the handlers of other partitions (see partitionsConsumedConcurrently)' : null
   }
 }
+
+/** The time since a handler's last progress, in ms. One that waits for its commit is not to blame. */
+const silenceOf = ({ progressAt, pendingCommits }: Turn): number => (pendingCommits > 0 ? 0 : now() - progressAt)

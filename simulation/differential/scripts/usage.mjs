@@ -1,6 +1,6 @@
 // Usage patterns of real services that work with stock kafkajs, and that prefetching could easily break.
 import { errors } from '../../kafka/protocol.mjs'
-import { at, atLeast, atMost, below, quick, sleep, topic } from '../helpers.mjs'
+import { at, atLeast, atMost, below, forever, quick, sleep, topic } from '../helpers.mjs'
 
 const warningCount = ({ lines }) => lines.filter(({ label }) => label !== 'INFO').length
 function countBytes({ consumer }) {
@@ -42,6 +42,21 @@ const silentJob = (brokers, options) => ({
   expect: { offsets: [0, 1] },
 })
 
+/** The handler of partition 0 never returns. A second member joins after `secondJoinsMs`, if that is set. */
+const hangs = ({ brokers, partitions, concurrency = 1, secondJoinsMs, assignor }, expect) => ({
+  cluster: { brokers, partitions },
+  async run(sim) {
+    sim.stream(1000)
+    const eachMessage = ({ partition }) => partition === 0 && forever()
+    const service = await sim.start({ eachMessage, partitionsConsumedConcurrently: concurrency }, { assignor })
+    if (secondJoinsMs) setTimeout(() => sim.start({}), secondJoinsMs)
+    await sleep(320_000)
+    const isMember = sim.group.members.has(service.emitted('GROUP_JOIN')[0].memberId)
+    return { isMember, isHealthy: service.assignor.status?.().healthy ?? false }
+  },
+  expect: { isHealthy: false, ...expect },
+})
+
 const computes = ms => ({
   async run(sim) {
     sim.fill(8)
@@ -80,9 +95,29 @@ export default {
     expect: { ms: atMost(1.1), bytes: atMost(1.5) },
   },
   'a job without heartbeat() within a long sessionTimeout is handled once': silentJob(1, { sessionTimeout: 900_000 }),
-  'a job without heartbeat() within maxPollIntervalMs is handled once': silentJob(3, {
-    assignor: { maxPollIntervalMs: 400_000 },
-  }),
+  'a job without heartbeat() within maxPollIntervalMs is handled once': {
+    ...silentJob(1, { assignor: { maxPollIntervalMs: 400_000 } }),
+    row: 'heartbeats',
+    expect: { offsets: [0, 1], committed: [2] },
+  },
+  'a job of six minutes without heartbeat() is handled once beside idle brokers': silentJob(3),
+  'a handler that hangs beside idle brokers keeps the membership': hangs({ brokers: 3 }, { isMember: true }),
+  'a handler that hangs beside idle brokers loses the membership if maxPollIntervalMs is set': {
+    ...hangs({ brokers: 3, assignor: { maxPollIntervalMs: 300_000 } }, { isMember: false }),
+    row: 'heartbeats',
+  },
+  'a handler that hangs through a rebalance loses the membership': hangs(
+    { brokers: 3, partitions: 2, secondJoinsMs: 10_000 },
+    { isMember: false },
+  ),
+  'a handler that hangs at the only broker loses the membership, although other workers go on': hangs(
+    { brokers: 1, partitions: 2, concurrency: 2 },
+    { isMember: false },
+  ),
+  'a handler that hangs while records of all brokers wait loses the membership': hangs(
+    { brokers: 3, partitions: 3 },
+    { isMember: false },
+  ),
   'HEARTBEAT goes on during a job beside idle brokers': {
     cluster: { brokers: 3 },
     async run(sim) {
