@@ -28,7 +28,9 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
     eachBatch: runner.eachBatch ? payload => runner.eachBatch!(payload) : undefined,
     events,
     fromBeginning: topic => Boolean(group.topicConfigurations[topic]?.fromBeginning),
-    isPaused: ({ topic, id }) => group.subscriptionState.isPaused(topic, id),
+    // Without a handler, kafkajs joins the group and commits its seeks, but consumes nothing.
+    isPaused: ({ topic, id }) =>
+      !(runner.eachMessage || runner.eachBatch) || group.subscriptionState.isPaused(topic, id),
     pause({ topic, id }) {
       group.pause([{ topic, partitions: [id] }])
       return () => group.resume([{ topic, partitions: [id] }])

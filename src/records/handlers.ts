@@ -75,7 +75,7 @@ export class HandlerTurn implements Turn {
     const { state, run, commits, heartbeat, pause } = this
     const afterLast = BigInt(batch.messages.at(-1)!.offset) + 1n
     this.callEndOffset = rest.nextOffset
-    await run.service.eachBatch?.({
+    await run.service.eachBatch!({
       batch,
       heartbeat,
       pause,

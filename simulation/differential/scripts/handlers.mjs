@@ -47,6 +47,19 @@ export default {
     sim.commit(0, 1)
   }),
 
+  'run() without a handler commits nothing': {
+    async run(sim) {
+      sim.fill(5)
+      const service = sim.service()
+      await service.subscribe()
+      await service.consumer.run()
+      await sleep(1000)
+      await service.consumer.disconnect()
+      return { committed: sim.committed }
+    },
+    expect: { committed: [-1] },
+  },
+
   'a job of an hour that calls heartbeat() is handled once': {
     async run(sim) {
       sim.send()
