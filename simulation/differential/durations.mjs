@@ -27,8 +27,10 @@ const withNoise = ({ cluster }, ms) => 1.1 * ms + 8 * cluster.latency + 30
 function rowOf(plan, phase, stock, ours) {
   const { minBytes, maxWaitTimeInMs } = plan.consumer
   const isIdleAtMost = moreMs => ours.idleMs <= withNoise(plan, stock.idleMs + moreMs)
-  // The package opens three connections of its own, each in two round trips.
-  if (phase === 'start') return ours.ms <= stock.ms + 1.1 * 12 * plan.cluster.latency + 5 ? 'start' : undefined
+  // The package opens three connections of its own, each in two round trips. Looking up the log ends takes four more.
+  const roundTrips = plan.fromBeginning ? 6 : 10
+  if (phase === 'start')
+    return ours.ms <= stock.ms + 1.1 * 2 * roundTrips * plan.cluster.latency + 5 ? 'start' : undefined
   // A handler with a fixed cost per call must not get a backlog in smaller batches.
   if (phase === 'backlog' && plan.handler === 'bulk' && ours.calls > stock.calls + 1) return undefined
   // Workers were as busy as stock's, but took the partitions in another order.

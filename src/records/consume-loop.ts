@@ -2,7 +2,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { describeError } from '../errors'
 import type { Membership, PartitionConsumer } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import { now } from '../timing'
+import { now, within } from '../timing'
 import { Commits } from './commits'
 import { Fetcher } from './fetcher'
 import { Positions } from './positions'
@@ -11,6 +11,9 @@ import { Seeks } from './seeks'
 import type { Service } from './service'
 import { PartitionState, RunState, type Turn } from './state'
 import { Workers } from './workers'
+
+/** The longest that `run()` waits for the start offsets. Lookups that take longer or fail go on in the background. */
+const startOffsetsMs = 1000
 
 /** Why a partition is not being read. */
 export interface Obstacle {
@@ -50,6 +53,19 @@ export class ConsumeLoop implements PartitionConsumer {
     this.workers = new Workers(this.run, this.commits, this.seeks, this.retries)
   }
 
+  /**
+   * Fixes where "the end of the log" is before `run()` resolves, so that a record produced after that is not skipped. It
+   * takes two passes: one for the committed offsets, and one for the log ends of partitions without any.
+   */
+  async findStartOffsets(): Promise<void> {
+    const { positions, run } = this
+    if ([...run.partitions.values()].every(({ topic }) => run.service.fromBeginning(topic))) return
+    await within(
+      positions.update().then(() => positions.update()),
+      startOffsetsMs,
+    )
+  }
+
   start(): void {
     this.run.isRunning = true
     this.wake()
@@ -70,7 +86,7 @@ export class ConsumeLoop implements PartitionConsumer {
   private update(): void {
     this.run.membership.group.cluster.refreshIfOld()
     this.seeks.update()
-    this.positions.update()
+    void this.positions.update()
     this.workers.update()
     this.fetcher.update()
   }

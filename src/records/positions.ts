@@ -24,19 +24,24 @@ export class Positions {
     private readonly retries: Retries,
   ) {}
 
-  /** Sends the lookups that are due, one request to each broker. Paused partitions are looked up too. */
-  update(): void {
+  /**
+   * Sends the lookups that are due, one request to each broker. Paused partitions are looked up too. Resolves when these
+   * requests have ended, and never rejects.
+   */
+  async update(): Promise<void> {
     const { cluster } = this.run.membership.group
     const due = [...this.run.partitions.values()].filter(
       ({ lookup, partition, retryAt }) => lookup && partition.phase === 'active' && this.run.isDueOrWake(retryAt),
     )
     const targetOf = ({ lookup, topic, partition }: PartitionState) =>
       lookup === 'committed' ? 'coordinator' : cluster.leaderOf(topic, partition.id)?.nodeId
+    const lookups: Promise<void>[] = []
     for (const [target, all] of groupBy(due, targetOf)) {
       const states = all.filter(state => this.inFlight.get(state) !== target)
       if (target === undefined) void cluster.refresh()
-      else if (states.length > 0) void this.lookUp(target, states)
+      else if (states.length > 0) lookups.push(this.lookUp(target, states))
     }
+    await Promise.all(lookups)
   }
 
   private async lookUp(target: number | 'coordinator', states: readonly PartitionState[]): Promise<void> {

@@ -144,6 +144,19 @@ export default {
     expect: { offsets: [5, 5] },
   },
 
+  'records that are produced as soon as run() has resolved are not skipped': {
+    row: 'no skipped records',
+    cluster: { brokers: 3, partitions: 3, latency: 10 },
+    async run(sim) {
+      sim.fill(5)
+      await sim.start({}, latest)
+      sim.fill(1)
+      await sleep(3000)
+      return { offsets: sim.offsets }
+    },
+    expect: { offsets: [5, 5, 5] },
+  },
+
   ...Object.fromEntries(specialSeeks),
 
   'seek() at GROUP_JOIN repeats no long job': seeksAtJoin({ queryMs: 0, handlerMs: 3000, records: 3 }),
