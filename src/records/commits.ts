@@ -55,14 +55,19 @@ export class Commits {
   }
 
   /**
-   * With `autoCommit`, commits all resolved offsets. Unless urgent, they wait for the OffsetCommit in flight and go
+   * With `autoCommit`, commits the resolved offsets. Unless urgent, they wait for the OffsetCommit in flight and go
    * together.
    */
   autoCommit(isUrgent = false): void {
-    if (!this.run.service.autoCommit) return
+    const { service, turns } = this.run
+    if (!service.autoCommit) return
     this.lastCommitAt = now()
-    for (const state of this.dirty) if (state.position !== this.sentOffset(state)) this.addPosition(state)
-    this.dirty.clear()
+    for (const state of this.dirty) {
+      // A running `eachBatch` may have resolved records that it has yet to write.
+      if (!service.eachMessage && turns.has(state.name)) continue
+      this.dirty.delete(state)
+      if (state.position !== this.sentOffset(state)) this.addPosition(state)
+    }
     if (isUrgent || this.queue.isIdle) this.queue.send()
   }
 

@@ -1,6 +1,6 @@
 // Automatic, manual and transactional commits.
 import { errors } from '../../kafka/protocol.mjs'
-import { at, below, outcome, quick, sleep } from '../helpers.mjs'
+import { at, below, forever, outcome, quick, sleep } from '../helpers.mjs'
 
 const commitsWith = argument => ({
   async run(sim) {
@@ -32,6 +32,25 @@ const commitsInOrder = meanwhile => ({
     return { committed: sim.committed }
   },
   expect: { committed: [2] },
+})
+
+/** An eachBatch resolves its records and then writes them. `disturb` comes during the write, and then a kill. */
+const isKilledInWrite = disturb => ({
+  cluster: { partitions: 2 },
+  async run(sim) {
+    sim.send(0, 100)
+    const eachBatch = async ({ batch, resolveOffset }) => {
+      resolveOffset(batch.lastOffset())
+      await forever()
+    }
+    const service = await sim.start({ eachBatch })
+    await sleep(1000)
+    disturb(service, sim)
+    await sleep(10_000)
+    service.process.kill()
+    return { committed: sim.committed[0] }
+  },
+  expect: { committed: -1 },
 })
 
 export default {
@@ -174,4 +193,7 @@ export default {
     },
     expect: { committed: [3] },
   },
+
+  'a stop does not commit what a running eachBatch has resolved': isKilledInWrite(({ consumer }) => consumer.stop()),
+  'a hand-over does not commit what a running eachBatch has resolved': isKilledInWrite((_, sim) => sim.start()),
 }
