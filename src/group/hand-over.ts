@@ -1,5 +1,5 @@
 import { now } from '../timing'
-import type { Membership, PartitionConsumer } from './membership'
+import type { MemberListener, Membership, PartitionConsumer } from './membership'
 import { listOf, type Partition } from './partitions'
 import type { PartitionsCallbackName } from './reporter'
 
@@ -8,6 +8,7 @@ export class HandOver {
   constructor(
     private readonly membership: Membership,
     private readonly consumer: PartitionConsumer,
+    private readonly listener: MemberListener,
   ) {}
 
   /** New partitions become active when `onPartitionsAssigned` has returned. The group does not wait for that. */
@@ -39,6 +40,7 @@ export class HandOver {
   }
 
   private async release(partitions: readonly Partition[]): Promise<void> {
+    this.listener.releasing(partitions)
     await this.consumer.flush(partitions)
     await this.announceEnd('onPartitionsRevoked', partitions)
     // The callback may have committed without waiting for the response.

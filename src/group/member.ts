@@ -44,7 +44,7 @@ export class Member {
     private readonly listener: MemberListener,
   ) {
     this.topicWatch = new TopicWatch(membership.group, reason => membership.rejoin(reason))
-    this.handOver = new HandOver(membership, consumer)
+    this.handOver = new HandOver(membership, consumer, listener)
     this.probe = new ProtocolProbe(membership)
     this.rounds = new Rounds(membership, this.handOver, this.topicWatch, listener)
     this.heartbeats = new Heartbeats(membership, {

@@ -64,6 +64,8 @@ export interface MemberListener {
   joining(reason: string): void
   /** A round has ended. `assignedTopics` may name some that this member does not subscribe. */
   joined(round: Round, assignedTopics: readonly string[]): void
+  /** Revoked partitions are about to be released. The release waits for commits that are made in this call. */
+  releasing(partitions: readonly Partition[]): void
   /** The coordinator has acknowledged a heartbeat. */
   heartbeat(): void
   /** Called with a fatal error, which ends the membership. */

@@ -30,19 +30,21 @@ export class Events implements RecordEvents {
     return this.runner.instrumentationEmitter.emitter.listenerCount(`consumer.${event}`) > 0
   }
 
-  rebalancing(reason: string): void {
+  rejoining(reason: string): void {
     const fields = { ...this.member, error: reason }
     if (reason.includes('UNKNOWN_MEMBER_ID'))
       this.runner.logger.error('The coordinator is not aware of this member, re-joining the group', fields)
     else this.runner.logger.warn('The group is rebalancing, re-joining', fields)
+  }
+
+  rebalancing(): void {
     this.emit('rebalancing', this.member)
   }
 
-  groupJoin({ memberId, leaderId, protocol: groupProtocol, durationMs: duration }: Round): void {
+  groupJoin(round: Round, assigned: readonly Partition[]): void {
+    const { memberId, leaderId, protocol: groupProtocol, durationMs: duration } = round
     const { groupId, logger } = this.runner.consumerGroup
-    const memberAssignment = Object.fromEntries(
-      listOf(this.group.partitions.assigned).map(({ topic, partitions }) => [topic, partitions]),
-    )
+    const memberAssignment = Object.fromEntries(listOf(assigned).map(({ topic, partitions }) => [topic, partitions]))
     const payload = {
       groupId,
       memberId,

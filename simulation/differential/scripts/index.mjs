@@ -3,6 +3,7 @@ import commits from './commits.mjs'
 import failures from './failures.mjs'
 import group from './group.mjs'
 import handlers from './handlers.mjs'
+import listeners from './listeners.mjs'
 import positions from './positions.mjs'
 import speed from './speed.mjs'
 import usage from './usage.mjs'
@@ -14,4 +15,14 @@ import usage from './usage.mjs'
  * - `expect`: for a measurement, its value or a predicate `(ours, stock) => boolean`. All others must equal stock's.
  * - Stock must show the expected values too, unless `row` names a row of docs/differences.md, or `stockFails` marks a kafkajs bug.
  */
-export const scripts = { ...speed, ...handlers, ...usage, ...positions, ...commits, ...group, ...failures, ...brokers }
+export const scripts = {
+  ...speed,
+  ...handlers,
+  ...listeners,
+  ...usage,
+  ...positions,
+  ...commits,
+  ...group,
+  ...failures,
+  ...brokers,
+}

@@ -1,0 +1,62 @@
+// Listeners of REBALANCING and GROUP_JOIN that rely on when stock kafkajs emits these events.
+import { at, range, sleep, topic } from '../helpers.mjs'
+
+/** Under traffic, three members join one after another. `setUp(service)` adds listeners and returns the options of `run()`. */
+const rebalances = (setUp, assigner) => ({
+  assigner,
+  cluster: { partitions: 6 },
+  async run(sim) {
+    const end = sim.stream(20)
+    for (const _ of range(3)) {
+      const service = sim.service()
+      await service.start(setUp(service))
+      await sleep(12_300)
+    }
+    end()
+    await sleep(10_000)
+    const { duplicates, sent, handled } = sim
+    return { duplicates, lost: sent - handled.length + duplicates, crashes: sim.emitted('CRASH').length }
+  },
+  expect: { duplicates: 0, lost: 0, crashes: 0 },
+})
+
+/** Commits every five seconds, and at REBALANCING. */
+function commitsAtRebalancing(service) {
+  const done = new Map()
+  const commit = () => {
+    service.consumer.commitOffsets([...done].map(([partition, offset]) => at(offset, partition))).catch(() => {})
+    done.clear()
+  }
+  setInterval(commit, 5000)
+  service.on('REBALANCING', commit)
+  const eachMessage = async ({ partition, message }) => {
+    await sleep(100)
+    done.set(partition, Number(message.offset) + 1)
+  }
+  return { eachMessage, autoCommit: false, partitionsConsumedConcurrently: 6 }
+}
+
+export default {
+  'a handler that returns early between REBALANCING and GROUP_JOIN loses nothing': rebalances(service => {
+    let isRebalancing = false
+    service.on('REBALANCING', () => (isRebalancing = true)).on('GROUP_JOIN', () => (isRebalancing = false))
+    return {
+      async eachBatch({ batch: { partition, messages } }) {
+        if (!isRebalancing) for (const { offset } of messages) service.sim.handled.push({ partition, offset })
+      },
+    }
+  }),
+
+  'state that is rebuilt at GROUP_JOIN is there for every running handler': rebalances(service => {
+    let assigned = []
+    service.on('GROUP_JOIN', ({ memberAssignment }) => (assigned = memberAssignment[topic] ?? []))
+    const eachMessage = async ({ partition }) => {
+      await sleep(100)
+      if (!assigned.includes(partition)) throw new TypeError(`no state for partition ${partition}`)
+    }
+    return { eachMessage, partitionsConsumedConcurrently: 6 }
+  }),
+
+  'a commit at REBALANCING prevents duplicates': rebalances(commitsAtRebalancing),
+  'a commit at REBALANCING prevents duplicates in an eager group': rebalances(commitsAtRebalancing, 'stickyAssignor'),
+}
