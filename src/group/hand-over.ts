@@ -27,6 +27,7 @@ export class HandOver {
     const { membership, consumer } = this
     const { partitions } = membership.group
     if (!isCooperative && membership.isActive) partitions.revokeAll()
+    membership.revokedAllAt = isCooperative ? Number.POSITIVE_INFINITY : now()
     const deadline = isCooperative ? now() + membership.options.drainTimeoutMs : Number.POSITIVE_INFINITY
     while (membership.isActive && partitions.draining.length > 0) {
       const { draining } = partitions

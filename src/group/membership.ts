@@ -92,6 +92,8 @@ export class Membership {
   syncedAt = 0
   /** When a heartbeat or a round last showed that the group is stable. */
   stableAt = 0
+  /** When an eager rebalance has revoked all partitions; infinite if the last round was cooperative. `HandOver` sets it. */
+  revokedAllAt = Number.POSITIVE_INFINITY
   /** The membership was lost after the last round. */
   wasLost = false
   /** Notified whenever something happens that the member may wait for. */

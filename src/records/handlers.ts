@@ -11,7 +11,7 @@ import type { PartitionState, RunState, Turn } from './state'
 const turnMs = 100
 /** The loop yields at this interval, because a CPU-bound handler would else block heartbeats and fetches. */
 const yieldMs = 5
-/** Without `autoCommit`, the time that the handler of a revoked partition gets to commit before `heartbeat()` rejects. */
+/** The time that the handler of a revoked partition gets to finish or to commit its work, before `heartbeat()` rejects. */
 const graceMs = 3000
 
 /** Calls the service's handler during one turn, with the payloads of kafkajs. */
@@ -136,10 +136,14 @@ export class HandlerTurn implements Turn {
     throw this.run.service.rebalanceError()
   }
 
-  /** A revocation interrupts only a handler that resolves offsets: any other would lose all its work. */
+  /**
+   * A revocation interrupts a handler that resolves offsets. Any other would lose all its work, so it is interrupted only
+   * by an eager rebalance, in which the whole group waits for it.
+   */
   private shouldInterrupt(): boolean {
     const { partition, position } = this.state
-    if (partition.phase !== 'draining' || !this.hasResolved) return partition.phase === 'gone'
+    if (partition.phase !== 'draining') return partition.phase === 'gone'
+    if (!this.hasResolved) return now() - this.run.membership.revokedAllAt >= graceMs
     this.revokedAt ??= now()
     return (
       this.run.service.autoCommit ||

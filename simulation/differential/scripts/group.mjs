@@ -205,4 +205,19 @@ export default {
       return { offsets: sim.offsets, events: service.events.map(({ type }) => type) }
     },
   },
+
+  'a long job that calls heartbeat() does not hold up an eager rebalance': {
+    assigner: 'stickyAssignor',
+    cluster: { partitions: 2 },
+    async run(sim) {
+      sim.send()
+      const eachMessage = async ({ heartbeat }) => {
+        for (const _ of range(120)) await sleep(1000).then(heartbeat)
+      }
+      await sim.start({ eachMessage })
+      await sleep(5000)
+      return { ms: await sim.time(sim.start({ eachMessage })) }
+    },
+    expect: { ms: below(5000) },
+  },
 }
