@@ -1,6 +1,6 @@
 // Connections that break or time out, and authentication and authorization errors.
 import { errors } from '../../kafka/protocol.mjs'
-import { below, quick, range, sleep } from '../helpers.mjs'
+import { atLeast, below, quick, range, sleep } from '../helpers.mjs'
 
 const withPassword = () => ({
   ...quick,
@@ -63,10 +63,33 @@ const refuses = (subject, what, error, reason) => ({
   },
 })
 
+/** For five minutes under traffic, the broker delays each response by `delayOf()` ms. */
+const respondsLate = delayOf => ({
+  cluster: { partitions: 4 },
+  async run(sim) {
+    const service = await sim.start()
+    sim.stream(100)
+    await sleep(5000)
+    service.onRequest = (_, link) => {
+      const ms = delayOf()
+      const respond = Object.getPrototypeOf(link).respond.bind(link)
+      link.respond = bytes => sim.clock.at(sim.now + ms, null, link.id, () => respond(bytes))
+    }
+    await sleep(300_000)
+    return { handled: sim.handled.length, duplicates: sim.duplicates, joins: sim.emitted('GROUP_JOIN').length }
+  },
+  expect: { handled: atLeast(0.95), duplicates: 0, joins: 1 },
+})
+
 export default {
   'a firewall silently drops the connection for fetches': blackholes('Fetch'),
   'a firewall silently drops the connection for heartbeats': blackholes('Heartbeat'),
   'a firewall silently drops the connection for commits': blackholes('OffsetCommit'),
+
+  'a broker that takes 7 s for every response is still consumed': respondsLate(() => 7000),
+  'a broker that takes 8 s for half of its responses is still consumed': respondsLate(() =>
+    Math.random() < 0.5 ? 8000 : 0,
+  ),
 
   'a dropped connection is replaced in time although the event loop was blocked a minute ago': {
     row: 'broker failures',

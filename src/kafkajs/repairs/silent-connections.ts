@@ -8,17 +8,36 @@ const silenceMs = 5000
  * (offsets.commit.timeout.ms), because a commit from a closed connection is still stored and may overwrite a newer one.
  */
 const commitMs = 6000
+/** How long a longer timeout lasts. Its cause may have been a single pause, and a dead connection would go unnoticed for long. */
+const rememberMs = 30_000
+
+/** The longer timeouts that a slow broker gets, by the API that was slow. The longest applies to all its requests. */
+class LearnedTimeouts {
+  private readonly byApi = new Map<string, { ms: number; expiresAt: number; isGuess: boolean }>()
+
+  longestAt(time: number): number {
+    return Math.max(0, ...[...this.byApi.values()].map(({ ms, expiresAt }) => (time < expiresAt ? ms : 0)))
+  }
+
+  /** The connection may have been dead, so the doubled timeout is a guess that the next response of this API replaces. */
+  timedOut(apiName: string, afterMs: number): void {
+    this.byApi.set(apiName, { ms: 2 * afterMs, expiresAt: now() + rememberMs, isGuess: true })
+  }
+
+  /** A quick response does not undo a late one: a broker may be slow for only some of its requests. */
+  responded(apiName: string, afterMs: number, usualMs: number): void {
+    if (2 * afterMs > usualMs || this.byApi.get(apiName)?.isGuess)
+      this.byApi.set(apiName, { ms: 2 * afterMs, expiresAt: now() + rememberMs, isGuess: false })
+  }
+}
 
 /**
  * kafkajs' bug: a connection that has died without being closed counts as open for ever. Each request on it waits for
  * `requestTimeout`, and so does the next one. Here each connection is closed when its oldest request gets no bytes in time.
  */
 export function closeSilentConnections(sessionMs: () => number): (connection: KafkaJSConnection) => void {
-  /**
-   * Longer timeouts by broker and API, so that a slow broker gets its time. One that was learned from a late response expires:
-   * the cause may have been a single pause, and a dead connection would go unnoticed for long.
-   */
-  const learned = new Map<string, { ms: number; expiresAt: number }>()
+  const byBroker = new Map<string, LearnedTimeouts>()
+  const usualMs = () => Math.min(silenceMs, sessionMs() / 3 || silenceMs)
 
   return connection => {
     const send = connection.send.bind(connection)
@@ -26,7 +45,8 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
     const inFlight: ProtocolRequest[] = []
     let timer: NodeJS.Timeout | undefined
     let oldestSince = 0
-    const keyOf = ({ request }: ProtocolRequest) => `${connection.broker} ${request.apiName}`
+    const learned = byBroker.get(connection.broker) ?? new LearnedTimeouts()
+    byBroker.set(connection.broker, learned)
     const hasCommit = () => inFlight.some(({ request }) => request.apiName === 'OffsetCommit')
 
     const watchOldest = (silentSince = now()) => {
@@ -36,9 +56,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       if (!oldest) return
       const { socket } = connection
       const bytesRead = socket?.bytesRead
-      const usualMs = hasCommit() ? commitMs : Math.min(silenceMs, sessionMs() / 3 || silenceMs)
-      const longer = learned.get(keyOf(oldest))
-      const limitMs = Math.max(usualMs, longer && oldestSince < longer.expiresAt ? longer.ms : 0)
+      const limitMs = Math.max(hasCommit() ? commitMs : usualMs(), learned.longestAt(oldestSince))
       const dueAt = silentSince + limitMs + mayWaitMs(oldest)
       const check = () => {
         if (timer !== mine) return
@@ -47,7 +65,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
         if (socket?.bytesRead !== bytesRead || wasThrottled || now() - dueAt > limitMs / 4) return watchOldest()
         // A commit was sent after this timer had started, so the longer timeout applies.
         if (limitMs < commitMs && hasCommit()) return watchOldest(silentSince)
-        learned.set(keyOf(oldest), { ms: 2 * limitMs, expiresAt: Number.POSITIVE_INFINITY })
+        learned.timedOut(oldest.request.apiName, limitMs)
         // kafkajs logs this as an error of the socket, and rejects the requests.
         socket?.destroy(
           Object.assign(new Error(`no response for ${Math.round(limitMs / 1000)} s`), { code: 'ETIMEDOUT' }),
@@ -65,8 +83,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       }
       try {
         const response = await send(request)
-        const ms = 2 * (now() - oldestSince - mayWaitMs(request))
-        learned.set(keyOf(request), { ms, expiresAt: now() + ms })
+        learned.responded(request.request.apiName, now() - oldestSince - mayWaitMs(request), usualMs())
         return response
       } finally {
         inFlight.splice(inFlight.indexOf(request), 1)
