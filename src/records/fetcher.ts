@@ -249,7 +249,10 @@ class BrokerFetcher {
         this.retries.requestFailed(state, retriableError(`Replica ${nodeId} is not in the metadata`))
       return
     }
-    if (fetched.records.length > 0) buffer.add(fetched)
+    if (fetched.records.length > 0) {
+      buffer.add(fetched)
+      state.receivedAt = now()
+    }
     const end = service.fetch.isolationLevel === 1 && lastStableOffset >= 0n ? lastStableOffset : highWatermark
     // After a response without any records there is no backlog, even below the end offset: the rest is not readable.
     buffer.hasBacklog = responseHasRecords && end > buffer.fetchOffset

@@ -23,6 +23,8 @@ export class PartitionState {
   /** What `Positions` has to look up before the partition can be fetched. */
   lookup: 'committed' | 'earliest' | 'latest' | 'range' | null = 'committed'
   buffer: FetchBuffer
+  /** When a Fetch last brought records. */
+  receivedAt = Number.NEGATIVE_INFINITY
   /** The preferred read replica that the leader has named, and when that expires (KIP-392). */
   readReplica: { readonly nodeId: number; readonly until: number } | null = null
   /** Counts the partition's failed lookups and fetches. `retryAt` is the time of the next attempt; 0 without a failure. */

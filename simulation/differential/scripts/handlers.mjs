@@ -227,4 +227,15 @@ export default {
     },
     expect: { written: [], offsets: [0] },
   },
+
+  'beside idle brokers, the default retries outlast a database outage of 20 s': {
+    cluster: { brokers: 3 },
+    async run(sim) {
+      sim.send()
+      await sim.start({ eachMessage: () => sim.now < 20_000 && Promise.reject(new Error('the database is down')) })
+      await sleep(35_000)
+      return { offsets: sim.offsets, crashes: sim.emitted('CRASH').length }
+    },
+    expect: { offsets: [0], crashes: 0 },
+  },
 }
