@@ -54,7 +54,7 @@ export interface PartitionConsumer {
   flush(partitions: readonly Partition[]): Promise<void>
   /** Whether a handler has made no progress for too long. */
   isStuck(): boolean
-  /** Whether a handler is being retried, and no record was handled since its first error. */
+  /** Whether a handler is being retried, and none has finished a record or called `heartbeat()` since its first error. */
   isFailing(): boolean
 }
 

@@ -129,7 +129,7 @@ export class HandlerTurn implements Turn {
    * handler.
    */
   private readonly heartbeat = async (): Promise<void> => {
-    this.progressAt = now()
+    this.run.heartbeatCalledAt = this.progressAt = now()
     if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     if (this.run.turns.get(this.state.name) !== this || !this.tellToReturn(this.shouldInterrupt())) return
     this.wasInterrupted = true

@@ -81,6 +81,8 @@ export class RunState {
   stoppedAt = Number.POSITIVE_INFINITY
   /** When a handler last finished a record; 0 if none has. */
   handledAt = 0
+  /** When a handler last called `heartbeat()`; 0 if none has. */
+  heartbeatCalledAt = 0
   private timer: NodeJS.Timeout | undefined
   private timerAt = Number.POSITIVE_INFINITY
   private isUpdateDue = false

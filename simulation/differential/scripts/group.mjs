@@ -220,4 +220,16 @@ export default {
     },
     expect: { ms: below(5000) },
   },
+
+  'a failing handler that calls heartbeat() does not delay a rebalance': {
+    cluster: { partitions: 2 },
+    async run(sim) {
+      sim.send()
+      const eachMessage = ({ heartbeat }) => heartbeat().then(() => Promise.reject(new Error('a bad record')))
+      await sim.start({ eachMessage }, { retry: { retries: 1000, maxRetryTime: 1000 } })
+      await sleep(5000)
+      return { ms: await sim.time(sim.start()) }
+    },
+    expect: { ms: atMost(1, 1000) },
+  },
 }
