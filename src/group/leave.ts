@@ -3,7 +3,9 @@ import { now, within } from '../timing'
 import type { HandOver } from './hand-over'
 import type { Membership, PartitionConsumer } from './membership'
 
-/** The timeout of each step of leaving. If LeaveGroup gets no response, the session timeout removes the member. */
+/** The timeout of the last commit: about as long as kafkajs' default `retry` lasts. */
+const commitTimeoutMs = 10_000
+/** The timeout of the other requests. If LeaveGroup gets no response, the session timeout removes the member. */
 const timeoutMs = 3000
 /** How long a member that stops during its first JoinGroup waits for its member id, which LeaveGroup needs. */
 const memberIdMs = 500
@@ -17,7 +19,7 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
   const flush = () =>
     within(
       consumer.flush(held).then(() => true),
-      timeoutMs,
+      commitTimeoutMs,
     )
   membership.enter('leaving')
   partitions.revokeAll()
@@ -26,7 +28,7 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
   if (mayCommit && !hasCommitted)
     reporter.warn(
       'commit-failed',
-      { timeoutMs },
+      { timeoutMs: commitTimeoutMs },
       'The last commit was not accepted in time; its records may be handled again',
     )
   await handOver.announceEnd(mayCommit ? 'onPartitionsRevoked' : 'onPartitionsLost', held)

@@ -196,4 +196,18 @@ export default {
 
   'a stop does not commit what a running eachBatch has resolved': isKilledInWrite(({ consumer }) => consumer.stop()),
   'a hand-over does not commit what a running eachBatch has resolved': isKilledInWrite((_, sim) => sim.start()),
+
+  'a stop while a new coordinator loads the group commits all handled records': {
+    cluster: { brokers: 2 },
+    async run(sim) {
+      const { consumer } = await sim.start()
+      sim.stream(20)
+      await sleep(5000)
+      sim.cluster.moveCoordinator(2, 8000)
+      await sleep(2000)
+      await consumer.disconnect()
+      return { uncommitted: sim.handled.length - sim.committed[0] }
+    },
+    expect: { uncommitted: below(1) },
+  },
 }
