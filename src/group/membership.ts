@@ -35,6 +35,8 @@ export interface MemberOptions {
   instanceId(): string | null
   readonly heartbeatIntervalMs: number
   readonly maxPollIntervalMs: number
+  /** False if `maxPollIntervalMs` is the default. */
+  readonly isMaxPollIntervalSet: boolean
   readonly drainTimeoutMs: number
   readonly rebalanceDelayMs: number
   readonly onStop: 'default' | 'leave' | 'remain'
@@ -52,7 +54,7 @@ export interface PartitionConsumer {
   flush(partitions: readonly Partition[]): Promise<void>
   /** Whether a handler has made no progress for too long. */
   isStuck(): boolean
-  /** Whether a handler is being retried, and no record was handled since its first error. */
+  /** Whether a handler is being retried, and none has finished a record or called `heartbeat()` since its first error. */
   isFailing(): boolean
 }
 
@@ -62,6 +64,8 @@ export interface MemberListener {
   joining(reason: string): void
   /** A round has ended. `assignedTopics` may name some that this member does not subscribe. */
   joined(round: Round, assignedTopics: readonly string[]): void
+  /** Revoked partitions are about to be released. The release waits for commits that are made in this call. */
+  releasing(partitions: readonly Partition[]): void
   /** The coordinator has acknowledged a heartbeat. */
   heartbeat(): void
   /** Called with a fatal error, which ends the membership. */
@@ -88,6 +92,8 @@ export class Membership {
   syncedAt = 0
   /** When a heartbeat or a round last showed that the group is stable. */
   stableAt = 0
+  /** When an eager rebalance has revoked all partitions; infinite if the last round was cooperative. `HandOver` sets it. */
+  revokedAllAt = Number.POSITIVE_INFINITY
   /** The membership was lost after the last round. */
   wasLost = false
   /** Notified whenever something happens that the member may wait for. */

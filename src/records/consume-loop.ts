@@ -2,15 +2,18 @@ import { AsyncResource } from 'node:async_hooks'
 import { describeError } from '../errors'
 import type { Membership, PartitionConsumer } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import { now } from '../timing'
+import { now, within } from '../timing'
 import { Commits } from './commits'
 import { Fetcher } from './fetcher'
 import { Positions } from './positions'
 import { Retries } from './retries'
 import { Seeks } from './seeks'
 import type { Service } from './service'
-import { PartitionState, RunState } from './state'
+import { PartitionState, RunState, type Turn } from './state'
 import { Workers } from './workers'
+
+/** The longest that `run()` waits for the start offsets. Lookups that take longer or fail go on in the background. */
+const startOffsetsMs = 1000
 
 /** Why a partition is not being read. */
 export interface Obstacle {
@@ -50,6 +53,19 @@ export class ConsumeLoop implements PartitionConsumer {
     this.workers = new Workers(this.run, this.commits, this.seeks, this.retries)
   }
 
+  /**
+   * Fixes where "the end of the log" is before `run()` resolves, so that a record produced after that is not skipped. It
+   * takes two passes: one for the committed offsets, and one for the log ends of partitions without any.
+   */
+  async findStartOffsets(): Promise<void> {
+    const { positions, run } = this
+    if ([...run.partitions.values()].every(({ topic }) => run.service.fromBeginning(topic))) return
+    await within(
+      positions.update().then(() => positions.update()),
+      startOffsetsMs,
+    )
+  }
+
   start(): void {
     this.run.isRunning = true
     this.wake()
@@ -70,7 +86,7 @@ export class ConsumeLoop implements PartitionConsumer {
   private update(): void {
     this.run.membership.group.cluster.refreshIfOld()
     this.seeks.update()
-    this.positions.update()
+    void this.positions.update()
     this.workers.update()
     this.fetcher.update()
   }
@@ -107,13 +123,27 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   /**
-   * Whether a handler has made no progress for `maxPollIntervalMs`. After `stop()` the session timeout is a limit too,
-   * because the handler itself may be awaiting `stop()`.
+   * Whether the member has to leave its group, because a handler has made no progress for `maxPollIntervalMs`. After
+   * `stop()` the session timeout is a limit too, because the handler itself may be awaiting `stop()`.
    */
   isStuck(): boolean {
     const { options, config } = this.run.membership
-    const longest = Math.max(0, ...this.silences)
-    return longest > options.maxPollIntervalMs || Math.min(longest, now() - this.run.stoppedAt) > config.sessionTimeout
+    if (Math.min(this.longestSilenceMs, now() - this.run.stoppedAt) > config.sessionTimeout) return true
+    // A long job looks like a hang, and would be repeated for ever. So the default spares the jobs that stock kafkajs survives.
+    return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
+  }
+
+  /**
+   * Whether stock kafkajs would have lost its membership over the running handlers. It cannot rejoin while a handler runs,
+   * and it sends heartbeats only as long as the fetcher of some broker does not wait for a handler.
+   */
+  private wouldEvictStock(): boolean {
+    const { turns, membership, service } = this.run
+    const silent = [...turns.values()].filter(turn => silenceOf(turn) > membership.config.sessionTimeout)
+    if (silent.some(({ state, progressAt }) => state.partition.phase !== 'active' || progressAt < membership.syncedAt))
+      return true
+    const waitingForWorker = silent.length === service.concurrency ? this.withRecords : []
+    return this.coversAllBrokers([...silent.map(({ state }) => state), ...waitingForWorker])
   }
 
   isFailing(): boolean {
@@ -126,19 +156,25 @@ export class ConsumeLoop implements PartitionConsumer {
    * heartbeats. While a worker is idle, a handler has to be silent for a whole session.
    */
   hangsFor(ms: number): boolean {
-    const { silences, run } = this
+    const { run } = this
+    const silences = [...run.turns.values()].map(silenceOf)
     if (silences.length === 0 || Math.min(...silences, now() - run.handledAt) <= ms) return false
-    const waiting = [...run.partitions.values()].filter(({ buffer }) => !buffer.isEmpty)
-    if (new Set(waiting.map(state => this.fetcher.brokerOf(state))).size < run.membership.group.cluster.brokers.size)
-      return false
-    return run.idleWorkers === 0 || Math.max(...silences) > run.membership.config.sessionTimeout
+    if (!this.coversAllBrokers(this.withRecords)) return false
+    return run.idleWorkers === 0 || this.longestSilenceMs > run.membership.config.sessionTimeout
   }
 
-  /** For each running handler, the time since its last progress in ms. */
-  private get silences(): number[] {
-    return [...this.run.turns.values()].map(({ progressAt, pendingCommits }) =>
-      pendingCommits > 0 ? 0 : now() - progressAt,
-    )
+  private get withRecords(): PartitionState[] {
+    return [...this.run.partitions.values()].filter(({ buffer }) => !buffer.isEmpty)
+  }
+
+  private coversAllBrokers(states: readonly PartitionState[]): boolean {
+    const { brokers } = this.run.membership.group.cluster
+    return new Set(states.map(state => this.fetcher.brokerOf(state))).size >= brokers.size
+  }
+
+  /** The longest time for which a running handler has made no progress; 0 if none runs. */
+  get longestSilenceMs(): number {
+    return Math.max(0, ...[...this.run.turns.values()].map(silenceOf))
   }
 
   /** When a handler last finished a record; 0 if none has. */
@@ -174,3 +210,6 @@ export class ConsumeLoop implements PartitionConsumer {
     return hasRecords ? 'it waits for the handlers of other partitions (see partitionsConsumedConcurrently)' : null
   }
 }
+
+/** The time since a handler's last progress, in ms. One that waits for its commit is not to blame. */
+const silenceOf = ({ progressAt, pendingCommits }: Turn): number => (pendingCommits > 0 ? 0 : now() - progressAt)

@@ -1,6 +1,6 @@
 // Automatic, manual and transactional commits.
 import { errors } from '../../kafka/protocol.mjs'
-import { at, below, outcome, quick, sleep } from '../helpers.mjs'
+import { at, below, forever, outcome, quick, sleep } from '../helpers.mjs'
 
 const commitsWith = argument => ({
   async run(sim) {
@@ -51,6 +51,25 @@ const commitsLate = meanwhile => ({
     return { committed: sim.committed[1] }
   },
   expect: { committed: 8 },
+})
+
+/** An eachBatch resolves its records and then writes them. `disturb` comes during the write, and then a kill. */
+const isKilledInWrite = disturb => ({
+  cluster: { partitions: 2 },
+  async run(sim) {
+    sim.send(0, 100)
+    const eachBatch = async ({ batch, resolveOffset }) => {
+      resolveOffset(batch.lastOffset())
+      await forever()
+    }
+    const service = await sim.start({ eachBatch })
+    await sleep(1000)
+    disturb(service, sim)
+    await sleep(10_000)
+    service.process.kill()
+    return { committed: sim.committed[0] }
+  },
+  expect: { committed: -1 },
 })
 
 export default {
@@ -197,5 +216,22 @@ export default {
       return { committed: sim.committed }
     },
     expect: { committed: [3] },
+  },
+
+  'a stop does not commit what a running eachBatch has resolved': isKilledInWrite(({ consumer }) => consumer.stop()),
+  'a hand-over does not commit what a running eachBatch has resolved': isKilledInWrite((_, sim) => sim.start()),
+
+  'a stop while a new coordinator loads the group commits all handled records': {
+    cluster: { brokers: 2 },
+    async run(sim) {
+      const { consumer } = await sim.start()
+      sim.stream(20)
+      await sleep(5000)
+      sim.cluster.moveCoordinator(2, 8000)
+      await sleep(2000)
+      await consumer.disconnect()
+      return { uncommitted: sim.handled.length - sim.committed[0] }
+    },
+    expect: { uncommitted: below(1) },
   },
 }

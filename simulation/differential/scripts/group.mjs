@@ -218,4 +218,31 @@ export default {
       return { offsets: sim.offsets, events: service.events.map(({ type }) => type) }
     },
   },
+
+  'a long job that calls heartbeat() does not hold up an eager rebalance': {
+    assigner: 'stickyAssignor',
+    cluster: { partitions: 2 },
+    async run(sim) {
+      sim.send()
+      const eachMessage = async ({ heartbeat }) => {
+        for (const _ of range(120)) await sleep(1000).then(heartbeat)
+      }
+      await sim.start({ eachMessage })
+      await sleep(5000)
+      return { ms: await sim.time(sim.start({ eachMessage })) }
+    },
+    expect: { ms: below(5000) },
+  },
+
+  'a failing handler that calls heartbeat() does not delay a rebalance': {
+    cluster: { partitions: 2 },
+    async run(sim) {
+      sim.send()
+      const eachMessage = ({ heartbeat }) => heartbeat().then(() => Promise.reject(new Error('a bad record')))
+      await sim.start({ eachMessage }, { retry: { retries: 1000, maxRetryTime: 1000 } })
+      await sleep(5000)
+      return { ms: await sim.time(sim.start()) }
+    },
+    expect: { ms: atMost(1, 1000) },
+  },
 }

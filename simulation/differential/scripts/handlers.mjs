@@ -47,6 +47,19 @@ export default {
     sim.commit(0, 1)
   }),
 
+  'run() without a handler commits nothing': {
+    async run(sim) {
+      sim.fill(5)
+      const service = sim.service()
+      await service.subscribe()
+      await service.consumer.run()
+      await sleep(1000)
+      await service.consumer.disconnect()
+      return { committed: sim.committed }
+    },
+    expect: { committed: [-1] },
+  },
+
   'a job of an hour that calls heartbeat() is handled once': {
     async run(sim) {
       sim.send()
@@ -188,5 +201,16 @@ export default {
       return { written: [...written], offsets: sim.offsets }
     },
     expect: { written: [], offsets: [0] },
+  },
+
+  'beside idle brokers, the default retries outlast a database outage of 20 s': {
+    cluster: { brokers: 3 },
+    async run(sim) {
+      sim.send()
+      await sim.start({ eachMessage: () => sim.now < 20_000 && Promise.reject(new Error('the database is down')) })
+      await sleep(35_000)
+      return { offsets: sim.offsets, crashes: sim.emitted('CRASH').length }
+    },
+    expect: { offsets: [0], crashes: 0 },
   },
 }
