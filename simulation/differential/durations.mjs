@@ -28,7 +28,7 @@ function rowOf(plan, phase, stock, ours) {
   const { minBytes, maxWaitTimeInMs } = plan.consumer
   const isIdleAtMost = moreMs => ours.idleMs <= withNoise(plan, stock.idleMs + moreMs)
   // The package opens three connections of its own, each in two round trips. Looking up the log ends takes four more.
-  const roundTrips = plan.fromBeginning ? 6 : 10
+  const roundTrips = plan.consumer.fromBeginning ? 6 : 10
   if (phase === 'start')
     return ours.ms <= stock.ms + 1.1 * 2 * roundTrips * plan.cluster.latency + 5 ? 'start' : undefined
   // A handler with a fixed cost per call must not get a backlog in smaller batches.

@@ -104,7 +104,7 @@ export class Member {
     do {
       await this.handOver.beforeJoin(await this.probe.mayKeepPartitions())
       const earliest = membership.syncedAt + betweenRoundsMs
-      if (now() < earliest) await membership.group.coordinator.sleep(earliest - now())
+      if (membership.lastRound && now() < earliest) await membership.group.coordinator.sleep(earliest - now())
       if (!membership.isActive) return
       await this.rounds.joinAndSync()
       this.backoff.succeeded()
