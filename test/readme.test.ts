@@ -2,8 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from '@jest/globals'
-import { runProgram } from '../src/tools/program'
-import { sink } from '../src/tools/testing/sink'
+import { run } from '../src/tools/testing/run'
 
 const root = join(__dirname, '..')
 const pages = ['README.md', 'CONTRIBUTING.md', 'examples/README.md', 'bench/README.md']
@@ -28,9 +27,5 @@ const compared = pages.flatMap(page =>
 )
 
 test.each(compared.filter(command => !command.includes('--scenario')))('%s', async command => {
-  const [stdout, stderr] = [sink(), sink()]
-  expect(
-    await runProgram(command.split(/\s+/), { stdin: process.stdin, stdout: stdout.stream, stderr: stderr.stream }),
-  ).toBe(0)
-  expect(stdout.text()).toContain('sticky')
+  expect(await run(command)).toMatchObject({ status: 0, stdout: expect.stringContaining('sticky') })
 })

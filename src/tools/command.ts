@@ -8,7 +8,7 @@ export interface Io {
 export interface Command {
   /** One line for the list of commands. */
   readonly summary: string
-  /** The whole help text, which begins with the usage. */
+  /** The whole help text. Its first paragraph is the usage. */
   readonly help: string
   /** Returns the exit status. Throws UsageError for flags and arguments that it does not understand. */
   run(args: string[], io: Io): Promise<number>
@@ -23,8 +23,9 @@ export class CommandError extends Error {
     /** Identifies the failure in the output of `inspect --format json`. */
     readonly code: `STICKY_ERR_${string}`,
     message: string,
+    options?: ErrorOptions,
   ) {
-    super(message)
+    super(message, options)
   }
 }
 
@@ -37,16 +38,9 @@ export function oneOf<T extends string>(flag: string, allowed: readonly T[], val
   return value as T
 }
 
-/** A command's output could not be written, for example to a closed pipe or a full disk. See `cause`. */
-export class OutputError extends Error {}
-
-/**
- * Writes, and waits until the stream has taken it.
- *
- * @throws OutputError
- */
+/** Writes, and waits until the stream has taken it. Rejects with a CommandError whose cause is the stream's error. */
 export function write(stream: NodeJS.WritableStream, text: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    stream.write(text, error => (error ? reject(new OutputError(error.message, { cause: error })) : resolve()))
-  })
+  const failed = (cause: Error) =>
+    new CommandError('STICKY_ERR_FILE', `cannot write the output: ${cause.message}`, { cause })
+  return new Promise((resolve, reject) => stream.write(text, error => (error ? reject(failed(error)) : resolve())))
 }

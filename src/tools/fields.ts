@@ -9,12 +9,14 @@ export function fieldError(field: string, problem: string): StickyAssignorError 
   return new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', field, `${field}: ${problem}`)
 }
 
-export function parseJson(text: string, field: string): unknown {
+/** Parses JSON text or its UTF-8 bytes. Decoding drops a byte order mark, which some shells and editors write. */
+export function parseJson(json: string | Uint8Array, field: string): unknown {
+  const text = typeof json === 'string' ? json : new TextDecoder().decode(json)
   try {
     return JSON.parse(text)
   } catch (error) {
     // V8's message quotes the input, including line feeds. Keep the error on one line.
-    throw fieldError(field, `expected JSON, got ${(error as Error).message.replace(/\s+/g, ' ')}`)
+    throw fieldError(field, `expected JSON (${(error as Error).message.replace(/\s+/g, ' ')})`)
   }
 }
 

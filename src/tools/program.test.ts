@@ -2,7 +2,6 @@ import { PassThrough, Readable, Writable } from 'node:stream'
 import { describe, expect, test } from '@jest/globals'
 import { runProgram } from './program'
 import { run } from './testing/run'
-import { sink } from './testing/sink'
 
 const request = (count: number) =>
   JSON.stringify({ strategy: 'sticky', topics: { t: count }, members: [{ memberId: 'A', topics: ['t'] }] })
@@ -30,16 +29,16 @@ describe('plan', () => {
 })
 
 test.each([
-  ['ENOSPC', 1, 'cannot write the output: no space\n'],
+  ['ENOSPC', 1, 'plan: cannot write the output: no space\n'],
   ['EPIPE', 0, ''],
 ])('handles %s on stdout without throwing', async (code, status, message) => {
-  const stderr = sink()
+  const stderr = new PassThrough()
   const stdout = new Writable({
     write: (_chunk, _encoding, done) => done(Object.assign(new Error('no space'), { code })),
   })
   stdout.on('error', () => {})
-  expect(await runProgram(['plan'], { stdin: Readable.from([request(1)]), stdout, stderr: stderr.stream })).toBe(status)
-  expect(stderr.text()).toBe(message)
+  expect(await runProgram(['plan'], { stdin: Readable.from([request(1)]), stdout, stderr })).toBe(status)
+  expect(String(stderr.read() ?? '')).toBe(message)
 })
 
 describe('plan --jsonl', () => {
@@ -110,6 +109,7 @@ test.each([
 test.each([
   ['--help', /Commands:/],
   ['plan -h', /plan \[--jsonl\]/],
+  ['help plan', /plan \[--jsonl\]/],
   ['--version', /^\d+\.\d+\.\d+\n$/],
 ])('%s prints %s', async (commandLine, output) => {
   expect(await run(commandLine)).toMatchObject({ status: 0, stdout: expect.stringMatching(output) })

@@ -68,7 +68,7 @@ async function loadScenarioJson(flags: Flags, { stdin }: Io): Promise<unknown> {
   const bytes = await (file === '-' ? buffer(stdin) : readFile(file)).catch((error: Error) => {
     throw fieldError('scenario', `cannot be read: ${error.message}`)
   })
-  return parseJson(new TextDecoder().decode(bytes), 'scenario')
+  return parseJson(bytes, 'scenario')
 }
 
 /** Builds scenario JSON from the flags: all consumers subscribe to all topics, and the group takes each given size. */

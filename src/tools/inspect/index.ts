@@ -40,19 +40,20 @@ export const inspectCommand: Command = {
   help,
   async run(args, io) {
     const flags = readFlags(args)
-    const { format } = flags
-    try {
-      const report = await (flags.replay === undefined ? inspect(flags) : replay(flags, flags.replay))
-      await write(io.stdout, format === 'json' ? `${printableJson(report)}\n` : renderText(report))
-      return 0
-    } catch (thrown) {
-      const { syscall, message } = thrown as NodeJS.ErrnoException
-      const error = syscall ? new CommandError('STICKY_ERR_FILE', message) : thrown
-      if (format === 'json' && (error instanceof CommandError || error instanceof StickyAssignorError))
-        await write(io.stdout, `${printableJson({ error: { code: error.code, message } })}\n`)
+    const isJson = flags.format === 'json'
+    const reading = flags.replay === undefined ? inspect(flags) : replay(flags, flags.replay)
+    const report = await reading.catch(async error => {
+      if (isJson && (error instanceof CommandError || error instanceof StickyAssignorError))
+        await write(io.stdout, `${printableJson({ error: { code: error.code, message: error.message } })}\n`)
       throw error
-    }
+    })
+    await write(io.stdout, isJson ? `${printableJson(report)}\n` : renderText(report))
+    return 0
   },
+}
+
+const fileError = (problem: string) => (error: Error) => {
+  throw new CommandError('STICKY_ERR_FILE', `${problem}: ${error.message}`)
 }
 
 type Flags = ReturnType<typeof readFlags>
@@ -107,7 +108,7 @@ async function inspect(flags: Flags): Promise<Report> {
   // Default to the group's own protocol, if the planner supports it.
   const planned = strategy ?? strategies.find(each => each === group.protocol) ?? 'cooperative-sticky'
   const request = claims === 'joined' ? joinedRequest(group, planned) : currentRequest(group, planned)
-  if (save !== undefined) await writeFile(save, `${JSON.stringify(request)}\n`)
+  if (save !== undefined) await writeFile(save, `${JSON.stringify(request)}\n`).catch(fileError(`cannot write ${save}`))
   return {
     group: reportOn(group),
     whatIf: wantsPlan ? whatIf(readRequest({ ...request, reasons }), changes) : null,
@@ -131,8 +132,7 @@ async function replay({ changes, strategy, reasons, ...flags }: Flags, file: str
   for (const other of ['group', 'brokers', 'save', 'claims'] as const) {
     if (flags[other] !== undefined) throw new UsageError(`--${other} cannot be combined with --replay`)
   }
-  // Decoding drops a byte order mark, which some shells and editors write.
-  const saved = parseJson(new TextDecoder().decode(await readFile(file)), 'request')
+  const saved = parseJson(await readFile(file).catch(fileError(`cannot read ${file}`)), 'request')
   const request = isObject(saved) ? { ...saved, reasons, ...(strategy && { strategy }) } : saved
   return { group: null, whatIf: whatIf(readRequest(request), changes) }
 }

@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'
-import { StickyAssignorError } from '../../errors'
+import { describeError, StickyAssignorError } from '../../errors'
 import { type Command, type Io, write } from '../command'
 import { planRequest } from './plan-request'
 
@@ -30,28 +30,21 @@ An invalid request gets {"error":{"code","field","message"}}, without --jsonl al
 export const planCommand: Command = {
   summary: 'plan a group from a JSON request on standard input',
   help,
-  async run(args, io) {
+  async run(args, { stdin, stdout }) {
     const { values } = parseArgs({ args, options: { jsonl: { type: 'boolean', default: false } } })
-    return values.jsonl ? planLines(io) : planOne(io)
+    if (values.jsonl) {
+      for await (const line of linesOf(stdin)) if (!isBlank(line)) await write(stdout, respond(line).text)
+      return 0
+    }
+    const { text, failed } = respond(await buffer(stdin))
+    await write(stdout, text)
+    return failed ? 2 : 0
   },
-}
-
-async function planOne({ stdin, stdout }: Io): Promise<number> {
-  const { text, failed } = respond(await buffer(stdin))
-  await write(stdout, text)
-  return failed ? 2 : 0
-}
-
-async function planLines({ stdin, stdout }: Io): Promise<number> {
-  for await (const line of linesOf(stdin)) {
-    if (!isBlank(line)) await write(stdout, respond(line).text)
-  }
-  return 0
 }
 
 const lineFeed = 10
 
-/** Lines as bytes, without line feeds. A line may be tens of megabytes: its parts are joined once. */
+/** Splits the input at line feeds only; node:readline also splits at carriage returns, which JSON allows. */
 async function* linesOf(input: Io['stdin']): AsyncGenerator<Uint8Array> {
   let parts: Uint8Array[] = []
   for await (const given of input) {
@@ -83,8 +76,5 @@ function respond(bytes: Uint8Array): { text: string; failed: boolean } {
 function errorFields(error: unknown): { code: string; field?: string; message: string } {
   if (error instanceof StickyAssignorError) return { code: error.code, field: error.field, message: error.message }
   // A planner bug or an oversized request. Report it, so that `--jsonl` can continue with the next line.
-  return {
-    code: 'STICKY_ERR_INTERNAL',
-    message: error instanceof Error ? `${error.name}: ${error.message}` : String(error),
-  }
+  return { code: 'STICKY_ERR_INTERNAL', message: describeError(error) }
 }

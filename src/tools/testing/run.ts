@@ -1,11 +1,13 @@
-import { Readable } from 'node:stream'
+import { PassThrough, Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { runProgram } from '../program'
-import { sink } from './sink'
 
 /** Runs a command line, split at spaces, in this process. `input` are the chunks of standard input. */
 export async function run(commandLine: string, ...input: (string | Buffer)[]) {
-  const [stdout, stderr] = [sink(), sink()]
-  const io = { stdin: Readable.from(input), stdout: stdout.stream, stderr: stderr.stream }
-  const status = await runProgram(commandLine.split(' '), io)
-  return { status, stdout: stdout.text(), stderr: stderr.text() }
+  const [stdout, stderr] = [new PassThrough(), new PassThrough()]
+  const written = [text(stdout), text(stderr)] as const
+  const status = await runProgram(commandLine.split(/ +/), { stdin: Readable.from(input), stdout, stderr })
+  stdout.end()
+  stderr.end()
+  return { status, stdout: await written[0], stderr: await written[1] }
 }
