@@ -68,11 +68,7 @@ class ConstrainedRound {
   }
 
   unassigned(): number[] {
-    const rest: number[] = []
-    this.owners.forEach((m, p) => {
-      if (m === NOBODY) rest.push(p)
-    })
-    return rest
+    return [...this.owners.keys()].filter(p => this.owners[p] === NOBODY)
   }
 
   /** Gives partitions to members of their racks, those with the fewest such members first; returns what is left over. */

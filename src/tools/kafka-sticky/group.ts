@@ -1,7 +1,7 @@
 import { finderOf, type Group, generationOf } from '../../planner/group'
 import { doRacksMatter, racksByPartition } from '../../planner/range'
 import type { PlanMember, PlanRequest, TopicPartitions } from '../../planner/types'
-import { hashOrder } from './java-hash'
+import { hashOrder, javaHashCode } from './java-hash'
 
 interface KafkaMember {
   /** Empty if the member has no rack. */
@@ -36,7 +36,7 @@ export function readKafkaGroup(group: Group, request: Pick<PlanRequest, 'topics'
   const { topics, start, classes } = group
   const numbers = new Map(group.members.map(({ memberId }, m) => [memberId, m]))
   const joined = [...new Set(request.members.map(({ memberId }) => memberId))]
-  const order = hashOrder(joined).map(i => numbers.get(joined[i]!)!)
+  const order = hashOrder(joined, javaHashCode).map(id => numbers.get(id)!)
   const subscriptions = new Map(classes.flatMap(each => each.members.map(m => [m, each.topics])))
   const members = group.members.map((member, m) => ({
     rack: member.rackId || '',

@@ -10,52 +10,21 @@ export function javaHashCode(text: string): number {
   return hash
 }
 
-/** The bucket of a hash code in a default HashMap after `keys` insertions. */
-function bucketOf(hash: number, keys: number): number {
-  let size = 16
+/** `TopicPartition.hashCode()`. */
+export const partitionHashCode = (topic: string, partition: number): number =>
+  (Math.imul(31, 31 + partition) + javaHashCode(topic)) | 0
+
+/**
+ * Sorts keys, given in the order of their insertion, as a default HashMap iterates them.
+ *
+ * @param peakSize the most keys that the map has ever had. It decides the size of the table, which never shrinks
+ */
+export function hashOrder<Key>(keys: readonly Key[], hashCodeOf: (key: Key) => number, peakSize = keys.length): Key[] {
+  let tableSize = 16
   // The table doubles when it is more than three quarters full.
-  while (keys > 0.75 * size) size *= 2
+  while (peakSize > 0.75 * tableSize) tableSize *= 2
   // The high bits are mixed in, because only the low ones choose the bucket.
-  return (hash ^ (hash >>> 16)) & (size - 1)
-}
-
-/** The indexes of the keys in the iteration order of a HashMap into which they were inserted one by one. */
-export function hashOrder(keys: readonly string[]): number[] {
-  const buckets = keys.map(key => bucketOf(javaHashCode(key), keys.length))
-  return keys.map((_, i) => i).sort((a, b) => buckets[a]! - buckets[b]! || a - b)
-}
-
-/** Emulates Java's `HashSet<TopicPartition>` for one topic, enough to tell which element it iterates first. */
-export class TopicPartitionHashSet {
-  private readonly topicHash: number
-  private readonly partitions = new Set<number>()
-  /** The largest size so far. It determines the table size, because Java's table never shrinks. */
-  private most = 0
-
-  constructor(topic: string) {
-    this.topicHash = javaHashCode(topic)
-  }
-
-  get empty(): boolean {
-    return this.partitions.size === 0
-  }
-
-  add(partition: number): void {
-    this.partitions.add(partition)
-    this.most = Math.max(this.most, this.partitions.size)
-  }
-
-  delete(partition: number): void {
-    this.partitions.delete(partition)
-  }
-
-  first(): number {
-    let [first, lowest] = [-1, Number.POSITIVE_INFINITY]
-    for (const partition of this.partitions) {
-      // By `TopicPartition.hashCode()`.
-      const bucket = bucketOf((Math.imul(31, 31 + partition) + this.topicHash) | 0, this.most)
-      if (bucket < lowest) [first, lowest] = [partition, bucket]
-    }
-    return first
-  }
+  const bucketOf = (hash: number) => (hash ^ (hash >>> 16)) & (tableSize - 1)
+  const buckets = new Map(keys.map(key => [key, bucketOf(hashCodeOf(key))]))
+  return keys.toSorted((a, b) => buckets.get(a)! - buckets.get(b)!)
 }

@@ -1,15 +1,15 @@
 import type { KafkaGroup } from './group'
-import { TopicPartitionHashSet } from './java-hash'
+import { hashOrder, partitionHashCode } from './java-hash'
 
 /**
  * Tracks moves during balancing, as Kafka does. If a partition of the same topic already moved in the opposite
  * direction between two members, that move is undone instead of making a new one.
  */
 export class PartitionMovements {
-  /** Where each moved partition came from and is now. */
-  private readonly moved = new Map<number, { from: number; to: number }>()
-  /** The moved partitions by topic, source member and target member. */
-  private readonly byPair = new Map<string, TopicPartitionHashSet>()
+  /** The member that each moved partition first came from. */
+  private readonly origins = new Map<number, number>()
+  /** The moved partitions by topic, origin and present holder. Each entry stands for a HashSet in Java. */
+  private readonly byPair = new Map<string, { partitions: Set<number>; peakSize: number }>()
 
   constructor(
     private readonly group: KafkaGroup,
@@ -18,33 +18,27 @@ export class PartitionMovements {
 
   /** The partition to move to `to` in place of `p`. */
   substitute(p: number, holder: number, to: number): number {
-    const from = this.moved.get(p)?.from ?? holder
-    const back = this.byPair.get(this.pairKey(p, to, from))
-    return back ? this.firstOf(p) + back.first() : p
+    const back = this.byPair.get(this.pairKey(p, to, this.origins.get(p) ?? holder))
+    if (!back) return p
+    const t = this.topicOf[p]!
+    const hashCodeOf = (other: number) => partitionHashCode(this.group.topics[t]!, other - this.group.start[t]!)
+    return hashOrder([...back.partitions], hashCodeOf, back.peakSize)[0]!
   }
 
   record(p: number, from: number, to: number): void {
-    const before = this.moved.get(p)
-    if (before) this.forget(p, before)
-    const origin = before ? before.from : from
-    if (before && origin === to) return
-    this.moved.set(p, { from: origin, to })
+    const origin = this.origins.get(p) ?? from
+    if (this.origins.delete(p)) {
+      const oldKey = this.pairKey(p, origin, from)
+      const { partitions } = this.byPair.get(oldKey)!
+      partitions.delete(p)
+      if (partitions.size === 0) this.byPair.delete(oldKey)
+    }
+    if (origin === to) return
+    this.origins.set(p, origin)
     const key = this.pairKey(p, origin, to)
-    let set = this.byPair.get(key)
-    if (!set) this.byPair.set(key, (set = new TopicPartitionHashSet(this.group.topics[this.topicOf[p]!]!)))
-    set.add(p - this.firstOf(p))
-  }
-
-  private forget(p: number, { from, to }: { from: number; to: number }): void {
-    this.moved.delete(p)
-    const key = this.pairKey(p, from, to)
-    const set = this.byPair.get(key)!
-    set.delete(p - this.firstOf(p))
-    if (set.empty) this.byPair.delete(key)
-  }
-
-  private firstOf(p: number): number {
-    return this.group.start[this.topicOf[p]!]!
+    const { partitions = new Set<number>(), peakSize = 0 } = this.byPair.get(key) ?? {}
+    partitions.add(p)
+    this.byPair.set(key, { partitions, peakSize: Math.max(peakSize, partitions.size) })
   }
 
   private pairKey(p: number, from: number, to: number): string {

@@ -4,7 +4,7 @@ import { goldenRows } from '../../planner/testing/golden'
 import { text } from '../../planner/testing/notation'
 import type { PlanMember, TopicSpec } from '../../planner/types'
 import { plan, type Strategy } from './index'
-import { hashOrder, javaHashCode, TopicPartitionHashSet } from './java-hash'
+import { hashOrder, javaHashCode, partitionHashCode } from './java-hash'
 
 /** What each member gets, in the order given. */
 function assigned(strategy: Strategy, topics: Record<string, TopicSpec>, members: PlanMember[]): string[] {
@@ -14,10 +14,11 @@ function assigned(strategy: Strategy, topics: Record<string, TopicSpec>, members
 
 test.each(goldenRows())("$kind group $n gets the assignments recorded from Kafka's Java assignors", row => {
   const { topics, members, answers, hashMapOrder } = row
-  expect(hashOrder(members.map(member => member.memberId)).map(m => members[m]!.memberId)).toEqual(hashMapOrder)
+  const ids = members.map(({ memberId }) => memberId)
+  expect(hashOrder(ids, javaHashCode)).toEqual(hashMapOrder)
   for (const name of ['range', 'roundrobin', 'sticky'] as const) {
     const result = plan({ strategy: name === 'sticky' ? 'kafka-sticky' : name, topics, members })
-    for (const { memberId } of members) {
+    for (const memberId of ids) {
       const own = result.assignment(memberId).flatMap(({ topic, partitions }) => partitions.map(p => `${topic}-${p}`))
       expect(own.sort()).toEqual([...answers[name][memberId]!].sort())
     }
@@ -25,37 +26,20 @@ test.each(goldenRows())("$kind group $n gets the assignments recorded from Kafka
 })
 
 describe("Java's hash order", () => {
-  test('hash codes are those of java.lang.String', () => {
+  test('hash codes are those of String and TopicPartition', () => {
     expect(javaHashCode('')).toBe(0)
     expect(javaHashCode('orders')).toBe(-1008770331)
     expect(javaHashCode('polygenelubricants')).toBe(-2147483648)
     expect(javaHashCode('🎈')).toBe(1773260)
+    expect(partitionHashCode('orders', 5)).toBe(-1008769215)
   })
 
-  test('keys of one bucket keep their order of insertion', () => {
-    // "Aa" and "BB" are the classic pair of equal hash codes.
-    expect(hashOrder(['BB', 'Aa'])).toEqual([0, 1])
-    expect(hashOrder(['Aa', 'BB'])).toEqual([0, 1])
-  })
-
-  test('a set gives its partitions in the order of a fresh HashSet of the same insertions', () => {
-    fc.assert(
-      fc.property(fc.uniqueArray(fc.nat(5000), { minLength: 1, maxLength: 60 }), fc.string(), (partitions, topic) => {
-        const set = new TopicPartitionHashSet(topic)
-        for (const partition of partitions) set.add(partition)
-        const mask = partitions.length > 48 ? 127 : partitions.length > 24 ? 63 : partitions.length > 12 ? 31 : 15
-        const bucket = (partition: number) => {
-          const hash = (Math.imul(31, 31 + partition) + javaHashCode(topic)) | 0
-          return (hash ^ (hash >>> 16)) & mask
-        }
-        const order = [...partitions].sort((a, b) => bucket(a) - bucket(b))
-        for (const expected of order) {
-          expect(set.first()).toBe(expected)
-          set.delete(expected)
-        }
-        expect(set.empty).toBe(true)
-      }),
-    )
+  test.each([
+    [12, [16, 64, 32, 1]],
+    [13, [64, 32, 1, 16]],
+    [25, [64, 1, 16, 32]],
+  ])('a map that once had %i keys iterates %j: by bucket, then by insertion', (peakSize, order) => {
+    expect(hashOrder([1, 16, 64, 32], key => key, peakSize)).toEqual(order)
   })
 })
 
