@@ -103,6 +103,11 @@ describe('readGroup', () => {
     })
   })
 
+  test('adds a note if a topic of the group does not exist', async () => {
+    const { notes } = await readGroup(connection([stable], { metadata: async () => topic('t', 3, []) }), ['extra'])
+    expect(notes).toEqual(['topic t does not exist'])
+  })
+
   test('requests no metadata for illegal topic names', async () => {
     const requests: string[][] = []
     const metadata = async (topics: string[]) => {
@@ -129,7 +134,10 @@ describe('readGroup', () => {
       memberAssignment: Buffer.from(encodeAssignment({ partitions: [{ topic: 't', partitions: [2 ** 31 - 1] }] })),
     }
     const inferred = await readGroup(connection([stable], { metadata }))
-    expect(inferred.topics).toEqual([{ topic: 't', partitions: 2, problem: 'TOPIC_AUTHORIZATION_FAILED', lag: null }])
+    expect(inferred.topics).toEqual([{ topic: 't', partitions: 2, lag: null }])
+    expect(inferred.notes).toEqual([
+      'topic t: TOPIC_AUTHORIZATION_FAILED; its partition count is taken from the assignments',
+    ])
     const absurd = await readGroup(connection([{ ...stable, members: [huge] }], { metadata }))
     expect(absurd.topics[0]!.partitions).toBeLessThan(1e6)
   })

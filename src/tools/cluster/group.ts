@@ -1,9 +1,12 @@
 import { backoffMs } from '../../cluster/failures'
 import {
   byName,
+  byTopic,
   type GroupDescription,
+  groupBy,
   legalName,
   type MetadataResponse,
+  nameOf,
   type OffsetsResponse,
   topicErrors,
 } from '../../cluster/requests'
@@ -54,10 +57,8 @@ export interface LiveMember {
 
 export interface LiveTopic {
   readonly topic: string
-  /** 0 if the topic does not exist. */
+  /** 0 if the topic does not exist. Inferred from the assignments if there is no permission to describe the topic. */
   readonly partitions: number
-  /** The error for this topic in the Metadata response. If set, `partitions` is inferred from the assignments. */
-  readonly problem: string | null
   /** Records still to read, by partition; null where the group has committed nothing. Null if offsets cannot be read. */
   readonly lag: readonly (number | null)[] | null
 }
@@ -128,29 +129,22 @@ async function readDetails(
       ? { brokers: [], topicMetadata: [] }
       : await coordinator.sendWithRetries(broker => broker.metadata(legal))
   const described = new Map(topicMetadata.map(each => [each.topic, each]))
-  const failedTopics = new Map<string, string>()
-  const ends = await readEndOffsets(
-    connection,
-    { brokers, topicMetadata: committed ? topicMetadata : [] },
-    failedTopics,
-  )
-  for (const [topic, why] of failedTopics)
+  const ends = await readEndOffsets(connection, { brokers, topicMetadata: committed ? topicMetadata : [] })
+  for (const [topic, why] of ends.failures)
     notes.push(`offsets of topic ${JSON.stringify(topic)} cannot be read: ${why}`)
   const topics = [...names].sort().map((topic): LiveTopic => {
-    const { topicErrorCode = topicErrors.unknown, partitionMetadata = [] } = described.get(topic) ?? {}
-    if (topicErrorCode === topicErrors.unauthorized)
-      return {
-        topic,
-        partitions: impliedPartitionCount(topic, members),
-        problem: 'TOPIC_AUTHORIZATION_FAILED',
-        lag: null,
-      }
+    const { topicErrorCode, partitionMetadata = [] } = described.get(topic) ?? {}
+    if (topicErrorCode === topicErrors.unauthorized) {
+      notes.push(`topic ${topic}: TOPIC_AUTHORIZATION_FAILED; its partition count is taken from the assignments`)
+      return { topic, partitions: impliedPartitionCount(topic, members), lag: null }
+    }
+    if (partitionMetadata.length === 0 && own.has(topic)) notes.push(`topic ${topic} does not exist`)
     const lag = partitionMetadata.map((_, partition) => {
-      const next = committed?.get(`${topic}-${partition}`)
-      return next === undefined ? null : Math.max(0, (ends.get(`${topic}-${partition}`) ?? 0) - next)
+      const next = committed?.get(nameOf(topic, partition))
+      return next === undefined ? null : Math.max(0, (ends.offsets.get(nameOf(topic, partition)) ?? 0) - next)
     })
-    const isRead = committed && lag.length > 0 && !failedTopics.has(topic)
-    return { topic, partitions: lag.length, problem: null, lag: isRead ? lag : null }
+    const isRead = committed && lag.length > 0 && !ends.failures.has(topic)
+    return { topic, partitions: lag.length, lag: isRead ? lag : null }
   })
   return {
     groupId,
@@ -170,28 +164,24 @@ const byPartition = (response: OffsetsResponse): [string, number][] =>
     return Number(offset) < 0 ? [] : [[name, Number(offset)]]
   })
 
-/** Reads end offsets with one ListOffsets request per leader. Records the reason for a failure in `failedTopics`. */
-async function readEndOffsets(
-  { cluster }: GroupConnection,
-  { brokers, topicMetadata: topics }: MetadataResponse,
-  failedTopics: Map<string, string>,
-): Promise<ReadonlyMap<string, number>> {
-  const leaders = new Set(topics.flatMap(({ partitionMetadata }) => partitionMetadata.map(({ leader }) => leader)))
-  const responses = [...leaders].map(async nodeId => {
-    const led = topics.flatMap(({ topic, partitionMetadata }) => {
-      const own = partitionMetadata.filter(({ leader }) => leader === nodeId)
-      return own.length > 0 ? [{ topic, partitions: own.map(({ partitionId: partition }) => ({ partition })) }] : []
-    })
+/** Reads end offsets with one ListOffsets request per leader. `failures` says, by topic, why some are missing. */
+async function readEndOffsets({ cluster }: GroupConnection, { brokers, topicMetadata }: MetadataResponse) {
+  const failures = new Map<string, string>()
+  const all = topicMetadata.flatMap(({ topic, partitionMetadata }) =>
+    partitionMetadata.map(each => ({ topic, ...each })),
+  )
+  const responses = [...groupBy(all, ({ leader }) => leader)].map(async ([nodeId, led]) => {
+    const topics = byTopic(led, ({ partitionId }) => ({ partition: partitionId }))
     try {
       const leader = brokers.find(broker => broker.nodeId === nodeId)
       if (!leader) throw new Error('a partition has no leader')
-      return byPartition(await cluster.send(leader, broker => broker.listOffsets({ topics: led })))
+      return byPartition(await cluster.send(leader, broker => broker.listOffsets({ topics })))
     } catch (error) {
-      for (const { topic } of led) failedTopics.set(topic, shortReason(error))
+      for (const { topic } of topics) failures.set(topic, shortReason(error))
       return []
     }
   })
-  return new Map((await Promise.all(responses)).flat())
+  return { offsets: new Map((await Promise.all(responses)).flat()), failures }
 }
 
 const shortReason = (error: unknown): string => {
@@ -206,7 +196,6 @@ const maxListedGroups = 20
  * for a newer kind of group. ListGroups, sent to every broker, tells the two apart.
  */
 async function explainDeadState({ cluster, coordinator: { groupId } }: GroupConnection): Promise<CommandError> {
-  const name = JSON.stringify(groupId)
   const responses = await Promise.allSettled(
     [...cluster.brokers.values()].map(address => cluster.send(address, broker => broker.listGroups())),
   )
@@ -219,21 +208,17 @@ async function explainDeadState({ cluster, coordinator: { groupId } }: GroupConn
     )
   }
   if (found) return unsupportedGroup(groupId, `its protocol type is ${JSON.stringify(found.protocolType)}`)
+  const noGroup = (details: string) =>
+    new CommandError('STICKY_ERR_NO_SUCH_GROUP', `no group ${JSON.stringify(groupId)}${details}`)
   const failed = responses.find(response => response.status === 'rejected')
-  const consumers = [
-    ...new Set(groups.filter(({ protocolType }) => protocolType === 'consumer').map(group => group.groupId)),
-  ]
-  const shown = consumers
-    .sort()
-    .slice(0, maxListedGroups)
-    .map(other => JSON.stringify(other))
-  const more = consumers.length > maxListedGroups ? ` and ${consumers.length - maxListedGroups} more` : ''
-  return new CommandError(
-    'STICKY_ERR_NO_SUCH_GROUP',
-    failed
-      ? `no group ${name}, or one of the new consumer protocol (KIP-848); some groups cannot be listed: ${shortReason(failed.reason)}`
-      : `no group ${name}; the cluster shows ${shown.join(', ') || 'no consumer groups'}${more}`,
-  )
+  if (failed)
+    return noGroup(
+      `, or one of the new consumer protocol (KIP-848); some groups cannot be listed: ${shortReason(failed.reason)}`,
+    )
+  const consumerGroups = groups.filter(({ protocolType }) => protocolType === 'consumer')
+  const names = [...new Set(consumerGroups.map(group => JSON.stringify(group.groupId)))].sort()
+  const more = names.length > maxListedGroups ? ` and ${names.length - maxListedGroups} more` : ''
+  return noGroup(`; the cluster shows ${names.slice(0, maxListedGroups).join(', ') || 'no consumer groups'}${more}`)
 }
 
 function unsupportedGroup(groupId: string, why: string): CommandError {
@@ -251,10 +236,8 @@ const maxPartitionCount = 200_000
 /** The least partition count that the assignments allow. */
 function impliedPartitionCount(topic: string, members: readonly LiveMember[]): number {
   const lists = members.flatMap(({ assignment }) => assignment.partitions.filter(each => each.topic === topic))
-  return lists.reduce(
-    (least, { partitions }) => Math.max(least, Math.min(partitions.at(-1)! + 1, maxPartitionCount)),
-    0,
-  )
+  const highestId = lists.reduce((highest, { partitions }) => Math.max(highest, partitions.at(-1)!), -1)
+  return Math.min(highestId + 1, maxPartitionCount)
 }
 
 /** Decodes the subscriptions and assignments in a DescribeGroups response. Sorts the members by id. */

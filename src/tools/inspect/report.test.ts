@@ -15,8 +15,8 @@ const requestFor = (of: LiveGroup, strategy: Strategy) => ({
 })
 const group = liveGroup(
   {
-    audit: { topic: 'audit', partitions: 3, problem: null, lag: [null, 4, 4] },
-    orders: { topic: 'orders', partitions: 8, problem: 'LEADER_NOT_AVAILABLE', lag: null },
+    audit: { topic: 'audit', partitions: 3, lag: [null, 4, 4] },
+    orders: { topic: 'orders', partitions: 8, lag: null },
     gone: 0,
   },
   {
@@ -73,8 +73,6 @@ Balance     2 to 4 partitions a member, not the optimum: that is 3 to 4 partitio
 Unassigned  1: audit 1
 Unreadable  evil\\u{1b}[2J
 Lag         unknown
-Note        topic orders: LEADER_NOT_AVAILABLE; its partition count is taken from the assignments
-Note        topic gone does not exist
 Note        members have racks, but predictions ignore them because replica racks are not read
 
 What if java-1 leaves, 1 member joins and reads audit, orders? With sticky:

@@ -1,10 +1,10 @@
-import { describeProblem, type TopicPartitions } from '../../protocol'
+import { describeProblem } from '../../protocol'
 import { stockName } from '../../report/rebalance-report'
 import { partitionsByTopic } from '../../report/topics'
 import type { LiveGroup, LiveMember, LiveTopic } from '../cluster/group'
 import { strategies } from '../kafka-sticky'
 import type { PartitionsByTopic } from '../plan/plan-request'
-import { judge, type Verdict } from './verdict'
+import { type Verdict, verdictOn } from './verdict'
 import type { WhatIf } from './what-if'
 
 /** The result of `inspect`, as `--format json` prints it. The text format is rendered from it too. */
@@ -14,32 +14,18 @@ export interface Report {
   readonly whatIf: WhatIf | null
 }
 
-export interface GroupReport {
-  readonly groupId: string
-  readonly state: string
-  /** Name of the strategy that the members agreed on; empty while there is none. */
-  readonly protocol: string
+export interface GroupReport extends Pick<LiveGroup, 'groupId' | 'state' | 'protocol' | 'notes'> {
   /** Partition counts; 0 for a topic that does not exist. */
   readonly topics: Readonly<Record<string, number>>
   readonly members: readonly MemberReport[]
-  /** Null while the group rebalances, and for one without members. */
+  /** Null while the group rebalances, and for an empty group. */
   readonly verdict: Verdict | null
   /** The total lag over all topics, or null if offsets could not be read. */
   readonly lag: Lag | null
-  /** Warnings about unreadable or unexpected data. */
-  readonly notes: readonly string[]
 }
 
-export interface MemberReport {
-  readonly memberId: string
-  readonly clientId: string
-  readonly host: string
-  /** `group.instance.id` of a static member (KIP-345). Null for a dynamic member or if unknown. */
-  readonly instanceId: string | null
-  readonly subscription: {
-    readonly topics: readonly string[]
-    readonly rackId: string | null
-  }
+export interface MemberReport extends Pick<LiveMember, 'memberId' | 'clientId' | 'host' | 'instanceId'> {
+  readonly subscription: { readonly topics: readonly string[]; readonly rackId: string | null }
   /** Why the member's metadata could not be decoded, or null. */
   readonly unreadable: string | null
   /** The member's claims at its last join. `held` is true if it kept consuming them during the rebalance. */
@@ -63,7 +49,7 @@ export function reportOn(group: LiveGroup): GroupReport {
   const { groupId, state, protocol, topics } = group
   // Brokers return subscriptions and assignments only for a stable group.
   const isStable = state === 'Stable'
-  const verdict = isStable ? judge(group) : null
+  const verdict = isStable ? verdictOn(group) : null
   const notes = [...group.notes, ...notesOn(group, isStable)]
   if (protocol === 'cooperative-sticky' && Object.keys(verdict?.unassigned ?? {}).length > 0) {
     notes.push('moving partitions are unassigned between the two rounds of a cooperative rebalance: try again')
@@ -75,7 +61,7 @@ export function reportOn(group: LiveGroup): GroupReport {
     topics: Object.fromEntries(topics.map(({ topic, partitions }) => [topic, partitions])),
     members: group.members.map(member => memberReport(member, group, isStable)),
     verdict,
-    lag: totalLag(topics),
+    lag: sumOfLags(topics.filter(({ partitions }) => partitions > 0).map(({ lag }) => lag)),
     notes,
   }
 }
@@ -83,6 +69,11 @@ export function reportOn(group: LiveGroup): GroupReport {
 function memberReport(member: LiveMember, { topics }: LiveGroup, isStable: boolean): MemberReport {
   const { memberId, clientId, instanceId, host, subscription, claims, assignment } = member
   const held = claims.owned.length > 0
+  const lagByTopic = new Map(topics.map(({ topic, lag }) => [topic, lag]))
+  const lags = assignment.partitions.map(({ topic, partitions }) => {
+    const lag = lagByTopic.get(topic)
+    return lag ? partitions.map(partition => lag[partition] ?? null) : null
+  })
   return {
     memberId,
     clientId,
@@ -96,11 +87,11 @@ function memberReport(member: LiveMember, { topics }: LiveGroup, isStable: boole
       held,
     },
     assigned: partitionsByTopic(assignment.partitions),
-    lag: lagOf(assignment.partitions, topics),
+    lag: sumOfLags(lags),
   }
 }
 
-function notesOn({ state, protocol, members, topics }: LiveGroup, isStable: boolean): string[] {
+function notesOn({ state, protocol, members }: LiveGroup, isStable: boolean): string[] {
   if (!isStable && members.length > 0) {
     return [`the group is rebalancing (${state}); brokers return assignments only for a stable group`]
   }
@@ -110,10 +101,6 @@ function notesOn({ state, protocol, members, topics }: LiveGroup, isStable: bool
     // Empty bytes are normal: a stock kafkajs leader sends them to a member without partitions.
     if (problem && problem.reason !== 'empty')
       notes.push(`the assignment of ${memberId} cannot be read: ${describeProblem(problem)}`)
-  }
-  for (const { topic, partitions, problem } of topics) {
-    if (problem !== null) notes.push(`topic ${topic}: ${problem}; its partition count is taken from the assignments`)
-    else if (partitions === 0) notes.push(`topic ${topic} does not exist`)
   }
   if (protocol === stockName)
     notes.push('stock kafkajs stops the whole group at each rebalance; predictions assume this package instead')
@@ -125,27 +112,10 @@ function notesOn({ state, protocol, members, topics }: LiveGroup, isStable: bool
   return notes
 }
 
-/** Sums the lag of these partitions. Null if the offsets of any topic could not be read. */
-function lagOf(list: readonly TopicPartitions[], topics: readonly LiveTopic[]): Lag | null {
-  const lagByTopic = new Map(topics.map(({ topic, lag }) => [topic, lag]))
-  let records = 0
-  let partitionsWithoutCommit = 0
-  for (const { topic, partitions } of list) {
-    const lags = lagByTopic.get(topic)
-    if (!lags) return null
-    for (const partition of partitions) {
-      const lag = lags[partition] ?? null
-      if (lag === null) partitionsWithoutCommit++
-      else records += lag
-    }
-  }
-  return { records, partitionsWithoutCommit }
-}
-
-function totalLag(topics: readonly LiveTopic[]): Lag | null {
-  const existing = topics.filter(({ partitions }) => partitions > 0)
-  return lagOf(
-    existing.map(({ topic, partitions }) => ({ topic, partitions: Array.from({ length: partitions }, (_, p) => p) })),
-    topics,
-  )
+/** Sums lags that are given by topic and partition. Null if the offsets of any topic could not be read. */
+function sumOfLags(lagsByTopic: readonly LiveTopic['lag'][]): Lag | null {
+  if (lagsByTopic.includes(null)) return null
+  const lags = lagsByTopic.flat()
+  const known = lags.filter(lag => lag !== null)
+  return { records: known.reduce((sum, lag) => sum + lag, 0), partitionsWithoutCommit: lags.length - known.length }
 }

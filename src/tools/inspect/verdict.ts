@@ -22,46 +22,39 @@ export interface Verdict {
 }
 
 /** Compares a stable group's assignment with the best possible one. */
-export function judge(group: LiveGroup): Verdict {
+export function verdictOn(group: LiveGroup): Verdict {
   const sizes = new Map(Object.entries(existingTopics(group)))
   const members = group.members.map(({ memberId, subscription, assignment }) => {
-    const topics = new Set(subscription.topics.filter(topic => sizes.has(topic)))
-    const valid = assignment.partitions
-      .filter(({ topic }) => topics.has(topic))
+    const subscribed = new Set(subscription.topics.filter(topic => sizes.has(topic)))
+    const owned = assignment.partitions
+      .filter(({ topic }) => subscribed.has(topic))
       .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(p => p < sizes.get(topic)!) }))
-    return { memberId, topics, valid, stray: subtract(assignment.partitions, valid) }
+    return { memberId, topics: [...subscribed], owned, stray: subtract(assignment.partitions, owned) }
   })
-  const assigned = members.flatMap(({ valid }) => valid)
-  const loads = members.filter(({ topics }) => topics.size > 0).map(({ valid }) => countPartitions(valid))
-  const read = new Set(members.flatMap(({ topics }) => [...topics]))
-  const owners = new Map([...read].map(topic => [topic, Array<number>(sizes.get(topic)!).fill(0)]))
-  for (const { topic, partitions } of assigned) for (const p of partitions) owners.get(topic)![p]!++
-  const ownedBy = (test: (count: number) => boolean) =>
+  const assigned = members.flatMap(({ owned }) => owned)
+  const loads = members.filter(({ topics }) => topics.length > 0).map(({ owned }) => countPartitions(owned))
+  loads.sort((a, b) => a - b)
+  const read = new Set(members.flatMap(({ topics }) => topics))
+  const ownerCounts = new Map([...read].map(topic => [topic, Array<number>(sizes.get(topic)!).fill(0)]))
+  for (const { topic, partitions } of assigned) for (const p of partitions) ownerCounts.get(topic)![p]!++
+  const withOwnerCount = (test: (count: number) => boolean) =>
     partitionsByTopic(
-      [...owners].map(([topic, counts]) => ({ topic, partitions: counts.flatMap((n, p) => (test(n) ? [p] : [])) })),
+      [...ownerCounts].map(([topic, counts]) => ({
+        topic,
+        partitions: counts.flatMap((n, p) => (test(n) ? [p] : [])),
+      })),
     )
-  const assignedTwice = ownedBy(count => count > 1)
+  const assignedTwice = withOwnerCount(count => count > 1)
   const stray = members.flatMap(({ memberId, stray }) =>
     stray.length > 0 ? [{ memberId, partitions: partitionsByTopic(stray) }] : [],
   )
-  const best = plan({
-    strategy: 'sticky',
-    topics: existingTopics(group),
-    members: group.members.map(({ memberId, subscription: { topics }, assignment }) => ({
-      memberId,
-      topics,
-      owned: assignment.partitions,
-    })),
-  }).report
+  const best = plan({ strategy: 'sticky', topics: existingTopics(group), members }).report
   return {
-    balance: {
-      min: loads.length === 0 ? 0 : loads.reduce((a, b) => Math.min(a, b)),
-      max: loads.reduce((a, b) => Math.max(a, b), 0),
-    },
+    balance: { min: loads[0] ?? 0, max: loads.at(-1) ?? 0 },
     best: best.balance,
     movesToBest: best.moved,
     optimum: best.moved === 0 && Object.keys(assignedTwice).length === 0 && stray.length === 0,
-    unassigned: ownedBy(count => count === 0),
+    unassigned: withOwnerCount(count => count === 0),
     assignedTwice,
     stray,
   }

@@ -1,7 +1,6 @@
 import { encodeAssignment, encodeStickyUserData, encodeSubscription, type TopicPartitions } from '../../../protocol'
 import { bytesOf } from '../../../protocol/testing/write'
-import type { LiveGroup, LiveTopic } from '../../cluster/group'
-import { readMembers } from '../../cluster/group'
+import { type LiveGroup, type LiveTopic, readMembers } from '../../cluster/group'
 
 type ByTopic = Record<string, number[]>
 
@@ -28,14 +27,8 @@ export function liveGroup(
     memberId,
     clientId: `client-${memberId}`,
     clientHost: '/10.0.0.1',
-    memberMetadata: Buffer.from(
-      member.metadata === undefined ? metadataOf(member, protocol) : bytesOf(member.metadata),
-    ),
-    memberAssignment: Buffer.from(
-      member.assignment === undefined
-        ? encodeAssignment({ partitions: listOf(member.assigned) })
-        : bytesOf(member.assignment),
-    ),
+    memberMetadata: hexOr(member.metadata, metadataOf(member, protocol)),
+    memberAssignment: hexOr(member.assignment, encodeAssignment({ partitions: listOf(member.assigned) })),
   }))
   const description = { groupId: 'g', protocol, protocolType: 'consumer', state: 'Stable' as const, members: described }
   return {
@@ -44,13 +37,15 @@ export function liveGroup(
     protocol,
     members: readMembers(description),
     topics: Object.entries(topics).map(([topic, given]) =>
-      typeof given === 'number' ? { topic, partitions: given, problem: null, lag: null } : given,
+      typeof given === 'number' ? { topic, partitions: given, lag: null } : given,
     ),
     extraTopics: [],
     notes: [],
     ...changes,
   }
 }
+
+const hexOr = (hex: string | undefined, encoded: Uint8Array) => Buffer.from(hex === undefined ? encoded : bytesOf(hex))
 
 function metadataOf({ topics = [], claimed, generation = -1, rackId }: TestMember, protocol: string): Uint8Array {
   const rack = rackId === undefined ? {} : { rackId }
