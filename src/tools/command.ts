@@ -38,6 +38,12 @@ export function oneOf<T extends string>(flag: string, allowed: readonly T[], val
   return value as T
 }
 
+/** Returns a flag's value as an integer from `min` to `max`, and throws a UsageError otherwise. */
+export function integerFlag(flag: string, unit: string, value: string, min: number, max: number): number {
+  if (/^\d+$/.test(value) && Number(value) >= min && Number(value) <= max) return Number(value)
+  throw invalidFlag(flag, `${unit} from ${min} to ${max}`, value)
+}
+
 /** Writes, and waits until the stream has taken it. Rejects with a CommandError whose cause is the stream's error. */
 export function write(stream: NodeJS.WritableStream, text: string): Promise<void> {
   const failed = (cause: Error) =>

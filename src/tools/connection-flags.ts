@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { type ClusterSettings, saslMechanisms } from './cluster/connection'
-import { invalidFlag, oneOf, UsageError } from './command'
+import { integerFlag, invalidFlag, oneOf, UsageError } from './command'
 
 /** Flags of every command that reads a live cluster, for node:util's parseArgs. */
 export const connectionFlags = {
@@ -40,9 +40,8 @@ export function connectionSettings(
     values[flag]?.toString() ?? (env[`KAFKA_${flag.toUpperCase().replaceAll('-', '_')}`] || undefined)
   const brokers = (given('brokers') ?? '').split(',').flatMap(broker => broker.trim() || [])
   if (brokers.length === 0) throw new UsageError('--brokers is missing, and so is KAFKA_BROKERS')
-  const timeout = given('timeout') ?? '10000'
-  if (!/^[1-9]\d{0,6}$/.test(timeout)) throw invalidFlag('--timeout', 'milliseconds', timeout)
-  return { brokers: brokers.map(withPort), ssl: sslOf(given), sasl: saslOf(given), timeoutMs: Number(timeout) }
+  const timeoutMs = integerFlag('--timeout', 'milliseconds', given('timeout') ?? '10000', 1, 9_999_999)
+  return { brokers: brokers.map(withPort), ssl: sslOf(given), sasl: saslOf(given), timeoutMs }
 }
 
 function withPort(broker: string): string {
@@ -71,9 +70,7 @@ function saslOf(given: Given): ClusterSettings['sasl'] {
   const username = given('sasl-username')
   const password = given('sasl-password')
   if (name === undefined && username === undefined && password === undefined) return undefined
-  const mechanism = oneOf('--sasl-mechanism', saslMechanisms, name ?? '')
-  if (username === undefined || password === undefined) {
-    throw new UsageError('--sasl-mechanism needs --sasl-username and --sasl-password')
-  }
-  return { mechanism, username, password }
+  if (name === undefined || username === undefined || password === undefined)
+    throw new UsageError('--sasl-mechanism, --sasl-username and --sasl-password must be given together')
+  return { mechanism: oneOf('--sasl-mechanism', saslMechanisms, name), username, password }
 }

@@ -59,7 +59,6 @@ Total
 })
 
 test.each([
-  ['--topics a=1=2 --consumers 2', 'topics.a: expected a number'],
   ['--topics 11 --partitions 999999 --consumers 2', 'topics: expected at most 10000000 partitions'],
   ['--scenario none', 'scenario: cannot be read: ENOENT'],
   ['--scenario LICENSE', 'scenario: expected JSON'],

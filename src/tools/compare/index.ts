@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'
-import { type Command, type Io, oneOf, UsageError, write } from '../command'
+import { type Command, type Io, integerFlag, invalidFlag, oneOf, UsageError, write } from '../command'
 import { fieldError, parseJson } from '../fields'
 import { strategies } from '../kafka-sticky'
 import { readScenario } from '../scenario/json'
@@ -75,28 +75,25 @@ async function loadScenarioJson(flags: Flags, { stdin }: Io): Promise<unknown> {
 function uniformScenario({ topics, partitions, consumers, ids }: Flags): unknown {
   if (topics === undefined || consumers === undefined)
     throw new UsageError('expected --topics and --consumers, or --scenario')
-  const shapes = (isNumber(topics) ? range(0, Number(topics)).map(i => `t${i + 1}`) : topics.split(',')).map(item => {
-    const [, topic, count = partitions] = /^([^=]*)(?:=(.*))?$/s.exec(item)!
-    if (count === undefined) throw new UsageError(`--partitions: expected the partition count of ${topic}`)
-    return [topic!, isNumber(count) ? Number(count) : count] as const
-  })
-  if (new Set(shapes.map(([topic]) => topic)).size < shapes.length)
-    throw new UsageError('--topics: expected different names')
-
-  const sizes = consumers.split(',').map(text => text.trim())
-  if (!sizes.every(isNumber)) throw new UsageError('--consumers: expected numbers of consumers, such as 6,8,4')
-  const [first = 0, ...later] = sizes.map(Number)
+  const items = /^\d+$/.test(topics) ? range(0, readCount('--topics', topics)).map(i => `t${i + 1}`) : topics.split(',')
+  const counts = new Map<string, number>()
+  for (const item of items) {
+    const [, topic, count] = /^([^=]+)(?:=(.*))?$/s.exec(item) ?? []
+    if (topic === undefined || counts.has(topic)) throw invalidFlag('--topics', 'distinct, non-empty names', topics)
+    if (count !== undefined) counts.set(topic, readCount('--topics', count))
+    else if (partitions !== undefined) counts.set(topic, readCount('--partitions', partitions))
+    else throw new UsageError(`--partitions is missing: topic ${topic} has no partition count`)
+  }
+  const sizes = consumers.split(',').map(text => readCount('--consumers', text.trim()))
   const names = ids?.split(',') ?? []
   const nameOf = (i: number) => names[i] ?? `c${i + 1}`
-  let size = first
-  const steps = later.map(next => {
-    const from = size
-    size = next
-    return next >= from ? { join: range(from, next).map(nameOf) } : { leave: range(next, from).map(nameOf) }
+  const steps = sizes.slice(1).map((to, i) => {
+    const from = sizes[i]!
+    return to >= from ? { join: range(from, to).map(nameOf) } : { leave: range(to, from).map(nameOf) }
   })
-  return { topics: Object.fromEntries(shapes), consumers: range(0, first).map(nameOf), steps }
+  return { topics: Object.fromEntries(counts), consumers: range(0, sizes[0]!).map(nameOf), steps }
 }
 
-const isNumber = (text: string): boolean => /^\d{1,7}$/.test(text)
+const readCount = (flag: string, text: string): number => integerFlag(flag, 'a count', text, 0, 1_000_000)
 
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i)

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { type Command, CommandError, invalidFlag, UsageError, write } from '../command'
+import { type Command, CommandError, integerFlag, invalidFlag, UsageError, write } from '../command'
 import { connectionFlags, connectionHelp, connectionSettings } from '../connection-flags'
 import { GroupPoller } from './poller'
 import { serve, urlOf } from './server'
@@ -68,11 +68,11 @@ function readOptions(args: string[]) {
       interval: { type: 'string' },
     },
   })
-  const { host, port, group, interval = '1000' } = values
+  const { host, group, brokers, interval } = values
   if (host === '') throw invalidFlag('--host', 'an address or a host name', host)
-  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) throw invalidFlag('--port', 'a number from 0 to 65535', port)
-  if (!/^[1-9]\d{2,6}$/.test(interval)) throw invalidFlag('--interval', 'at least 100 milliseconds', interval)
-  if (!group && (group ?? values.brokers ?? values.interval) !== undefined) throw new UsageError('--group is missing')
-  const poller = group ? new GroupPoller(connectionSettings(values, process.env), group, Number(interval)) : undefined
-  return { host, port: Number(port), poller }
+  const port = integerFlag('--port', 'a number', values.port, 0, 65_535)
+  const intervalMs = integerFlag('--interval', 'milliseconds', interval ?? '1000', 100, 9_999_999)
+  if (group) return { host, port, poller: new GroupPoller(connectionSettings(values, process.env), group, intervalMs) }
+  if ((group ?? brokers ?? interval) !== undefined) throw new UsageError('--group is missing: name the group to watch')
+  return { host, port }
 }
