@@ -12,7 +12,7 @@ export class PartitionMovements {
   private readonly byPair = new Map<string, { partitions: Set<number>; peakSize: number }>()
 
   constructor(
-    private readonly group: KafkaGroup,
+    private readonly group: Pick<KafkaGroup, 'topics' | 'start'>,
     private readonly topicOf: Int32Array,
   ) {}
 

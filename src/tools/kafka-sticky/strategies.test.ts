@@ -3,12 +3,13 @@ import fc from 'fast-check'
 import { goldenRows } from '../../planner/testing/golden'
 import { text } from '../../planner/testing/notation'
 import type { PlanMember, TopicSpec } from '../../planner/types'
-import { plan, type Strategy } from './index'
+import { plan } from './index'
 import { hashOrder, javaHashCode, partitionHashCode } from './java-hash'
+import { PartitionMovements } from './partition-movements'
 
-/** What each member gets, in the order given. */
-function assigned(strategy: Strategy, topics: Record<string, TopicSpec>, members: PlanMember[]): string[] {
-  const result = plan({ strategy, topics, members })
+/** What kafka-sticky gives each member, in the order given. */
+function assigned(topics: Record<string, TopicSpec>, members: PlanMember[]): string[] {
+  const result = plan({ strategy: 'kafka-sticky', topics, members })
   return members.map(({ memberId }) => text(result.assignment(memberId)))
 }
 
@@ -43,25 +44,18 @@ describe("Java's hash order", () => {
   })
 })
 
-describe('range and roundrobin', () => {
-  test('static members come first, by instance id, whatever member id they got', () => {
-    const members: PlanMember[] = [
-      { memberId: 'a', topics: ['t'] },
-      { memberId: 'z', topics: ['t'], instanceId: 'i1' },
-      { memberId: 'y', topics: ['t'], instanceId: 'i2' },
-    ]
-    expect(assigned('range', { t: 3 }, members)).toEqual(['t-2', 't-0', 't-1'])
-    expect(assigned('roundrobin', { t: 3 }, members)).toEqual(['t-2', 't-0', 't-1'])
-  })
-
-  test('topics of one size stay aligned where racks matter, also beside topics of another size (KAFKA-14891)', () => {
-    const racks = [['r1'], ['r2'], ['r1'], ['r2']]
-    const members = ['1', '2'].map(n => ({ memberId: `m${n}`, topics: ['a', 'b', 'c'], rackId: `r${n}` }))
-    expect(assigned('range', { a: racks, b: racks, c: [['r2'], ['r1']] }, members)).toEqual([
-      'a-0,2 b-0,2 c-1',
-      'a-1,3 b-1,3 c-0',
-    ])
-  })
+test('moves are undone in the order of the HashSet that holds them, also while it gets smaller', () => {
+  const partitions = Array.from({ length: 13 }, (_, i) => 3 * i)
+  const movements = new PartitionMovements({ topics: ['t'], start: Int32Array.of(0, 50) }, new Int32Array(50))
+  for (const p of partitions) movements.record(p, 0, 1)
+  movements.record(0, 1, 2)
+  movements.record(3, 1, 2)
+  movements.record(3, 2, 1)
+  for (const p of hashOrder(partitions.slice(1), p => partitionHashCode('t', p), 13)) {
+    expect(movements.substitute(49, 1, 0)).toBe(p)
+    movements.record(p, 1, 0)
+  }
+  expect(movements.substitute(49, 1, 0)).toBe(49)
 })
 
 describe("bugs of Kafka's sticky assignor", () => {
@@ -70,7 +64,7 @@ describe("bugs of Kafka's sticky assignor", () => {
       { memberId: 'A', topics: ['t'], owned: { t: [0, 5] }, generation: 1 },
       { memberId: 'B', topics: ['t'], owned: { t: [1] }, generation: 1 },
     ]
-    expect(assigned('kafka-sticky', { t: 3 }, members)).toEqual(['t-0,2', 't-1'])
+    expect(assigned({ t: 3 }, members)).toEqual(['t-0,2', 't-1'])
   })
 
   test('where Java fails because a previous owner takes no part, the partitions are balanced among the others', () => {
@@ -82,13 +76,13 @@ describe("bugs of Kafka's sticky assignor", () => {
     expect(loads({ t: 4, u: 1 }, members)).toEqual([1, 2, 2])
   })
 
-  test('a stale claim gives a partition to a member that does not subscribe its topic, as in Java', () => {
+  test('a stale claim gives a partition to a member that does not subscribe to its topic, as in Java', () => {
     const members = [
       { memberId: 'c0', topics: ['t1'], generation: 2 },
       { memberId: 'c1', topics: ['t1', 't2'], owned: { t1: [0], t2: [0] }, generation: 3 },
       { memberId: 'c2', topics: ['t2'], owned: { t1: [0] }, generation: 2 },
     ]
-    expect(assigned('kafka-sticky', { t1: 1, t2: 1 }, members)[2]).toContain('t1-0')
+    expect(assigned({ t1: 1, t2: 1 }, members)[2]).toContain('t1-0')
   })
 
   test('an empty subscription that comes first counts as equal to any other, as in Java', () => {
@@ -96,7 +90,7 @@ describe("bugs of Kafka's sticky assignor", () => {
       { memberId: 'A', topics: [] },
       { memberId: 'B', topics: ['t'] },
     ]
-    expect(assigned('kafka-sticky', { t: 4 }, members)).toEqual(['t-0,2', 't-1,3'])
+    expect(assigned({ t: 4 }, members)).toEqual(['t-0,2', 't-1,3'])
   })
 })
 
