@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { readScenario, writeScenario } from './json'
-import { describeStep, topicSpec } from './scenario'
+import { describeStep, groupsOf, topicSpec } from './scenario'
 import { simulate } from './simulate'
 
 const scenario = readScenario({
@@ -31,6 +31,12 @@ test.each(['sticky', 'cooperative-sticky'] as const)('%s runs every kind of step
   // In the last step only a has claims: b has restarted, and the topic of c is gone.
   const { request, generation } = outcomes.at(-1)!.rounds[0]!
   expect(request.members.map(member => member.generation)).toEqual([generation - 1, null, null])
+})
+
+test('a topic keeps its racks when a step gives only a larger partition count', () => {
+  const topics = { t: { partitions: 2, racks: ['r1', 'r2'], replicas: 2 } }
+  const [, grown] = groupsOf(readScenario({ topics, consumers: 1, steps: [{ topics: { t: 4 } }] }))
+  expect(grown!.topics).toEqual([{ topic: 't', ...topics.t, partitions: 4 }])
 })
 
 test('a scenario survives being written and read', () => {

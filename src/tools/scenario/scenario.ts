@@ -99,7 +99,8 @@ export function apply({ topics, consumers }: Group, action: Action): Group {
       if (!before) return { topics: [...topics, topic], consumers }
       if (before.partitions >= topic.partitions)
         throw new Error(`"${topic.topic}" already has ${before.partitions} partitions`)
-      return { topics: topics.map(other => (other === before ? topic : other)), consumers }
+      const grown = topic.racks ? topic : { ...before, partitions: topic.partitions }
+      return { topics: topics.with(topics.indexOf(before), grown), consumers }
     }
     case 'delete': {
       if (!topics.some(({ topic }) => topic === action.topic)) throw new Error(`"${action.topic}" does not exist`)
