@@ -1,7 +1,7 @@
 /** Compares two snapshots of a live group. */
 
 import type { Snapshot } from '../../src/tools/lab/poller'
-import type { Scenario } from '../../src/tools/scenario/scenario'
+import { partitionsOf, type Scenario, type Topic } from '../../src/tools/scenario/scenario'
 
 /** The difference between two snapshots. Intermediate moves are not visible. */
 export interface Change extends Pick<Snapshot, 'at'> {
@@ -41,25 +41,28 @@ export function ownersOf({ members }: Snapshot): Map<string, string> {
 }
 
 /** Converts a snapshot into the start of a scenario. */
-export function scenarioOf({ topics, members }: Snapshot): Scenario {
+export function scenarioOf(snapshot: Snapshot): Scenario {
+  const { members } = snapshot
   const isRead = (topic: string) => members.some(({ subscription }) => subscription.topics.includes(topic))
-  const read = Object.entries(topics).filter(([topic, partitions]) => partitions > 0 && isRead(topic))
-  const names = read.map(([topic]) => topic)
-  return {
-    start: {
-      topics: read.map(([topic, partitions]) => ({ topic, partitions })),
-      consumers: members.map(({ memberId, subscription: { topics, rackId } }) => ({
-        id: memberId,
-        topics: names.every(topic => topics.includes(topic)) ? null : topics.filter(topic => names.includes(topic)),
-        ...(rackId && { rackId }),
-      })),
-      owned: Object.fromEntries(
-        members.map(({ memberId, assigned }) => [
-          memberId,
-          Object.fromEntries(Object.entries(assigned).filter(([topic]) => names.includes(topic))),
-        ]),
-      ),
-    },
-    steps: [],
+  const topics = topicsOf(snapshot).filter(({ topic }) => isRead(topic))
+  const consumers = members.map(({ memberId, subscription }) => {
+    const subscribed = topics.map(({ topic }) => topic).filter(topic => subscription.topics.includes(topic))
+    return {
+      id: memberId,
+      topics: subscribed.length < topics.length ? subscribed : null,
+      rackId: subscription.rackId ?? undefined,
+    }
+  })
+  // A live assignment can name a partition twice, or one that does not exist. A scenario cannot.
+  const owners = ownersOf(snapshot)
+  const owned = Object.fromEntries(members.map(({ memberId }) => [memberId, Object.create(null)]))
+  for (const { topic, partition } of partitionsOf(topics)) {
+    const owner = owners.get(`${topic}-${partition}`)
+    if (owner !== undefined) (owned[owner][topic] ??= []).push(partition)
   }
+  return { start: { topics, consumers, owned }, steps: [] }
 }
+
+/** The group's topics that exist. */
+export const topicsOf = ({ topics }: Snapshot): Topic[] =>
+  Object.entries(topics).flatMap(([topic, partitions]) => (partitions > 0 ? { topic, partitions } : []))

@@ -1,11 +1,12 @@
 /** One board for each strategy: who owns what, with the partitions that have just moved standing out. */
 
 import { type Strategy, strategies } from '../../src/tools/kafka-sticky'
+import { partitionsOf } from '../../src/tools/scenario/scenario'
 import { type Outcome, type Round, subscription } from '../../src/tools/scenario/simulate'
 import { countsOf, formatRange, hasStayed, idleOf, otherRackOf } from '../model/figures'
 import { CopyButton, Switch } from './controls'
 import { descriptions, isSticky } from './descriptions'
-import { type Chip, partitionsOf, Rows } from './rows'
+import { type Chip, Rows } from './rows'
 import { group, outcomeOf, showRound, state, update } from './state'
 
 /** Up to this many partitions are drawn beside the consumer's name; more go below it. */

@@ -1,11 +1,11 @@
 /** The page that shows a live group. */
 
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
-import { enumerate } from '../../src/tools/scenario/scenario'
-import { type Change, changeBetween, ownersOf, scenarioOf } from '../model/snapshot'
+import { enumerate, partitionsOf } from '../../src/tools/scenario/scenario'
+import { type Change, changeBetween, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { encode, tooLarge } from '../model/url'
 import { draw } from './draw'
-import { type Chip, hueOf, partitionsOf, Rows, topicLabel } from './rows'
+import { type Chip, hueOf, Rows, topicLabel } from './rows'
 
 const MAX_CHANGES = 200
 
@@ -91,9 +91,7 @@ function LabLink({ snapshot }: { snapshot: Snapshot }) {
 }
 
 function Members({ snapshot }: { snapshot: Snapshot }) {
-  const topics = Object.entries(snapshot.topics).flatMap(([topic, partitions]) =>
-    partitions > 0 ? { topic, partitions } : [],
-  )
+  const topics = topicsOf(snapshot)
   const all = partitionsOf(topics).map(({ topic, partition }): Chip => {
     const key = `${topic}-${partition}`
     if (!changes[0]?.moved.has(key)) return { key, topic, partition, status: 'kept', description: 'stays' }

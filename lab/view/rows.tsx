@@ -24,11 +24,6 @@ interface Row {
   readonly chips: readonly Chip[]
 }
 
-export const partitionsOf = (topics: readonly Topic[]) =>
-  topics.flatMap(({ topic, partitions }) =>
-    Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
-  )
-
 export function Rows({ topics, rows, unassigned }: { topics: readonly Topic[]; rows: Row[]; unassigned: Chip[] }) {
   const lastRow: Row = { name: <em class="faint">unassigned</em>, summary: unassigned.length, chips: unassigned }
   return (

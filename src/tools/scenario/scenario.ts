@@ -67,6 +67,11 @@ export const startOf = (start: Start): Group => ({
 
 export const partitionCount = ({ topics }: Group): number => topics.reduce((sum, topic) => sum + topic.partitions, 0)
 
+export const partitionsOf = (topics: readonly Topic[]) =>
+  topics.flatMap(({ topic, partitions }) =>
+    Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
+  )
+
 /** Returns the group after an action. Throws an Error that says why if the action is impossible. */
 export function apply({ topics, consumers }: Group, action: Action): Group {
   const find = (id: string) => {
