@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { readScenario } from '../../src/tools/scenario/json'
-import { simulate } from '../../src/tools/scenario/simulate'
-import { countsOf, hasStayed, idleOf, otherRackOf } from './figures'
+import { countsOf, simulate } from '../../src/tools/scenario/simulate'
+import { hasStayed, idleOf, otherRackOf } from './figures'
 
 function after(json: object) {
   const { groups, outcomes } = simulate(readScenario(json), ['sticky'])

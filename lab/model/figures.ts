@@ -1,15 +1,7 @@
 /** Figures that the page shows beside a board. */
 
 import { type Group, topicSpec } from '../../src/tools/scenario/scenario'
-import { type Outcome, type Owners, running, subscription } from '../../src/tools/scenario/simulate'
-
-/** The partition count of each running consumer, in the group's order. */
-export function countsOf(group: Group, owners: Owners): Map<string, number> {
-  const counts = new Map(running(group).map(({ id }) => [id, 0]))
-  for (const byPartition of owners.values())
-    for (const owner of byPartition) if (owner !== null) counts.set(owner, (counts.get(owner) ?? 0) + 1)
-  return counts
-}
+import { countsOf, type Outcome, type Owners, running, subscription } from '../../src/tools/scenario/simulate'
 
 /** Running consumers that have a subscription but no partitions. */
 export function idleOf(group: Group, owners: Owners): string[] {

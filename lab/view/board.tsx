@@ -2,8 +2,8 @@
 
 import { type Strategy, strategies } from '../../src/tools/kafka-sticky'
 import { partitionsOf } from '../../src/tools/scenario/scenario'
-import { type Outcome, type Round, subscription } from '../../src/tools/scenario/simulate'
-import { countsOf, formatRange, hasStayed, idleOf, otherRackOf } from '../model/figures'
+import { countsOf, type Outcome, type Round, subscription } from '../../src/tools/scenario/simulate'
+import { formatRange, hasStayed, idleOf, otherRackOf } from '../model/figures'
 import { CopyButton, Switch } from './controls'
 import { descriptions, isSticky } from './descriptions'
 import { type Chip, Rows } from './rows'

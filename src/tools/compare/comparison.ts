@@ -1,7 +1,7 @@
-import { sizeOf } from '../../report/topics'
+import type { PartitionsByTopic } from '../../report/topics'
 import type { Strategy } from '../kafka-sticky'
 import { describeStep, describeTopic, type Group, partitionCount } from '../scenario/scenario'
-import { type Cost, type Outcome, running, type Simulation, sharesOf, sumOf } from '../scenario/simulate'
+import { type Cost, countsOf, type Outcome, running, type Simulation, sharesOf, sumOf } from '../scenario/simulate'
 
 /** The result of running a scenario with several strategies, as `--format json` prints it. */
 export interface Comparison {
@@ -28,8 +28,8 @@ interface Result extends Cost {
   readonly idle: readonly string[]
   /** The number of rounds: 2 if a cooperative group moves partitions between running members. */
   readonly rebalances: number
-  /** Partition ids by consumer and topic. */
-  readonly assignment: Record<string, Record<string, readonly number[]>>
+  /** The partitions of each consumer. */
+  readonly assignment: Record<string, PartitionsByTopic>
 }
 
 const note = [
@@ -53,17 +53,16 @@ export function compareStrategies({ scenario, groups, outcomes }: Simulation): C
   }
 }
 
-function resultOf(group: Group, outcome: Outcome): Result {
-  const byConsumer = sharesOf(outcome.owners)
-  const shares = running(group).map(({ id }) => [id, Object.fromEntries(byConsumer.get(id) ?? [])] as const)
+function resultOf(group: Group, { strategy, owners, moved, minimum, stopped, rounds }: Outcome): Result {
+  const counts = countsOf(group, owners)
   return {
-    strategy: outcome.strategy,
-    counts: shares.map(([, share]) => sizeOf(share)).sort((a, b) => b - a),
-    idle: shares.filter(([, share]) => sizeOf(share) === 0).map(([id]) => id),
-    moved: outcome.moved,
-    minimum: outcome.minimum,
-    stopped: outcome.stopped,
-    rebalances: outcome.rounds.length,
-    assignment: Object.fromEntries(shares),
+    strategy,
+    counts: [...counts.values()].sort((a, b) => b - a),
+    idle: [...counts.keys()].filter(id => counts.get(id) === 0),
+    moved,
+    minimum,
+    stopped,
+    rebalances: rounds.length,
+    assignment: Object.fromEntries(sharesOf(group, owners)),
   }
 }

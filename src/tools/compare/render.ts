@@ -16,11 +16,7 @@ function render(
 ): string {
   const parts = steps.flatMap(step => [heading(titleOf(step)), table(costRows(step)), table(assignmentRows(step))])
   if (steps.length > 1) {
-    const rows = totals.map(({ strategy, moved, minimum, stopped }) => [
-      strategy,
-      ...[moved, minimum, stopped].map(String),
-    ])
-    parts.push(heading('Total'), table([['strategy', 'moved', 'minimum', 'stopped'], ...rows]))
+    parts.push(heading('Total'), table(rowsOf(['strategy', 'moved', 'minimum', 'stopped'], totals)))
   }
   return `${[...parts, wrapped(note)].join('\n\n')}\n`
 }
@@ -32,31 +28,26 @@ function titleOf({ step, what, consumers, partitions }: ComparedStep): string {
   return `${step === 0 ? 'Start' : `Step ${step}`}: ${what === '' ? '' : `${what}; `}${size}`
 }
 
+/** A header with these column names, then the fields of those names for each record. */
+function rowsOf<Column extends string>(columns: Column[], records: readonly Record<Column, unknown>[]): Rows {
+  return [columns, ...records.map(record => columns.map(column => String(record[column])))]
+}
+
 function costRows({ results }: ComparedStep): Rows {
-  const rows = results.map(({ strategy, counts, idle, moved, minimum, stopped }) => [
-    strategy,
-    formatCounts(counts),
-    String(idle.length),
-    String(moved),
-    String(minimum),
-    String(stopped),
-  ])
-  return [['strategy', 'shares', 'idle', 'moved', 'minimum', 'stopped'], ...rows]
+  const records = results.map(result => ({ ...result, shares: formatCounts(result.counts), idle: result.idle.length }))
+  return rowsOf(['strategy', 'shares', 'idle', 'moved', 'minimum', 'stopped'], records)
 }
 
 function assignmentRows({ results }: ComparedStep): Rows {
-  const assignments = results.map(({ assignment }) => new Map(Object.entries(assignment)))
-  const ids = [...(assignments[0]?.keys() ?? [])]
-  const rows = ids.map(id => [id, ...assignments.map(assignment => formatAssignment(assignment.get(id)!))])
+  const ids = Object.keys(results[0]!.assignment)
+  const rows = ids.map(id => [id, ...results.map(({ assignment }) => formatAssignment(assignment[id]!))])
   return [['consumer', ...results.map(({ strategy }) => strategy)], ...rows]
 }
 
 /** Formats counts as `3/3/2`, or as `3×40 2×5` for more than eight members. */
 function formatCounts(counts: readonly number[]): string {
   if (counts.length <= 8) return counts.join('/') || '–'
-  const sizes = new Map<number, number>()
-  for (const count of counts) sizes.set(count, (sizes.get(count) ?? 0) + 1)
-  return [...sizes].map(([count, members]) => `${count}×${members}`).join(' ')
+  return [...new Set(counts)].map(count => `${count}×${counts.filter(other => other === count).length}`).join(' ')
 }
 
 function formatAssignment(share: Record<string, readonly number[]>): string {

@@ -1,6 +1,7 @@
 /** Runs a scenario with several strategies. Each continues from its own last assignment, as a live group would. */
 
 import type { Plan, TopicPartitions } from '../../planner/types'
+import { type PartitionsByTopic, sizeOf } from '../../report/topics'
 import { fewestMoves, type PlanRequest, plan, type Strategy } from '../kafka-sticky'
 import { type Group, groupsOf, type Member, type Ownership, type Scenario, type Step, topicSpec } from './scenario'
 
@@ -87,7 +88,7 @@ function rebalance(strategy: Strategy, group: Group, last: Outcome, step: Step):
 }
 
 function planRound(strategy: Strategy, group: Group, claims: Owners, generation: number): Round {
-  const shares = sharesOf(claims)
+  const shares = sharesOf(group, claims)
   const request: PlanRequest = {
     strategy,
     topics: Object.fromEntries(group.topics.map(topic => [topic.topic, topicSpec(topic)])),
@@ -95,7 +96,7 @@ function planRound(strategy: Strategy, group: Group, claims: Owners, generation:
       const topics = subscription(group, member)
       // A member claims its last assignment, limited to the topics that it still subscribes to.
       const subscribed = new Set(topics)
-      const share = [...(shares.get(member.id) ?? [])].filter(([topic]) => subscribed.has(topic))
+      const share = Object.entries(shares.get(member.id)!).filter(([topic]) => subscribed.has(topic))
       return {
         memberId: member.id,
         topics,
@@ -115,20 +116,21 @@ function planRound(strategy: Strategy, group: Group, claims: Owners, generation:
   }
 }
 
-/** Inverts `owners` into partition ids by consumer and topic. */
-export function sharesOf(owners: Owners): Map<string, Map<string, number[]>> {
-  const shares = new Map<string, Map<string, number[]>>()
+/** The partitions of each running consumer, in the group's order. */
+export function sharesOf(group: Group, owners: Owners): Map<string, PartitionsByTopic> {
+  const shares = new Map<string, PartitionsByTopic>(running(group).map(({ id }) => [id, Object.create(null)]))
   for (const [topic, list] of owners) {
     list.forEach((id, partition) => {
-      if (id === null) return
-      if (!shares.has(id)) shares.set(id, new Map())
-      const share = shares.get(id)!
-      if (share.has(topic)) share.get(topic)!.push(partition)
-      else share.set(topic, [partition])
+      const share = id === null ? undefined : shares.get(id)
+      if (share) (share[topic] ??= []).push(partition)
     })
   }
   return shares
 }
+
+/** The partition count of each running consumer, in the group's order. */
+export const countsOf = (group: Group, owners: Owners): Map<string, number> =>
+  new Map([...sharesOf(group, owners)].map(([id, share]) => [id, sizeOf(share)]))
 
 function ownersOf(group: Group, ids: readonly string[], of: (id: string) => TopicPartitions[]): Owners {
   const owners = new Map(
