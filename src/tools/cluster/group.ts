@@ -36,7 +36,7 @@ export interface LiveGroup {
   readonly topics: readonly LiveTopic[]
   /** Requested topics that the group does not use, sorted by name. */
   readonly extraTopics: readonly LiveTopic[]
-  /** Warnings about data that could not be read. */
+  /** Warnings about data that is unreadable or unexpected. */
   readonly notes: readonly string[]
 }
 

@@ -93,18 +93,11 @@ function readFlags(args: string[]) {
 async function inspect(flags: Flags): Promise<Report> {
   const { changes, strategy, claims, reasons, save } = flags
   const group = await readLive(flags)
-  const wantsPlan =
-    [changes.add, changes.remove, [...changes.partitions]].some(({ length }) => length > 0) ||
-    strategy !== undefined ||
-    claims === 'joined' ||
-    reasons
+  const hasChanges = changes.add.length + changes.remove.length + changes.partitions.size > 0
+  const wantsPlan = hasChanges || strategy !== undefined || claims === 'joined' || reasons
   if (!wantsPlan && save === undefined) return { group: reportOn(group), whatIf: null }
-  if (!['Stable', 'Empty'].includes(group.state)) {
-    throw new CommandError(
-      'STICKY_ERR_TIMEOUT',
-      `the group is still rebalancing (${group.state}): there is nothing to plan`,
-    )
-  }
+  if (!['Stable', 'Empty'].includes(group.state))
+    throw new CommandError('STICKY_ERR_TIMEOUT', `the group is still rebalancing (${group.state}): try again later`)
   // Default to the group's own protocol, if the planner supports it.
   const planned = strategy ?? strategies.find(each => each === group.protocol) ?? 'cooperative-sticky'
   const request = claims === 'joined' ? joinedRequest(group, planned) : currentRequest(group, planned)

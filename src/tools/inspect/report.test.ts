@@ -1,18 +1,12 @@
 import { expect, test } from '@jest/globals'
-import type { LiveGroup } from '../cluster/group'
-import type { Strategy } from '../kafka-sticky'
 import { planRequest } from '../plan/plan-request'
+import { readRequest } from '../plan/read-request'
 import { currentRequest, joinedRequest } from './leader-request'
 import { reportOn } from './report'
 import { liveGroup } from './testing/group'
 import { renderText } from './text'
 import { whatIf } from './what-if'
 
-const requestFor = (of: LiveGroup, strategy: Strategy) => ({
-  request: currentRequest(of, strategy),
-  reasons: false,
-  metadataProblems: [],
-})
 const group = liveGroup(
   {
     audit: { topic: 'audit', partitions: 3, lag: [null, 4, 4] },
@@ -39,7 +33,10 @@ const group = liveGroup(
 
 test('renders a full report and escapes control characters in names', () => {
   const changes = { add: [{ count: 1, topics: null }], remove: ['java'], partitions: new Map() }
-  const text = renderText({ group: reportOn(group), whatIf: whatIf(requestFor(group, 'sticky'), changes) })
+  const text = renderText({
+    group: reportOn(group),
+    whatIf: whatIf(readRequest(currentRequest(group, 'sticky')), changes),
+  })
   expect(text).toBe(`Group g: Stable, sticky, 4 members, 11 partitions in 3 topics
 
 evil\\u{1b}[2J
@@ -96,7 +93,7 @@ test('renders a cooperative plan without changes, and notes a stock kafkajs grou
   }
   const uneven = liveGroup(topics, members, { protocol: 'cooperative-sticky' })
   const nothing = { add: [], remove: [], partitions: new Map() }
-  const plan = whatIf({ ...requestFor(uneven, 'cooperative-sticky'), reasons: true }, nothing)
+  const plan = whatIf(readRequest({ ...currentRequest(uneven, 'cooperative-sticky'), reasons: true }), nothing)
   const text = renderText({ group: reportOn(uneven), whatIf: plan })
   expect(text).toContain('Before      1: t 0; generation 2, held when it last joined\n')
   expect(text).toContain('What if the group rebalances as it is? With cooperative-sticky:\n')

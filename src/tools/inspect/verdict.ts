@@ -10,7 +10,7 @@ export interface Verdict {
   readonly balance: { readonly min: number; readonly max: number }
   /** The best balance that the subscriptions allow. */
   readonly best: { readonly min: number; readonly max: number }
-  /** Partitions that have to move, or to be given out, for the best balance. */
+  /** Partitions that have to move, or to be assigned, for the best balance. */
   readonly movesToBest: number
   /** Everything is assigned once, to a subscriber, and no other assignment is better balanced. */
   readonly optimum: boolean

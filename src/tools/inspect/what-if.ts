@@ -51,7 +51,7 @@ export function whatIf({ request, reasons, metadataProblems }: DryRunRequest, ch
   const descriptions: string[] = []
   let staying = [...request.members]
   for (const wanted of changes.remove) {
-    const leaver = find(staying, wanted)
+    const leaver = findMember(staying, wanted)
     staying = staying.filter(member => member !== leaver)
     descriptions.push(`${leaver.memberId} leaves`)
   }
@@ -77,7 +77,7 @@ export function whatIf({ request, reasons, metadataProblems }: DryRunRequest, ch
   return { changes: descriptions, answer, members: moves }
 }
 
-/** Ids that nobody in the group has. */
+/** Generates placeholder ids that no member has. */
 function* newIds({ members }: PlanRequest): Generator<string, never> {
   const taken = new Set(members.map(({ memberId }) => memberId))
   for (let n = 1; ; n++) if (!taken.has(`new-${n}`)) yield `new-${n}`
@@ -97,7 +97,8 @@ function moveOf(member: PlanMember, isNew: boolean, { assignment, withheld }: Pl
   }
 }
 
-function find(members: readonly PlanMember[], wanted: string): PlanMember {
+/** Finds the member with this id, or else the only one whose id starts with it. */
+function findMember(members: readonly PlanMember[], wanted: string): PlanMember {
   const exact = members.find(({ memberId }) => memberId === wanted)
   if (exact) return exact
   const found = members.filter(({ memberId }) => memberId.startsWith(wanted))

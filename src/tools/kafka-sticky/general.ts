@@ -3,7 +3,7 @@ import { type KafkaGroup, mismatches, NO_GENERATION, NOBODY } from './group'
 import { PartitionMovements } from './partition-movements'
 
 /**
- * Kafka's algorithm for differing subscriptions: everybody keeps what it owns, the rest goes to the least loaded
+ * Kafka's algorithm for differing subscriptions: every member keeps what it owns, the rest goes to the least loaded
  * subscriber, then single partitions move from members to others that hold at least two fewer, until no such move is
  * left. Neither the balance nor the number of moves is the best possible.
  */

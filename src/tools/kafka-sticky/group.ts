@@ -21,7 +21,7 @@ export interface KafkaGroup extends Pick<Group, 'topics' | 'start'> {
   readonly order: readonly number[]
   /** By partition: the distinct racks of its replicas. Null if racks do not matter (KIP-881). */
   readonly racks: readonly (readonly string[])[] | null
-  /** Whether Kafka takes all subscriptions for equal and chooses its simpler algorithm. */
+  /** Whether Kafka considers all subscriptions equal and chooses its simpler algorithm. */
   readonly isUniform: boolean
   /** By partition: the member whose claim was accepted, or NOBODY. */
   readonly owned: Int32Array

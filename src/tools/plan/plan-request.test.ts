@@ -111,7 +111,7 @@ describe('members given by their metadata', () => {
   })
 })
 
-describe('a request that cannot be read names the field', () => {
+describe('the error for an invalid request names the field', () => {
   const member = { memberId: 'A', topics: ['t'] }
   const request = { strategy: 'sticky', topics: { t: 1 }, members: [member] }
   const broken: [field: string, value: unknown][] = [

@@ -9,6 +9,7 @@ export interface MetadataProblem {
   readonly message: string
 }
 
+/** A validated request, with the members' metadata decoded. */
 export interface DryRunRequest {
   readonly request: PlanRequest
   /** Whether each moved partition is to be explained. */
@@ -103,8 +104,8 @@ function checkMember(member: unknown, field: string): asserts member is PlanMemb
 function checkClaims(claims: unknown, field: string): void {
   if (isNone(claims)) return
   if (isObject(claims)) {
-    const odd = Object.keys(claims).find(topic => !Array.isArray(claims[topic]))
-    if (odd !== undefined) throw invalid(fieldOf(field, odd), 'a list of partition ids', claims[odd])
+    const wrong = Object.keys(claims).find(topic => !Array.isArray(claims[topic]))
+    if (wrong !== undefined) throw invalid(fieldOf(field, wrong), 'a list of partition ids', claims[wrong])
     return
   }
   if (!Array.isArray(claims)) throw invalid(field, 'an object of topics', claims)

@@ -41,7 +41,7 @@ export type Ownership = Readonly<Record<string, Readonly<Record<string, readonly
 export interface Start {
   readonly topics: readonly Topic[]
   readonly consumers: readonly Consumer[]
-  /** An assignment that is there already, by consumer and topic. Without it the group begins with a first rebalance. */
+  /** The initial assignment, by consumer and topic. Without it the group begins with a first rebalance. */
   readonly owned?: Ownership | undefined
 }
 

@@ -73,7 +73,7 @@ function rebalance(strategy: Strategy, group: Group, last: Outcome, step: Step):
   const claims = new Map([...before].map(([topic, list]) => [topic, list.map(id => (away.has(id) ? null : id))]))
   const first = planRound(strategy, group, claims, last.rounds.at(-1)?.generation ?? 1)
   const rounds = [first]
-  // The second round gives out all that the first withheld.
+  // The second round assigns all partitions that the first withheld.
   if (first.plan.report.withheld > 0) rounds.push(planRound(strategy, group, first.owners, first.generation))
   const { owners } = rounds.at(-1)!
   return {
