@@ -2,7 +2,6 @@ import { PassThrough, Readable, Writable } from 'node:stream'
 import { describe, expect, test } from '@jest/globals'
 import { runProgram } from './program'
 import { run } from './testing/run'
-import { sink } from './testing/sink'
 
 const request = (count: number) =>
   JSON.stringify({ strategy: 'sticky', topics: { t: count }, members: [{ memberId: 'A', topics: ['t'] }] })
@@ -30,16 +29,16 @@ describe('plan', () => {
 })
 
 test.each([
-  ['ENOSPC', 1, 'cannot write the output: no space\n'],
+  ['ENOSPC', 1, 'plan: cannot write the output: no space\n'],
   ['EPIPE', 0, ''],
 ])('handles %s on stdout without throwing', async (code, status, message) => {
-  const stderr = sink()
+  const stderr = new PassThrough()
   const stdout = new Writable({
     write: (_chunk, _encoding, done) => done(Object.assign(new Error('no space'), { code })),
   })
   stdout.on('error', () => {})
-  expect(await runProgram(['plan'], { stdin: Readable.from([request(1)]), stdout, stderr: stderr.stream })).toBe(status)
-  expect(stderr.text()).toBe(message)
+  expect(await runProgram(['plan'], { stdin: Readable.from([request(1)]), stdout, stderr })).toBe(status)
+  expect(String(stderr.read() ?? '')).toBe(message)
 })
 
 describe('plan --jsonl', () => {
@@ -75,7 +74,10 @@ test.each([
   ['plan --json', 'Unknown option'],
   ['plan request.json', 'Unexpected argument'],
   ['compare --topics 3', 'expected --topics and --consumers'],
-  ['compare --topics 3 --consumers 2', '--partitions: expected'],
+  ['compare --topics 3 --consumers 2', '--partitions is missing'],
+  ['compare --topics 3 --partitions x --consumers 2', '--partitions: expected a count'],
+  ['compare --topics a=1=2 --consumers 2', '--topics: expected a count'],
+  ['compare --topics a=1, --partitions 2 --consumers 2', '--topics: expected'],
   ['compare --topics a=1,a=2 --consumers 2', '--topics: expected'],
   ['compare --topics a=1 --consumers 2,,3', '--consumers: expected'],
   ['compare --topics a=1 --scenario -', '--topics cannot be combined'],
@@ -88,8 +90,12 @@ test.each([
   ['inspect --group g --brokers a --timeout 0', '--timeout: expected'],
   ['inspect --group g --brokers a --ssl-ca none', '--ssl-ca: cannot read none: ENOENT'],
   ['inspect --group g --brokers a --ssl-cert package.json', '--ssl-cert and --ssl-key'],
-  ['inspect --group g --brokers a --sasl-username u', '--sasl-mechanism: expected'],
-  ['inspect --group g --brokers a --sasl-mechanism plain', 'needs --sasl-username and --sasl-password'],
+  ['inspect --group g --brokers a --sasl-username u', 'must be given together'],
+  [
+    'inspect --group g --brokers a --sasl-mechanism x --sasl-username u --sasl-password p',
+    '--sasl-mechanism: expected',
+  ],
+  ['inspect --group g --brokers a --sasl-mechanism plain', 'must be given together'],
   ['inspect --add 0', '--add: expected'],
   ['inspect --remove=', '--remove: expected'],
   ['inspect --partitions a=-1', '--partitions: expected'],
@@ -110,6 +116,7 @@ test.each([
 test.each([
   ['--help', /Commands:/],
   ['plan -h', /plan \[--jsonl\]/],
+  ['help plan', /plan \[--jsonl\]/],
   ['--version', /^\d+\.\d+\.\d+\n$/],
 ])('%s prints %s', async (commandLine, output) => {
   expect(await run(commandLine)).toMatchObject({ status: 0, stdout: expect.stringMatching(output) })

@@ -1,7 +1,7 @@
 import { finderOf, type Group, generationOf } from '../../planner/group'
 import { doRacksMatter, racksByPartition } from '../../planner/range'
 import type { PlanMember, PlanRequest, TopicPartitions } from '../../planner/types'
-import { hashOrder } from './java-hash'
+import { hashOrder, javaHashCode } from './java-hash'
 
 interface KafkaMember {
   /** Empty if the member has no rack. */
@@ -21,7 +21,7 @@ export interface KafkaGroup extends Pick<Group, 'topics' | 'start'> {
   readonly order: readonly number[]
   /** By partition: the distinct racks of its replicas. Null if racks do not matter (KIP-881). */
   readonly racks: readonly (readonly string[])[] | null
-  /** Whether Kafka takes all subscriptions for equal and chooses its simpler algorithm. */
+  /** Whether Kafka considers all subscriptions equal and chooses its simpler algorithm. */
   readonly isUniform: boolean
   /** By partition: the member whose claim was accepted, or NOBODY. */
   readonly owned: Int32Array
@@ -36,7 +36,7 @@ export function readKafkaGroup(group: Group, request: Pick<PlanRequest, 'topics'
   const { topics, start, classes } = group
   const numbers = new Map(group.members.map(({ memberId }, m) => [memberId, m]))
   const joined = [...new Set(request.members.map(({ memberId }) => memberId))]
-  const order = hashOrder(joined).map(i => numbers.get(joined[i]!)!)
+  const order = hashOrder(joined, javaHashCode).map(id => numbers.get(id)!)
   const subscriptions = new Map(classes.flatMap(each => each.members.map(m => [m, each.topics])))
   const members = group.members.map((member, m) => ({
     rack: member.rackId || '',

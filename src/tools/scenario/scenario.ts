@@ -41,7 +41,7 @@ export type Ownership = Readonly<Record<string, Readonly<Record<string, readonly
 export interface Start {
   readonly topics: readonly Topic[]
   readonly consumers: readonly Consumer[]
-  /** An assignment that is there already, by consumer and topic. Without it the group begins with a first rebalance. */
+  /** The initial assignment, by consumer and topic. Without it the group begins with a first rebalance. */
   readonly owned?: Ownership | undefined
 }
 
@@ -66,6 +66,11 @@ export const startOf = (start: Start): Group => ({
 })
 
 export const partitionCount = ({ topics }: Group): number => topics.reduce((sum, topic) => sum + topic.partitions, 0)
+
+export const partitionsOf = (topics: readonly Topic[]) =>
+  topics.flatMap(({ topic, partitions }) =>
+    Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
+  )
 
 /** Returns the group after an action. Throws an Error that says why if the action is impossible. */
 export function apply({ topics, consumers }: Group, action: Action): Group {
@@ -99,7 +104,8 @@ export function apply({ topics, consumers }: Group, action: Action): Group {
       if (!before) return { topics: [...topics, topic], consumers }
       if (before.partitions >= topic.partitions)
         throw new Error(`"${topic.topic}" already has ${before.partitions} partitions`)
-      return { topics: topics.map(other => (other === before ? topic : other)), consumers }
+      const grown = topic.racks ? topic : { ...before, partitions: topic.partitions }
+      return { topics: topics.with(topics.indexOf(before), grown), consumers }
     }
     case 'delete': {
       if (!topics.some(({ topic }) => topic === action.topic)) throw new Error(`"${action.topic}" does not exist`)
