@@ -1,7 +1,6 @@
 /** Runs Kafka in containers. */
 import { randomBytes } from 'node:crypto'
 import { GenericContainer, getContainerRuntimeClient, Wait } from 'testcontainers'
-import { until } from '../wait'
 import { removeOnExit } from '../watchdog'
 import { shortLivedJvm } from './java'
 import { freePort } from './ports'
@@ -93,7 +92,6 @@ function toEnvironment(properties: Record<string, string>): Record<string, strin
 async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | 'address'>> {
   const container = (await docker()).getContainer(containerId)
   const log = async () => (await container.logs({ stdout: true, stderr: true })).toString()
-  const countStarts = async () => (await log()).split(readyText).length - 1
   return {
     log,
     stop: () => container.stop({ t: 120 }),
@@ -108,9 +106,16 @@ async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | '
       await container.wait()
     },
     async start() {
-      const before = await countStarts()
       await container.start()
-      await until('that the broker restarts', async () => (await countStarts()) > before, { everyMs: 200 })
+      const since = Date.parse((await container.inspect()).State.StartedAt) / 1000
+      // One stream, because polling the whole log takes CPU from the starting broker.
+      const stream = await container.logs({ stdout: true, stderr: true, follow: true, since })
+      let text = ''
+      for await (const chunk of stream) {
+        text = text.slice(-2000) + chunk
+        if (text.includes(readyText)) return
+      }
+      throw new Error(`The broker exited while it restarted:\n${text}`)
     },
   }
 }
