@@ -1,10 +1,11 @@
 import { Condition, now, within } from '../timing'
-import { Backoff, backoffMs, connectionClosed } from './failures'
+import { Backoff, backoffMs, connectionClosed, typeOf } from './failures'
 import {
   type Address,
   type Broker,
   type Connect,
   type Connection,
+  type ConnectionOptions,
   legalName,
   type MetadataResponse,
   type PartitionMetadata,
@@ -35,6 +36,8 @@ export interface MetadataListener {
  */
 export class Cluster {
   brokers: ReadonlyMap<number, Address> = new Map()
+  /** When any broker last responded on any connection, even with an error code. */
+  respondedAt = 0
   private readonly topics = new Map<string, readonly PartitionMetadata[]>()
   /** Each topic's partition count, its count before it last grew, and when the growth was seen. */
   private readonly growth = new Map<string, { size: number; before: number; at: number }>()
@@ -52,10 +55,28 @@ export class Cluster {
   private readonly backoff = new Backoff()
 
   constructor(
-    readonly connect: Connect,
+    private readonly createConnection: Connect,
     /** The consumer's `metadataMaxAge`, in ms. */
     readonly maxAgeMs: number,
   ) {}
+
+  /** Makes a connection that the caller has to close. */
+  connect(address: Address | null, options?: ConnectionOptions): Connection {
+    const connection = this.createConnection(address, options)
+    return {
+      send: async request => {
+        try {
+          const response = await connection.send(request)
+          this.respondedAt = now()
+          return response
+        } catch (error) {
+          if (typeOf(error)) this.respondedAt = now()
+          throw error
+        }
+      },
+      close: () => connection.close(),
+    }
+  }
 
   open(topics: readonly string[], listener?: MetadataListener): void {
     this.subscribed = topics.filter(topic => legalName.test(topic))

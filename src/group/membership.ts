@@ -124,6 +124,14 @@ export class Membership {
     return Date.now() - this.group.coordinator.lastContact <= this.config.sessionTimeout
   }
 
+  /**
+   * Whether handlers may get records. Not without a session, and not once all brokers have been silent for seconds: the member
+   * is probably cut off, and the next owner would repeat its work. While only the coordinator is down, handlers go on.
+   */
+  get mayConsume(): boolean {
+    return this.hasSession && now() - this.group.cluster.respondedAt <= this.options.heartbeatIntervalMs + lateMs
+  }
+
   /** True after a handler has blocked the event loop for seconds; and now and then while the coordinator is down. */
   get isHeartbeatLate(): boolean {
     return (

@@ -200,7 +200,7 @@ export class ConsumeLoop implements PartitionConsumer {
     const { partition, backoff, buffer, lookup } = state
     const cause = backoff.error ? `: ${describeError(backoff.error)}` : ''
     const broker = this.fetcher.brokerOf(state)
-    if (!this.run.membership.hasSession) return 'the coordinator does not respond'
+    if (!this.run.membership.mayConsume) return 'the coordinator does not respond'
     if (partition.phase === 'waiting') return 'onPartitionsAssigned has not returned'
     if (partition.phase === 'draining') return 'its hand-over waits for other handlers, a commit or onPartitionsRevoked'
     if (lookup === 'committed') return `its committed offset cannot be read${cause}`

@@ -107,7 +107,7 @@ export class RunState {
 
   /** Whether the partition's handler may get another record. */
   mayHandle(state: PartitionState): boolean {
-    return this.isWanted(state) && this.membership.hasSession
+    return this.isWanted(state) && this.membership.mayConsume
   }
 
   /** Schedules a pass of the consume loop. Calls within one iteration of the event loop share one pass. */

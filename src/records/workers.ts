@@ -27,7 +27,7 @@ export class Workers {
     let decodedBytes = ready.reduce((sum, { buffer }) => sum + buffer.openBytes, 0)
     this.waiting = []
     for (const state of ready) {
-      if (run.idleWorkers > 0 && run.membership.hasSession && this.mayDecode(state, decodedBytes)) {
+      if (run.idleWorkers > 0 && run.membership.mayConsume && this.mayDecode(state, decodedBytes)) {
         decodedBytes -= state.buffer.openBytes
         void this.work(state)
       } else this.waiting.push(state)

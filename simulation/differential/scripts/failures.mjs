@@ -201,6 +201,20 @@ export default {
     expect: { requests: 0, open: 0 },
   },
 
+  'a member that is cut off for longer than its session stops within seconds, since its work will be repeated': {
+    cluster: { partitions: 2 },
+    async run(sim) {
+      sim.fill(10, { batches: 300 })
+      const run = { eachMessage: () => sleep(20), autoCommitInterval: 1000 }
+      for (const _ of range(2)) await sim.start(run)
+      await sleep(10_000)
+      sim.network.cuts.set('m0', sim.now + 45_000)
+      await sleep(120_000)
+      return { duplicates: sim.duplicates }
+    },
+    expect: { duplicates: below(300) },
+  },
+
   'a broker that is down for minutes causes no CRASH': {
     row: 'broker failures',
     async run(sim) {
