@@ -8,100 +8,68 @@
  * @returns {[topic: number, partitions: number[]][][]} by member
  */
 export function initialAssignment(sizes, subscriptions) {
-  const subscribers = sizes.map(() => [])
-  subscriptions.forEach((topics, member) => {
-    for (const topic of topics) subscribers[topic].push(member)
-  })
-  const counts = subscriptions.map(() => new Int32Array(sizes.length))
-  const loads = new Int32Array(subscriptions.length)
-  splitEvenly(sizes, subscribers, counts, loads)
-  balance(subscriptions, subscribers, counts, loads)
-  return partitionIds(sizes, subscribers, counts)
+  // `counts` are the member's partition counts by topic, and `load` is their sum.
+  const members = subscriptions.map(topics => ({ topics, counts: sizes.map(() => 0), load: 0, owned: [] }))
+  const subscribers = sizes.map((_, topic) => members.filter(({ topics }) => topics.includes(topic)))
+  const rarestFirst = [...sizes.keys()].sort((a, b) => subscribers[a].length - subscribers[b].length)
+  for (const topic of rarestFirst)
+    for (const [rank, member] of subscribers[topic].toSorted((a, b) => a.load - b.load).entries())
+      give(member, topic, Math.ceil((sizes[topic] - rank) / subscribers[topic].length))
+  balance(members, subscribers)
+  for (const topic of sizes.keys()) dealPartitionIds(topic, subscribers[topic])
+  return members.map(({ owned }) => owned)
 }
 
-function splitEvenly(sizes, subscribers, counts, loads) {
-  const rarestFirst = [...sizes.keys()].sort((a, b) => subscribers[a].length - subscribers[b].length || a - b)
-  for (const topic of rarestFirst) {
-    const members = subscribers[topic]
-    if (members.length === 0) continue
-    const each = Math.floor(sizes[topic] / members.length)
-    const extra = sizes[topic] % members.length
-    const leastLoadedFirst = [...members].sort((a, b) => loads[a] - loads[b] || a - b)
-    leastLoadedFirst.forEach((member, place) => {
-      const count = each + (place < extra ? 1 : 0)
-      counts[member][topic] = count
-      loads[member] += count
-    })
-  }
+function give(member, topic, count) {
+  member.counts[topic] += count
+  member.load += count
 }
 
-function balance(subscriptions, subscribers, counts, loads) {
-  const closed = new Uint8Array(loads.length)
-  for (;;) {
-    const receiver = leastLoaded(loads, closed)
-    if (receiver < 0) return
-    const path = pathToDonor(receiver, subscriptions, subscribers, counts, loads)
-    if (!path.found) {
-      // These members differ by at most one partition, and no other member has a partition that they could take.
-      for (const member of path.seen) closed[member] = 1
+function balance(members, subscribers) {
+  for (let open = members; open.length > 0; ) {
+    const receiver = open.reduce((least, member) => (member.load < least.load ? member : least))
+    const { donor, stepFrom } = findDonor(receiver, subscribers)
+    if (!donor) {
+      // The members reached differ by at most one partition, and no other member has a partition that they could take.
+      open = open.filter(member => !stepFrom.has(member))
       continue
     }
-    const donor = path.steps[0].from
-    let units = (loads[donor] - loads[receiver]) >> 1
-    for (const step of path.steps) units = Math.min(units, counts[step.from][step.topic])
-    for (const step of path.steps) {
-      counts[step.from][step.topic] -= units
-      counts[step.to][step.topic] += units
+    const steps = []
+    for (let step = stepFrom.get(donor); step; step = stepFrom.get(step.to)) steps.push(step)
+    const count = Math.min((donor.load - receiver.load) >> 1, ...steps.map(({ from, topic }) => from.counts[topic]))
+    for (const { from, topic, to } of steps) {
+      give(from, topic, -count)
+      give(to, topic, count)
     }
-    loads[donor] -= units
-    loads[receiver] += units
   }
 }
 
-function leastLoaded(loads, closed) {
-  let best = -1
-  for (let member = 0; member < loads.length; member++) {
-    if (!closed[member] && (best < 0 || loads[member] < loads[best])) best = member
-  }
-  return best
-}
-
-/** Breadth first from the receiver, against the direction in which partitions would move. */
-function pathToDonor(receiver, subscriptions, subscribers, counts, loads) {
-  const reachedBy = new Map([[receiver, null]])
+/** Searches breadth first, against the direction of the moves. `stepFrom` has each member's move toward the receiver. */
+function findDonor(receiver, subscribers) {
+  const stepFrom = new Map([[receiver, null]])
   const topicsSeen = new Set()
-  const queue = [receiver]
-  for (const to of queue) {
-    for (const topic of subscriptions[to]) {
+  // The iterator of a Map also visits the keys that are added meanwhile.
+  for (const to of stepFrom.keys())
+    for (const topic of to.topics) {
       if (topicsSeen.has(topic)) continue
       topicsSeen.add(topic)
       for (const from of subscribers[topic]) {
-        if (reachedBy.has(from) || counts[from][topic] === 0) continue
-        reachedBy.set(from, { from, topic, to })
-        queue.push(from)
-        if (loads[from] < loads[receiver] + 2) continue
-        const steps = []
-        for (let step = reachedBy.get(from); step; step = reachedBy.get(step.to)) steps.push(step)
-        return { found: true, steps, seen: queue }
+        if (stepFrom.has(from) || from.counts[topic] === 0) continue
+        stepFrom.set(from, { from, topic, to })
+        if (from.load >= receiver.load + 2) return { donor: from, stepFrom }
       }
     }
-  }
-  return { found: false, steps: [], seen: queue }
+  return { stepFrom }
 }
 
-/** Turns the counts into partition ids, round robin as Kafka's own assignors do. */
-function partitionIds(sizes, subscribers, counts) {
-  const owned = counts.map(() => [])
-  for (let topic = 0; topic < sizes.length; topic++) {
-    const lists = new Map()
-    for (const member of subscribers[topic]) if (counts[member][topic] > 0) lists.set(member, [])
-    for (let partition = 0; partition < sizes[topic] && lists.size > 0; ) {
-      for (const [member, list] of lists) {
-        if (list.length === counts[member][topic]) continue
-        list.push(partition++)
-      }
-    }
-    for (const [member, list] of lists) owned[member].push([topic, list])
+/** Turns the counts of a topic into partition ids, round robin as Kafka's own assignors do. */
+function dealPartitionIds(topic, subscribers) {
+  let nextId = 0
+  let owners = subscribers.filter(({ counts }) => counts[topic] > 0)
+  const idsOf = new Map(owners.map(owner => [owner, []]))
+  while (owners.length > 0) {
+    for (const owner of owners) idsOf.get(owner).push(nextId++)
+    owners = owners.filter(owner => idsOf.get(owner).length < owner.counts[topic])
   }
-  return owned
+  for (const [owner, ids] of idsOf) owner.owned.push([topic, ids])
 }
