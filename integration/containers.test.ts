@@ -20,11 +20,8 @@ async function startConsumer(name: string, ledger: Ledger) {
   function readLog(chunk: string): void {
     const lines = (partialLine + chunk).split('\n')
     partialLine = lines.pop()!
-    for (const record of lines.map(parseRecord)) {
-      if (record?.event !== 'handled') continue
-      ledger.handling(name, positionOf(record), now())
-      ledger.handled(name, positionOf(record), now())
-    }
+    for (const record of lines.map(parseRecord))
+      if (record?.event === 'handled') ledger.ended(ledger.started(name, positionOf(record), now()), now())
   }
   const BROKERS = network!.brokers.join(',')
   const container = await new GenericContainer(image)

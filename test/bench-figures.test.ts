@@ -14,7 +14,7 @@ test.each([
 ])('a pause %s', (_, acknowledgedAt, startedAt, expected) => {
   const ledger = new Ledger()
   for (const [offset, at] of acknowledgedAt.entries()) ledger.acknowledged({ topic: 't', partition: 0, offset }, at)
-  for (const [offset, at] of startedAt.entries()) ledger.handling('a', { topic: 't', partition: 0, offset }, at)
+  for (const [offset, at] of startedAt.entries()) ledger.started('a', { topic: 't', partition: 0, offset }, at)
   expect(longestPause(ledger, ['t-0'], 0, 1000)).toBe(expected)
 })
 

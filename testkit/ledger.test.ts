@@ -10,8 +10,8 @@ beforeEach(() => {
 })
 
 function handle(member: string, offset: number, start: number, end?: number): void {
-  ledger.handling(member, record(offset), start)
-  if (end !== undefined) ledger.handled(member, record(offset), end)
+  const call = ledger.started(member, record(offset), start)
+  if (end !== undefined) ledger.ended(call, end)
 }
 
 test('a record is lost unless a handler has finished it', async () => {
@@ -38,7 +38,7 @@ test('every call that starts during another call on its partition is an overlap'
   handle('b', 1, 10, 20)
   handle('c', 2, 50, 60)
   handle('d', 3, 100, 110)
-  ledger.handling('e', record(0, 1), 5)
+  ledger.started('e', record(0, 1), 5)
   expect(ledger.overlaps().map(({ second }) => second.member)).toEqual(['b', 'c'])
 })
 

@@ -1,6 +1,6 @@
 /**
- * Records who handled each record and when, on the clock `now`. Unlike the chaos checker it needs only the members'
- * reports, so tests and benchmarks can query it while a group runs.
+ * Records who handled each record and when, on the clock `now`. Its checks need only the members' reports, so tests
+ * and benchmarks can use them while a group runs. chaos/checker.ts compares the calls with the brokers' log instead.
  */
 import { now, until } from './wait'
 
@@ -37,33 +37,31 @@ export const partitionKeys = (assignment: Record<string, readonly number[]>): st
 export const recordKey = (record: RecordAt): string => `${partitionKey(record)}@${record.offset}`
 
 export class Ledger {
-  /** The records that the broker has acknowledged to the producer, and when, by `recordKey`. */
-  readonly acked = new Map<string, RecordAt & { at: number }>()
   readonly handlings: Handling[] = []
-  private readonly open = new Map<string, Handling>()
-  private readonly done = new Map<string, Handling[]>()
+  /** The calls that have ended, by `recordKey`. */
+  readonly finished = new Map<string, Handling[]>()
   private readonly joins = new Map<string, number[]>()
   private readonly deaths = new Map<string, number>()
   private readonly resumes: { member: string; at: number }[] = []
   private readonly commits: { at: number; key: string; offset: number }[] = []
 
+  /** @param acked the records that the broker has acknowledged, and when, by `recordKey`. Groups can share them. */
+  constructor(readonly acked = new Map<string, RecordAt & { at: number }>()) {}
+
   acknowledged(record: RecordAt, at = now()): void {
     this.acked.set(recordKey(record), { ...record, at })
   }
 
-  handling(member: string, { topic, partition, offset }: RecordAt, at: number): void {
-    const handling: Handling = { member, topic, partition, offset, start: at }
-    this.handlings.push(handling)
-    this.open.set(`${member} ${recordKey(handling)}`, handling)
+  /** Notes the start of a call, and returns the call for `ended`. */
+  started(member: string, { topic, partition, offset }: RecordAt, start: number): Handling {
+    const call = { member, topic, partition, offset, start }
+    this.handlings.push(call)
+    return call
   }
 
-  handled(member: string, record: RecordAt, at: number): void {
-    const key = recordKey(record)
-    const handling = this.open.get(`${member} ${key}`)
-    if (!handling) throw new Error(`${member} has ended a handler of ${key} that it never started`)
-    this.open.delete(`${member} ${key}`)
-    handling.end = at
-    this.done.set(key, [...(this.done.get(key) ?? []), handling])
+  ended(call: Handling, end: number): void {
+    call.end = end
+    this.finished.set(recordKey(call), [...(this.finished.get(recordKey(call)) ?? []), call])
   }
 
   joined(member: string, at: number): void {
@@ -93,7 +91,7 @@ export class Ledger {
 
   /** Acknowledged records that no handler has finished yet. */
   missing(): string[] {
-    return [...this.acked.keys()].filter(key => !this.done.has(key))
+    return [...this.acked.keys()].filter(key => !this.finished.has(key))
   }
 
   /** Waits until every acknowledged record has been handled; fails with those that are not. */
@@ -106,7 +104,7 @@ export class Ledger {
 
   /** Records handled more than once, each with all its handlings in the order of their starts. */
   duplicates(): Handling[][] {
-    const again = [...this.done.values()].filter(handlings => handlings.length > 1)
+    const again = [...this.finished.values()].filter(handlings => handlings.length > 1)
     return again.map(handlings => [...handlings].sort((a, b) => a.start - b.start))
   }
 

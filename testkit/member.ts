@@ -1,7 +1,7 @@
 /** A consumer in a process of its own, so that it can be killed or frozen, and what it has reported so far. */
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import type { Assignment, CommitEvent, Ledger } from './ledger'
+import { type Assignment, type CommitEvent, type Handling, type Ledger, recordKey } from './ledger'
 import { root } from './root'
 import { now } from './wait'
 import { spawnWatched, type WatchedProcess } from './watchdog'
@@ -39,9 +39,6 @@ export interface MemberConfig {
 /** `warnings` are the names of Node's process warnings so far. */
 type Resources = { sockets: number; timers: number; heapMb: number; warnings: string[] }
 
-/** Receives a member's handler calls and, if it has the methods, its joins, commits and faults. */
-export type Observer = Pick<Ledger, 'handling' | 'handled'> & Partial<Ledger>
-
 export const kafkajsMember = join(root, 'testkit/kafkajs-member.cjs')
 
 export class Member {
@@ -55,13 +52,14 @@ export class Member {
   readonly failures: { at: number; error: string }[] = []
   processState: 'running' | 'paused' | 'exited' = 'running'
   private isConsuming = false
+  private readonly runningCalls: Handling[] = []
   private readonly process: WatchedProcess
   /** By command id: settles the promise of that command. */
   private readonly onResponse: ((response: { value?: unknown; error?: string }) => void)[] = []
 
   /** @param command starts a program that speaks the protocol of member-process.cjs; by default a kafkajs consumer. */
-  static async create(name: string, config: MemberConfig, observer: Observer, command?: string[]): Promise<Member> {
-    const member = new Member(name, config, observer, command ?? [process.execPath, '--expose-gc', kafkajsMember])
+  static async create(name: string, config: MemberConfig, ledger: Ledger, command?: string[]): Promise<Member> {
+    const member = new Member(name, config, ledger, command ?? [process.execPath, '--expose-gc', kafkajsMember])
     await member.call('create', config)
     return member
   }
@@ -69,7 +67,7 @@ export class Member {
   private constructor(
     readonly name: string,
     readonly config: MemberConfig,
-    private readonly observer: Observer,
+    private readonly ledger: Ledger,
     [program, ...args]: string[],
   ) {
     this.process = spawnWatched(program!, args, { stdio: ['pipe', 'pipe', 'inherit'] })
@@ -79,7 +77,7 @@ export class Member {
     child.stdin!.on('error', () => {})
     child.once('close', () => {
       this.processState = 'exited'
-      observer.died?.(name, now())
+      ledger.died(name, now())
       for (const settle of this.onResponse) settle({ error: `${name} has exited` })
     })
   }
@@ -130,7 +128,7 @@ export class Member {
   }
 
   async kill(): Promise<void> {
-    this.observer.died?.(this.name, now())
+    this.ledger.died(this.name, now())
     await this.process.end('SIGKILL')
   }
 
@@ -146,7 +144,7 @@ export class Member {
   }
 
   resume(): void {
-    this.observer.resumed?.(this.name, now())
+    this.ledger.resumed(this.name, now())
     this.process.child.kill('SIGCONT')
     this.processState = 'running'
   }
@@ -162,16 +160,19 @@ export class Member {
 
   private receive(line: string): void {
     const { type, ...report } = JSON.parse(line)
-    const { name, observer } = this
+    const { name, ledger } = this
     if (type === 'response') this.onResponse[report.id]!(report)
-    else if (type === 'handling') observer.handling(name, report, report.at)
-    else if (type === 'handled') observer.handled(name, report, report.at)
-    else if (type === 'join') {
+    else if (type === 'handling') this.runningCalls.push(ledger.started(name, report, report.at))
+    else if (type === 'handled') {
+      const index = this.runningCalls.findIndex(call => recordKey(call) === recordKey(report))
+      if (index < 0) throw new Error(`${name} has ended a call that it never started: ${line}`)
+      ledger.ended(this.runningCalls.splice(index, 1)[0]!, report.at)
+    } else if (type === 'join') {
       this.joins.push(report)
-      observer.joined?.(name, report.at)
+      ledger.joined(name, report.at)
     } else if (type === 'commit') {
       this.commits.push(report)
-      observer.committed?.(report)
+      ledger.committed(report)
     } else if (type === 'log') this.logs.push(report)
     else if (type === 'callback') this.callbacks.push(report)
     else if (type === 'event') this.events.push(report)

@@ -15,7 +15,7 @@ export class SteadyProducer {
 
   constructor(
     private readonly kafka: KafkaAddress,
-    private readonly ledger: Pick<Ledger, 'acknowledged'>,
+    private readonly ledger: Ledger,
     /** Topics with their partition counts; may be changed while it runs. */
     readonly topics: Map<string, number>,
     private readonly perSecond = 60,

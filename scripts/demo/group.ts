@@ -133,9 +133,7 @@ export class DemoGroup {
   }
 
   private onLog(consumer: string, record: LogRecord): void {
-    if (record.event === 'handled') {
-      this.ledger.handling(consumer, positionOf(record), record.time!)
-      this.ledger.handled(consumer, positionOf(record), record.time!)
-    } else this.log.push(record)
+    if (record.event !== 'handled') this.log.push(record)
+    else this.ledger.ended(this.ledger.started(consumer, positionOf(record), record.time!), record.time!)
   }
 }

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import type { Handling } from '../ledger'
 import { check, imbalance } from './checker'
-import type { LogEntry } from './history'
+import type { LogEntry } from './offsets-log'
 
 // One partition. Times are in seconds.
 const record = (offset: number) => ({ topic: 't', partition: 0, offset })

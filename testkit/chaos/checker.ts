@@ -1,6 +1,16 @@
 /** Checks the history of a consumer group against what any Kafka consumer should guarantee. It fits any client. */
-import { type Handling, partitionKey, recordKey } from '../ledger'
-import type { Commit, History, LogEntry } from './history'
+import { type Handling, partitionKey, type RecordAt, recordKey } from '../ledger'
+import type { Commit, LogEntry } from './offsets-log'
+
+/** All times are milliseconds of the clock `now` in wait.ts. */
+export interface History {
+  /** From the producer: the records that the group has to handle. */
+  acknowledged: (RecordAt & { at: number })[]
+  /** From the handlers. `end` is missing if the process was killed during the call. */
+  handlings: Handling[]
+  /** From the brokers: the group's records in __consumer_offsets, in their order. */
+  log: LogEntry[]
+}
 
 export const rules = {
   lost: 'acknowledged records never handled',

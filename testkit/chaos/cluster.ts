@@ -1,9 +1,9 @@
 /** The brokers, topics and traffic of a chaos run. */
 import { type Admin, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
 import type { KafkaNode, RunningKafka } from '../kafka'
+import { Ledger } from '../ledger'
 import { SteadyProducer } from '../producer'
-import { now, until } from '../wait'
-import type { Acknowledged } from './history'
+import { until } from '../wait'
 import { type Link, routesOf } from './link'
 
 const { routedSockets } = require('../routed-sockets.cjs')
@@ -25,7 +25,8 @@ export const clusterOptions = {
 export class Cluster {
   /** Partition counts of the topics that exist. */
   readonly topics = new Map([[mainTopic, 12], ...[1, 2, 3].map(i => [`temporary-${i}`, 1] as const)])
-  readonly acknowledged: Acknowledged[] = []
+  /** Has only the producer's records. Each group notes its handler calls in a ledger of its own. */
+  readonly ledger = new Ledger()
   readonly producer: SteadyProducer
   private readonly client: KafkaConfig
 
@@ -38,13 +39,7 @@ export class Cluster {
     const { brokers } = kafka
     const credentials = { ...kafka.credentials, socketFactory: routedSockets(routesOf(links)) }
     this.client = { brokers, ...credentials, logLevel: logLevel.NOTHING, requestTimeout: 5000 }
-    this.producer = new SteadyProducer(
-      { brokers, credentials },
-      { acknowledged: record => this.acknowledged.push({ ...record, at: now() }) },
-      this.topics,
-      recordsPerSecond,
-      250,
-    )
+    this.producer = new SteadyProducer({ brokers, credentials }, this.ledger, this.topics, recordsPerSecond, 250)
   }
 
   async start(): Promise<void> {

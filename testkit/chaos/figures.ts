@@ -28,12 +28,10 @@ export function figureTable(result: ChaosResult): string {
 
 function figures({ longFreezes }: ChaosResult, group: GroupResult): Record<string, string | number> {
   const { service, history, violations, recoveries } = group
-  const finished = history.handlings.filter(({ end }) => end !== undefined)
-  const callsByRecord = groupBy(finished, recordKey)
   const records = history.acknowledged
     .filter(({ topic }) => topic === mainTopic)
     .map(record => {
-      const calls = callsByRecord.get(recordKey(record)) ?? []
+      const calls = (service.ledger.finished.get(recordKey(record)) ?? []).toSorted((a, b) => a.start - b.start)
       return { at: record.at, calls, waitMs: Math.max(0, (calls[0]?.start ?? Infinity) - record.at) }
     })
   const waits = records.map(({ waitMs }) => waitMs)

@@ -4,11 +4,26 @@
  */
 import { AssignerProtocol, Kafka, type KafkaMessage, logLevel } from 'kafkajs'
 import type { KafkaAddress } from '../kafka'
-import { partitionKey } from '../ledger'
+import { partitionKeys, type RecordAt } from '../ledger'
 import { now, until } from '../wait'
-import type { Generation, LogEntry } from './history'
 
 const Decoder = require('kafkajs/src/protocol/decoder')
+
+/** An OffsetCommit that the coordinator has stored. `offset` is the next record to read. */
+export interface Commit extends RecordAt {
+  type: 'commit'
+  at: number
+}
+
+/** The members and assignments that the coordinator has stored at the end of a rebalance. */
+interface Generation {
+  type: 'generation'
+  at: number
+  /** `member` is the client id, which survives restarts. `partitions` are named "topic-partition". */
+  members: { member: string; memberId: string; partitions: string[] }[]
+}
+
+export type LogEntry = Commit | Generation
 
 /** The topic must have one partition. Its active segment is never compacted, and lasts for hours of chaos. */
 export async function readOffsetsLog({ brokers, credentials }: KafkaAddress, groupId: string): Promise<LogEntry[]> {
@@ -62,9 +77,6 @@ function decodeMembers(bytes: Buffer): Generation['members'] {
     value.readInt32() // session timeout
     value.readBytes() // subscription
     const assignment = AssignerProtocol.MemberAssignment.decode(value.readBytes())?.assignment ?? {}
-    const partitions = Object.entries(assignment).flatMap(([topic, ids]) =>
-      ids.map(partition => partitionKey({ topic, partition })),
-    )
-    return { member, memberId, partitions }
+    return { member, memberId, partitions: partitionKeys(assignment) }
   })
 }

@@ -4,10 +4,9 @@
  */
 import type { RunningKafka } from '../kafka'
 import { now, seconds, sleep } from '../wait'
-import { check, type Violation } from './checker'
+import { check, type History, type Violation } from './checker'
 import { Cluster } from './cluster'
 import { type FaultContext, faults, longFreeze, Random, topicChangeMs } from './faults'
-import type { History } from './history'
 import { openLinks } from './link'
 import { readOffsetsLog } from './offsets-log'
 import { Service, sessionTimeout } from './service'
@@ -107,8 +106,8 @@ export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Prom
     await Promise.all([cluster, ...services].map(each => each.close()))
   }
   for (const [i, service] of services.entries()) {
-    const { acknowledged, handlings, groupId } = service
-    const history = { acknowledged, handlings, log: await readOffsetsLog(kafka, groupId) }
+    const { acknowledged, ledger, groupId } = service
+    const history = { acknowledged, handlings: ledger.handlings, log: await readOffsetsLog(kafka, groupId) }
     result.groups.push({ service, history, violations: check(history), recoveries: rounds.map(round => round[i]!) })
   }
   return result

@@ -1,11 +1,10 @@
 /** A consumer group as it is deployed: five pods, each restarted when its consumer has given up. */
 import { stableMembers } from '../broker-view'
 import { javaMember, javaMissing } from '../java-member'
-import { type Handling, partitionKey, recordKey } from '../ledger'
-import { Member, type MemberConfig, type Observer } from '../member'
+import { Ledger, partitionKeys, recordKey } from '../ledger'
+import { Member, type MemberConfig } from '../member'
 import { imbalance } from './checker'
 import { type Cluster, mainTopic } from './cluster'
-import type { Acknowledged } from './history'
 import { type Link, openLinks, routesOf } from './link'
 
 export const sessionTimeout = 10_000
@@ -66,14 +65,15 @@ export class Pod {
 
 export class Service {
   readonly pods: Pod[] = []
-  readonly handlings: Handling[] = []
-  private readonly handled = new Set<string>()
+  readonly ledger: Ledger
 
   constructor(
     readonly groupId: 'ours' | 'stock',
     private readonly cluster: Cluster,
     private readonly metadataMaxAge: number,
-  ) {}
+  ) {
+    this.ledger = new Ledger(cluster.ledger.acked)
+  }
 
   /** The stock group is spared deleted topics, so that its figures are about the other faults. */
   get topics(): string[] {
@@ -81,9 +81,9 @@ export class Service {
   }
 
   /** The acknowledged records of those topics. */
-  get acknowledged(): Acknowledged[] {
+  get acknowledged() {
     const { topics } = this
-    return this.cluster.acknowledged.filter(({ topic }) => topics.includes(topic))
+    return [...this.ledger.acked.values()].filter(({ topic }) => topics.includes(topic))
   }
 
   async start(): Promise<void> {
@@ -91,7 +91,7 @@ export class Service {
       const links = await openLinks(this.cluster.kafka.brokers)
       const isJava = name === 'java' && this.groupId === 'ours' && !javaMissing
       const command = isJava ? await javaMember() : undefined
-      const pod = new Pod(name, links, () => Member.create(name, this.config(name, links), this.observer(), command))
+      const pod = new Pod(name, links, () => Member.create(name, this.config(name, links), this.ledger, command))
       this.pods.push(pod)
       await pod.start()
     }
@@ -108,16 +108,14 @@ export class Service {
     if (typeof members === 'string') return members
     const absent = pods.find(({ member }) => !members.some(({ memberId }) => memberId === member.memberId))
     if (absent) return `${absent.name} has not joined`
-    const keysOf = (topic: string, ids: number[]) => ids.map(partition => partitionKey({ topic, partition }))
-    return imbalance(
-      this.topics.flatMap(topic => keysOf(topic, [...Array(cluster.topics.get(topic)).keys()])),
-      members.map(({ assignment }) => Object.entries(assignment).flatMap(([topic, ids]) => keysOf(topic, ids))),
-    )
+    const all = this.topics.flatMap(topic => partitionKeys({ [topic]: [...Array(cluster.topics.get(topic)).keys()] }))
+    const assignments = members.map(({ assignment }) => partitionKeys(assignment))
+    return imbalance(all, assignments)
   }
 
   /** Names a record that was acknowledged before `time` and is not handled; undefined if there is none. */
   backlog(time: number): string | undefined {
-    const waiting = this.acknowledged.find(record => record.at < time && !this.handled.has(recordKey(record)))
+    const waiting = this.acknowledged.find(record => record.at < time && !this.ledger.finished.has(recordKey(record)))
     if (!waiting) return undefined
     const owner = this.pods.find(({ member }) => member.assignment[waiting.topic]?.includes(waiting.partition))
     return `${recordKey(waiting)} is not handled by ${owner?.name ?? 'anybody'}`
@@ -158,23 +156,6 @@ export class Service {
         'default.api.timeout.ms': '5000',
       },
       ...workloads[name],
-    }
-  }
-
-  /** Records the handler calls of one process. What a member says of its joins and commits is not used. */
-  private observer(): Observer {
-    const running: Handling[] = []
-    return {
-      handling: (member, { topic, partition, offset }, start) => {
-        const call = { member, topic, partition, offset, start }
-        running.push(call)
-        this.handlings.push(call)
-      },
-      handled: (_, record, end) => {
-        const index = running.findIndex(call => recordKey(call) === recordKey(record))
-        running.splice(index, 1)[0]!.end = end
-        this.handled.add(recordKey(record))
-      },
     }
   }
 }
