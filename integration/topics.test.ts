@@ -27,6 +27,6 @@ test.each(['sticky', 'cooperative-sticky'])('%s: one topic grows, the other is d
   expect(group.running.flatMap(({ crashes }) => crashes)).toEqual([])
 })
 
-test(transactions.expects, async () => {
-  await transactions.run(await startGroup({ topics: { transactions: 1 }, traffic: 0 }), 'transactions')
+test('a member starts at the offset that a transaction has committed, and sees no aborted record', async () => {
+  await transactions(await startGroup({ topics: { transactions: 1 }, traffic: 0 }), 'transactions')
 })

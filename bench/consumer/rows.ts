@@ -1,4 +1,4 @@
-/** What is measured, and the goals against stock kafkajs. */
+/** What is measured, and the goals against stock kafkajs. docs/bench-consumer.md describes each row. */
 import type { Backlog } from '../live/broker'
 import type { Goal } from '../live/page'
 
@@ -21,8 +21,6 @@ interface Service {
 }
 
 export interface Row {
-  name: string
-  about: string
   load: Backlog | 'steady' | 'idle'
   roundTripMs?: number
   service: Service
@@ -36,9 +34,8 @@ export const idle = { warmUpSeconds: 2, seconds: 10 }
 const deep: Backlog = { topic: 'deep', partitions: 12, records: 900_000, recordsPerBatch: 500, recordBytes: 100 }
 const wide: Backlog = { topic: 'wide', partitions: 1000, records: 200_000, recordsPerBatch: 200, recordBytes: 1000 }
 
+/** A fetch brings 500 records a partition, and handling them takes as long as the round trip. */
 const distant = (partitions: number): Row => ({
-  name: `distant-${partitions}`,
-  about: 'a round trip to the broker takes 20 ms, and so does handling what one fetch brings (500 records a partition)',
   load: { ...deep, topic: `distant-${partitions}`, partitions, records: 40_000 },
   roundTripMs: 20,
   service: { fetch: { maxBytesPerPartition: 2 ** 16 }, delay: { ms: 20 / partitions, everyCalls: 500 } },
@@ -46,71 +43,46 @@ const distant = (partitions: number): Row => ({
 })
 
 const memory: Row = {
-  name: 'memory',
-  about: 'the handler takes 15 ms for 1,000 records, so whatever fetches ahead fills its buffers',
   load: wide,
   service: { delay: { ms: 15, everyCalls: 1000 } },
   goals: { peakMemory: ['≤', 1.5] },
 }
 
-export const rows: Row[] = [
-  {
-    name: 'each-message',
-    about: 'an `eachMessage` that only counts',
+export const rows: Record<string, Row> = {
+  'each-message': {
     load: deep,
     service: {},
     goals: { cpuPerRecord: ['≤', 0.6] },
   },
-  {
-    name: 'each-batch',
-    about: 'an `eachBatch` that only counts',
+  'each-batch': {
     load: deep,
     service: { eachBatch: true },
     goals: { recordsPerSecond: ['≥', 1] },
   },
-  {
-    name: 'sink',
-    about: 'an `eachBatch` that takes 50 ms a call, whatever the size of the batch',
+  sink: {
     load: deep,
     service: { eachBatch: true, delay: { ms: 50, everyCalls: 1 } },
     goals: { recordsPerSecond: ['≥', 1] },
   },
-  distant(1),
-  distant(4),
-  {
-    name: 'slow-partition',
-    about:
-      'as `steady`, with four workers; in one partition every 50th record takes a second. The wait is that of the others',
+  'distant-1': distant(1),
+  'distant-4': distant(4),
+  'slow-partition': {
     load: 'steady',
     service: { workers: 4, delay: { ms: 1000, everyCalls: 50, partition: 0 } },
     goals: { p99Wait: ['≤', 0.1] },
   },
-  {
-    name: 'steady',
-    about: `${steady.perSecond} single records a second over ${steady.partitions} partitions, for ${steady.seconds} s after ${steady.warmUpSeconds} s of warm-up`,
+  steady: {
     load: 'steady',
     service: {},
     goals: { p99Wait: ['≤', 1], cpuPerRecord: ['≤', 1.1] },
   },
-  {
-    name: 'idle',
-    about: `no records; a proxy counts all requests for ${idle.seconds} s`,
+  idle: {
     load: 'idle',
     service: {},
     goals: { requestsPerMinute: ['≤', 3.5] },
   },
   // These come last: creating their partitions keeps the broker busy for a while.
   memory,
-  {
-    ...memory,
-    name: 'memory-max-bytes',
-    about: 'as `memory`, with `maxBytes` of 1 MB instead of 10',
-    service: { ...memory.service, fetch: { maxBytes: 2 ** 20 } },
-  },
-  {
-    ...memory,
-    name: 'memory-gzip',
-    about: 'as `memory`, compressed about five to one',
-    load: { ...wide, topic: 'wide-gzip', gzip: true },
-  },
-]
+  'memory-max-bytes': { ...memory, service: { ...memory.service, fetch: { maxBytes: 2 ** 20 } } },
+  'memory-gzip': { ...memory, load: { ...wide, topic: 'wide-gzip', gzip: true } },
+}

@@ -1,4 +1,4 @@
-/** What the pages of the benchmarks have in common. */
+/** What the pages that benchmarks and `npm run versions` write have in common. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
@@ -44,8 +44,8 @@ export function writeResults(page: string, results: string): void {
   writeFileSync(file, [text.split('\n')[0], results, text.slice(text.indexOf('## Method'))].join('\n\n'))
 }
 
-/** Returns the entries that the command line names. Throws for an unknown name. */
-export function select<T>(all: Record<string, T>, names: string[]): [string, T][] {
+/** Returns the entries that the command line names, by default all. Throws for an unknown name. */
+export function select<T>(all: Record<string, T>, names = Object.keys(all)): [string, T][] {
   for (const name of names) if (!(name in all)) throw new Error(`${name} is not one of ${Object.keys(all).join(', ')}`)
   return names.map(name => [name, all[name]!])
 }

@@ -31,7 +31,7 @@ const builders = {
 export async function main(args) {
   const { values, positionals } = parseArgs({ args, allowPositionals: true, options: { write: { type: 'boolean' } } })
   if (values.write && positionals.length > 0) throw new Error('--write needs all cases')
-  const chosen = select(cases, positionals.length > 0 ? positionals : Object.keys(cases))
+  const chosen = select(cases, positionals.length > 0 ? positionals : undefined)
   const commands = {}
   for (const [name, build] of Object.entries(builders))
     commands[name] = await build().catch(error => say(`${name} is left out: ${error.message}`))

@@ -4,14 +4,11 @@
  *     npm run bench:scale -- [--members 200] [--processes 10] [--partitions 3000] [--topics 30]
  *                            [--settle-seconds 60] [--step-seconds 20] [--write]
  */
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { root } from '../../testkit/root'
 import { createTopics } from '../../testkit/topics'
 import { sleep } from '../../testkit/wait'
 import { withBroker, withTraffic } from '../live/broker'
-import { comparison, comparisonHeads, type Goal, origin, table } from '../live/page'
+import { comparison, comparisonHeads, type Goal, origin, table, writeResults } from '../live/page'
 import { measure, type Result, type Size, type Usage } from './measure'
 
 const perSecond = 50
@@ -50,7 +47,7 @@ export async function main(argv: string[]): Promise<number> {
     })
   })
   console.log(results)
-  if (values.write) writeFileSync(join(root, 'docs/bench-scale.md'), page(argv, results, size))
+  if (values.write) writeResults('bench-scale.md', `${origin('bench:scale', argv)}\n\n${results}`)
   return 0
 }
 
@@ -77,16 +74,3 @@ function resultTable(stock: Result, ours: Result): string {
     ],
   )
 }
-
-const page = (argv: string[], results: string, size: Size) => `# A large group, measured
-
-${origin('bench:scale', argv)}
-
-${size.members} members in ${size.processes} processes read ${size.partitions} partitions of ${size.topics.length} topics, with default consumer options and ${perSecond} records a second in all.
-The group starts, the members of one process disconnect, and they start again. Each of these steps lasts ${size.stepSeconds} s, or until the group is stable if that is later.
-
-${results}
-
-A group is stable when every partition has one owner, the shares are even and the coordinator reports the state \`Stable\`. The time runs from the change to the last GROUP_JOIN event.
-Stalls, memory and CPU cover all three steps. Each figure is from one run.
-`

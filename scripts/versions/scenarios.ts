@@ -1,17 +1,8 @@
-/** The scenarios that run on each Kafka version. Each gets a new group and a topic of twelve partitions. */
+/** The scenarios of docs/versions.md, which describes them. Each gets a new group and a topic of twelve partitions. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { Kafka, logLevel } from 'kafkajs'
 import type { Group } from '../../testkit/group'
 import { until } from '../../testkit/wait'
-
-interface Scenario {
-  name: string
-  /** The description in docs/versions.md. */
-  expects: string
-  /** Records per second, where the default does not fit. */
-  traffic?: number
-  run(group: Group, topic: string): Promise<void>
-}
 
 const ours = 'cooperative-sticky'
 const stock = 'kafkajs-roundrobin'
@@ -34,94 +25,83 @@ const loseMember = (how: 'terminate' | 'kill') => async (group: Group) => {
   equal((await working(group)).moved, 4)
 }
 
-export const transactions: Scenario = {
-  name: 'transactions',
-  expects: 'a member starts at the offset that a transaction has committed, and sees no aborted record',
-  traffic: 0,
-  async run(group, topic) {
-    const kafka = new Kafka({ brokers: group.kafka.brokers, logLevel: logLevel.NOTHING })
-    const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
-    /** Writes one record and returns its offset. `skip` commits the offset after it for the group. */
-    const write = async (end: 'commit' | 'abort', { skip = false } = {}) => {
-      const transaction = await until('that a transaction begins', () => producer.transaction())
-      const [written] = await transaction.send({ topic, messages: [{ partition: 0, value: end }] })
-      const offset = Number(written!.baseOffset)
-      const topics = [{ topic, partitions: [{ partition: 0, offset: String(offset + 1) }] }]
-      if (skip) await transaction.sendOffsets({ consumerGroupId: group.groupId, topics })
-      await transaction[end]()
-      return offset
-    }
-    await producer.connect()
-    try {
-      await write('commit', { skip: true })
-      const first = await write('commit')
-      await write('abort', { skip: true })
-      await group.add('a')
-      await group.settled()
-      await write('abort')
-      const last = await write('commit')
-      const seen = () => group.ledger.handlings.map(({ offset }) => offset)
-      await until('that the last record is handled', () => seen().includes(last))
-      deepEqual(seen(), [first, last])
-    } finally {
-      await producer.disconnect()
-    }
-  },
+async function join(group: Group, topic: string): Promise<void> {
+  const assigners = [{ name: ours, observe: ['onPartitionsRevoked'] }]
+  const members = await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigners })))
+  await working(group)
+  const revoked = () => members.flatMap(({ callbacks }) => callbacks).flatMap(call => call.partitions[topic] ?? [])
+  const before = revoked().length
+  await group.add('c')
+  equal((await working(group)).moved, 4)
+  equal(revoked().length - before, 4)
 }
 
-export const scenarios: Scenario[] = [
-  {
-    name: 'join',
-    expects: 'a third member joins. Four of twelve partitions move, and only those are revoked',
-    async run(group, topic) {
-      const assigners = [{ name: ours, observe: ['onPartitionsRevoked'] }]
-      const members = await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigners })))
-      await working(group)
-      const revoked = () => members.flatMap(({ callbacks }) => callbacks).flatMap(call => call.partitions[topic] ?? [])
-      const before = revoked().length
-      await group.add('c')
-      equal((await working(group)).moved, 4)
-      equal(revoked().length - before, 4)
-    },
-  },
-  { name: 'leave', expects: 'the leader disconnects. Only its partitions move', run: loseMember('terminate') },
-  { name: 'kill', expects: 'the leader gets SIGKILL. Only its partitions move', run: loseMember('kill') },
-  {
-    name: 'changeover and back',
-    expects: 'a rolling deploy changes a stock group to `cooperative-sticky`, and another one changes it back',
-    async run(group) {
-      await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigners: [stock] })))
-      await working(group)
-      const protocols: string[] = []
-      for (const assigner of [ours, stock])
-        for (const member of group.running) {
-          await member.terminate()
-          await group.addWith(`${member.name}-next`, { assigners: [assigner] })
-          protocols.push((await working(group)).protocol)
-        }
-      deepEqual(protocols, ['RoundRobinAssigner', ours, 'RoundRobinAssigner', 'RoundRobinAssigner'])
-    },
-  },
-  {
-    name: 'static members',
-    expects: 'a member with a `groupInstanceId` is killed and restarted. It gets its partitions without a rebalance',
-    async run(group) {
-      const add = (name: string, groupInstanceId: string) =>
-        group.addWith(name, {
-          assigners: [{ name: ours, options: { groupInstanceId } }],
-          consumer: { sessionTimeout: 20_000 },
-        })
-      const stays = await add('stays', 'pod-0')
-      await working(group)
-      const killed = await add('killed', 'pod-1')
-      await working(group)
-      const joins = stays.joins.length
-      await killed.kill()
-      const restarted = await add('restarted', 'pod-1')
-      await working(group)
-      deepEqual(restarted.assignment, killed.assignment)
-      equal(stays.joins.length, joins)
-    },
-  },
+async function changeOverAndBack(group: Group): Promise<void> {
+  await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigners: [stock] })))
+  await working(group)
+  const protocols: string[] = []
+  for (const assigner of [ours, stock])
+    for (const member of group.running) {
+      await member.terminate()
+      await group.addWith(`${member.name}-next`, { assigners: [assigner] })
+      protocols.push((await working(group)).protocol)
+    }
+  deepEqual(protocols, ['RoundRobinAssigner', ours, 'RoundRobinAssigner', 'RoundRobinAssigner'])
+}
+
+async function restartStaticMember(group: Group): Promise<void> {
+  const add = (name: string, groupInstanceId: string) =>
+    group.addWith(name, {
+      assigners: [{ name: ours, options: { groupInstanceId } }],
+      consumer: { sessionTimeout: 20_000 },
+    })
+  const stays = await add('stays', 'pod-0')
+  await working(group)
+  const killed = await add('killed', 'pod-1')
+  await working(group)
+  const joins = stays.joins.length
+  await killed.kill()
+  const restarted = await add('restarted', 'pod-1')
+  await working(group)
+  deepEqual(restarted.assignment, killed.assignment)
+  equal(stays.joins.length, joins)
+}
+
+export async function transactions(group: Group, topic: string): Promise<void> {
+  const kafka = new Kafka({ brokers: group.kafka.brokers, logLevel: logLevel.NOTHING })
+  const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
+  /** Writes one record and returns its offset. `skip` commits the offset after it for the group. */
+  const write = async (end: 'commit' | 'abort', { skip = false } = {}) => {
+    const transaction = await until('that a transaction begins', () => producer.transaction())
+    const [written] = await transaction.send({ topic, messages: [{ partition: 0, value: end }] })
+    const offset = Number(written!.baseOffset)
+    const topics = [{ topic, partitions: [{ partition: 0, offset: String(offset + 1) }] }]
+    if (skip) await transaction.sendOffsets({ consumerGroupId: group.groupId, topics })
+    await transaction[end]()
+    return offset
+  }
+  await producer.connect()
+  try {
+    await write('commit', { skip: true })
+    const first = await write('commit')
+    await write('abort', { skip: true })
+    await group.add('a')
+    await group.settled()
+    await write('abort')
+    const last = await write('commit')
+    const seen = () => group.ledger.handlings.map(({ offset }) => offset)
+    await until('that the last record is handled', () => seen().includes(last))
+    deepEqual(seen(), [first, last])
+  } finally {
+    await producer.disconnect()
+  }
+}
+
+export const scenarios = {
+  join,
+  leave: loseMember('terminate'),
+  kill: loseMember('kill'),
+  'changeover and back': changeOverAndBack,
+  'static members': restartStaticMember,
   transactions,
-]
+}
