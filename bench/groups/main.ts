@@ -33,12 +33,11 @@ export async function main(argv: string[]): Promise<number> {
   const resized = await runEach(chosen.candidates, resize)
   await kafka.remove()
 
-  const rowsOfStep = (i: number) => resized.map(steps => steps[i]!)
+  const byStep = resizeSteps.flatMap((_, i) => resized.map(steps => steps[i]!))
   const results = [
     origin('bench:groups', argv),
     `## A rolling deploy\n\n${table(deployHeads, deployed)}`,
-    '## A group that grows and shrinks',
-    ...resizeSteps.map((step, i) => `### ${step}\n\n${table(resizeHeads, rowsOfStep(i))}`),
+    `## A group that grows and shrinks\n\n${table(resizeHeads, byStep)}`,
   ].join('\n\n')
   console.log(results)
   if (values.write) writeResults('comparison.md', results)

@@ -35,18 +35,18 @@ export function startGroup(kafka: KafkaAddress, groupId: string): Promise<Group>
   })
 }
 
-const faultHeads = ['redelivered', 'at once', 'lost']
-export const deployHeads = ['', 'generations', 'moved', 'pause before', 'pause, kept', ...faultHeads]
+const pauseHeads = ['pause before the change, ms', 'pause of kept partitions, ms']
+const faultHeads = ['records handled again', 'overlapping handler calls', 'records lost']
+export const deployHeads = ['', 'generations', 'partitions moved', ...pauseHeads, ...faultHeads]
 export const resizeHeads = [
   '',
-  'moved (fewest)',
-  'duration',
-  'pause before',
-  'pause, kept',
-  'pause, moved',
+  'partitions moved (fewest possible)',
+  'duration, ms',
+  ...pauseHeads,
+  'pause of moved partitions, ms',
   ...faultHeads,
 ]
-export const resizeSteps = ['6 → 8', '8 → 4', '4 → 3 (kill)']
+export const resizeSteps = ['6 → 8 pods', '8 → 4 pods', '4 → 3 pods, by a kill']
 
 /** Replaces the pods one by one. Returns the cells under `deployHeads`. */
 export async function rollingDeploy(group: Group, deploy: Deploy): Promise<Cell[]> {
@@ -91,7 +91,7 @@ export async function resize(group: Group, candidate: Candidate): Promise<Cell[]
     await measureChange(group, () => members[3]!.kill()),
   ]
   const lost = await countLost(group)
-  return rows.map(row => [candidate.title, ...row, lost])
+  return rows.map((row, i) => [`${resizeSteps[i]}: ${candidate.title}`, ...row, lost])
 }
 
 async function measureChange(group: Group, change: () => unknown): Promise<Cell[]> {
