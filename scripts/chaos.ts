@@ -3,11 +3,12 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import markdownTable from 'markdown-table'
 import { clusterOptions } from '../testkit/chaos/cluster'
 import { saveEvidence } from '../testkit/chaos/evidence'
 import { faults } from '../testkit/chaos/faults'
-import { figureTable, problems } from '../testkit/chaos/figures'
-import { type ChaosOptions, runChaos, stableLimitMs } from '../testkit/chaos/run'
+import { figures, figureTable, problems } from '../testkit/chaos/figures'
+import { type ChaosOptions, type ChaosResult, runChaos, stableLimitMs } from '../testkit/chaos/run'
 import { javaMissing } from '../testkit/java-member'
 import { startKafka } from '../testkit/kafka'
 import { root } from '../testkit/root'
@@ -43,17 +44,18 @@ export async function main(args: string[]): Promise<number> {
     values.secure && '--secure',
     only && `--only ${only}`,
   ]
-  const command = `npm run chaos -- ${flags.filter(Boolean).join(' ')}`
-  console.log(command)
+  const runName = flags.filter(Boolean).join(' ')
+  console.log(`npm run chaos -- ${runName}`)
   // A restarted broker must soon lead its partitions again, or most faults would hit brokers that lead nothing.
   const properties = { ...clusterOptions.properties, 'leader.imbalance.check.interval.seconds': '5' }
   const kafka = await (values.secure ? startSecuredKafka : startKafka)({ ...clusterOptions, properties })
   try {
     const result = await runChaos(kafka, { seed, minutes, rate, only, withStock: true, onEvent: console.log })
-    const setting = `Node ${process.versions.node}, ${availableParallelism()} cores${javaMissing ? ', no Java member' : ''}`
-    const report = `${result.faults.length} faults; ${setting}.\n\n${figureTable(result)}`
-    console.log(`\n${report}\n\nTimelines and broker logs: ${await saveEvidence(kafka, seed, result)}`)
-    if (values.write) writeSection(`### \`${command}\`\n`, report)
+    const machine = `Node ${process.versions.node}, ${availableParallelism()} cores${javaMissing ? ', no Java member' : ''}`
+    const setting = `${result.faults.length} faults; ${machine}`
+    console.log(`\n${setting}.\n\n${figureTable(result)}`)
+    console.log(`\nTimelines and broker logs: ${await saveEvidence(kafka, seed, result)}`)
+    if (values.write) writeRun(`\`${runName}\``, setting, result)
     const found = problems(result.groups[0]!, stableLimitMs)
     console.log([`${found.length} violations`, ...found.slice(0, 20)].join('\n'))
     return found.length > 0 ? 1 : 0
@@ -64,10 +66,21 @@ export async function main(args: string[]): Promise<number> {
   }
 }
 
-/** Appends a run to docs/faults.md, in place of an earlier run of the same command. */
-function writeSection(heading: string, report: string): void {
-  const page = join(root, 'docs/faults.md')
-  const sections = readFileSync(page, 'utf8').split(/^(?=#+ )/m)
-  const others = sections.filter(section => !section.startsWith(heading)).join('')
-  writeFileSync(page, `${others.trimEnd()}\n\n${heading}\n${report}\n`)
+/** Adds a row to each table of docs/faults.md, in place of an earlier row of the same run. */
+function writeRun(runName: string, setting: string, result: ChaosResult): void {
+  const file = join(root, 'docs/faults.md')
+  const [text, ...oldTables] = readFileSync(file, 'utf8').split(/^(?=### )/m)
+  const [ours, stock] = result.groups.map(group => figures(result, group))
+  const tables = Object.keys(ours!).map((title, i) => {
+    const names = Object.keys(ours![title]!)
+    const heads = ['run', ...names]
+    const row = [runName, ...names.map(name => `${ours![title]![name]} / ${stock![title]![name]}`)]
+    if (i === 0) {
+      heads.push('setting')
+      row.push(setting)
+    }
+    const oldRows = oldTables[i]!.match(/(?<=^\| )`.*(?= \|$)/gm)!.map(line => line.trimEnd().split(/ +\| /))
+    return `### ${title}\n\n${markdownTable([heads, ...oldRows.filter(([name]) => name !== runName), row])}\n`
+  })
+  writeFileSync(file, text + tables.join('\n'))
 }

@@ -72,14 +72,14 @@ async function member(context: FaultContext): Promise<void> {
 async function link(context: FaultContext): Promise<void> {
   const { random, cluster, announce } = context
   const name = random.pick(nodePods)
-  const kind = random.pick(['cut', 'reset', 'delay', 'throttle', 'swallow'])
+  const kind = random.pick(['cut', 'reset', 'delay', 'throttle', 'stall'])
   const scope = random.pick(kind === 'cut' ? ['the link', 'all links'] : ['a connection', 'the link', 'all links'])
   const { id } = await findNode(context, random.pick(['broker', 'coordinator']))
   const which = random.between(0, 1)
   const impairments = {
     delay: { delayMs: random.between(50, 1500) },
     throttle: { bytesPerSecond: random.between(500, 5000) },
-    swallow: { swallowed: true },
+    stall: { stalled: true },
   } satisfies Record<string, Impairment>
   const ms = duration(context)
   const ids = scope === 'all links' ? cluster.kafka.nodes.map(node => node.id) : [id]
@@ -97,8 +97,8 @@ async function link(context: FaultContext): Promise<void> {
     } else {
       for (const target of targets) target.impairment = impairments[kind]
       await sleep(ms)
-      // A single swallowed connection never recovers, like one that a firewall has dropped from its table.
-      if (kind !== 'swallow' || scope !== 'a connection') for (const target of targets) target.impairment = {}
+      // A single stalled connection never recovers, like one that a firewall has dropped from its table.
+      if (kind !== 'stall' || scope !== 'a connection') for (const target of targets) target.impairment = {}
     }
   })
 }

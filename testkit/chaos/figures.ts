@@ -18,15 +18,18 @@ export function problems({ violations, recoveries }: GroupResult, limitMs = Infi
 
 /** A Markdown table with a column for each group. */
 export function figureTable(result: ChaosResult): string {
-  const columns = result.groups.map(group => figures(result, group))
+  const columns = result.groups.map(group => Object.assign({}, ...Object.values(figures(result, group))))
   const rows = [
     ['', ...result.groups.map(({ service }) => (service.groupId === 'ours' ? 'this package' : 'stock kafkajs'))],
-    ...Object.keys(columns[0]!).map(name => [name, ...columns.map(column => String(column[name]))]),
+    ...Object.keys(columns[0]).map(name => [name, ...columns.map(column => String(column[name]))]),
   ]
   return markdownTable(rows, { align: ['l', 'r', 'r'] })
 }
 
-function figures({ longFreezes }: ChaosResult, group: GroupResult): Record<string, string | number> {
+type Figures = Record<string, string | number>
+
+/** The figures of one group, by the title of their table in docs/faults.md. */
+export function figures({ longFreezes }: ChaosResult, group: GroupResult): Record<string, Figures> {
   const { service, history, violations, recoveries } = group
   const records = history.acknowledged
     .filter(({ topic }) => topic === mainTopic)
@@ -42,16 +45,22 @@ function figures({ longFreezes }: ChaosResult, group: GroupResult): Record<strin
   const lateRounds = (key: 'stableMs' | 'caughtUpMs') => recoveries.filter(each => each[key] > stableLimitMs).length
   const broken = groupBy(violations, ({ rule }) => rule)
   return {
-    'records acknowledged': records.length,
-    'records handled more than once': records.filter(({ calls }) => calls.length > 1).length,
-    'CRASH events': service.pods.flatMap(({ members }) => members).flatMap(({ crashes }) => crashes).length,
-    'processes that gave up and were restarted': service.pods.reduce((sum, { restarts }) => sum + restarts, 0),
-    'wait of a record: median, p99, longest': [0.5, 0.99, 1].map(share => percentile(waits, share)).join(', '),
-    [`longest wait in each broker freeze of ${longFreezeMs / 1000} s`]:
-      freezeWaits.map(each => percentile(each, 1)).join(', ') || '–',
-    [`rounds: not stable and balanced ${stableLimitMs / 1000} s later`]: lateRounds('stableMs'),
-    [`rounds: not caught up ${stableLimitMs / 1000} s later`]: lateRounds('caughtUpMs'),
-    ...Object.fromEntries(Object.entries(rules).map(([rule, name]) => [name, broken.get(rule)?.length ?? 0])),
+    'Records and crashes': {
+      'records acknowledged': records.length,
+      'records handled more than once': records.filter(({ calls }) => calls.length > 1).length,
+      'CRASH events': service.pods.flatMap(({ members }) => members).flatMap(({ crashes }) => crashes).length,
+      'processes that gave up and were restarted': service.pods.reduce((sum, { restarts }) => sum + restarts, 0),
+    },
+    'Waits and recovery': {
+      'wait of a record: median, p99, longest': [0.5, 0.99, 1].map(share => percentile(waits, share)).join(', '),
+      [`longest wait in each broker freeze of ${longFreezeMs / 1000} s`]:
+        freezeWaits.map(each => percentile(each, 1)).join(', ') || '–',
+      [`rounds: not stable and balanced ${stableLimitMs / 1000} s later`]: lateRounds('stableMs'),
+      [`rounds: not caught up ${stableLimitMs / 1000} s later`]: lateRounds('caughtUpMs'),
+    },
+    'Broken rules': Object.fromEntries(
+      Object.entries(rules).map(([rule, name]) => [name, broken.get(rule)?.length ?? 0]),
+    ),
   }
 }
 

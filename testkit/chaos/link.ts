@@ -11,7 +11,7 @@ export interface Impairment {
   delayMs?: number
   bytesPerSecond?: number
   /** Bytes are held back without an error. They arrive when the impairment ends, as TCP would retransmit them. */
-  swallowed?: boolean
+  stalled?: boolean
 }
 
 class Connection {
@@ -41,7 +41,7 @@ class Connection {
         const { delayMs, bytesPerSecond } = impairment()
         if (delayMs) await sleep(Math.max(0, sentAt + delayMs - now()))
         if (bytesPerSecond) await sleep((1000 * bytes) / bytesPerSecond)
-        while (impairment().swallowed) {
+        while (impairment().stalled) {
           // The client has given up, so its pending requests are not retransmitted.
           if (this.client.destroyed) return this.reset()
           await sleep(50)
