@@ -7,9 +7,7 @@ import { root } from '../../testkit/root'
 import { Unrecoverable, until } from '../../testkit/wait'
 import { spawnWatched } from '../../testkit/watchdog'
 
-/** `npm run kafka` without its build, which would replace `dist` under the other tests. */
-const serve =
-  "import('./scripts/lib/typescript.mjs').then(({ runMain }) => runMain('scripts/kafka/serve.ts', [])).then(process.exit)"
+const serve = ['scripts/main.mjs', 'scripts/kafka/serve.ts']
 
 const linesOf = (command: string, ...args: string[]): string[] =>
   spawnSync(command, args, { encoding: 'utf8' }).stdout.match(/\S.*/g) ?? []
@@ -23,7 +21,7 @@ test.each([
   ...(process.env.KAFKA_BROKER === 'container' ? [['container', 'SIGKILL']] : []),
 ])('nothing is left of a %s Kafka after %s', async (kind, signal) => {
   const env = { ...process.env, KAFKA_BROKER: kind }
-  const { child, end } = spawnWatched(process.execPath, ['-e', serve], { cwd: root, env })
+  const { child, end } = spawnWatched(process.execPath, serve, { cwd: root, env })
   let output = ''
   for (const stream of [child.stdout!, child.stderr!]) stream.on('data', data => (output += data))
   await until('that Kafka starts', () => {
@@ -46,7 +44,7 @@ test.each([
 
 test('without a container engine and Java, it exits with a message that says what to install', () => {
   const env = { PATH: '/nonexistent', DOCKER_HOST: 'tcp://127.0.0.1:1' }
-  const { status, stderr } = spawnSync(process.execPath, ['-e', serve], { cwd: root, env, encoding: 'utf8' })
+  const { status, stderr } = spawnSync(process.execPath, serve, { cwd: root, env, encoding: 'utf8' })
   expect(stderr).toMatch(/no container engine responds.*java is missing.*apt-get install/)
   expect(status).toBe(1)
 })
