@@ -31,7 +31,7 @@ export class Commits {
     // Without an initial offset, even a seek to where the partition began counts as uncommitted.
     if (this.run.service.autoCommit) state.initial = -1n
     this.dirty.add(state)
-    this.autoCommit()
+    this.autoCommitFinished()
   }
 
   /** Moves the position back to the committed offset, but not below `limit`. */
@@ -59,12 +59,22 @@ export class Commits {
    * together.
    */
   autoCommit(isUrgent = false): void {
+    if (this.run.service.autoCommit) this.lastCommitAt = now()
+    this.commitResolved([...this.dirty], isUrgent)
+  }
+
+  /**
+   * The auto commit of a stop, a hand-over or a seek. It leaves out the partitions of a running `eachBatch`, which may have
+   * resolved records that it has yet to write. Stock kafkajs does not commit those at such moments either.
+   */
+  autoCommitFinished(): void {
     const { service, turns } = this.run
-    if (!service.autoCommit) return
-    this.lastCommitAt = now()
-    for (const state of this.dirty) {
-      // A running `eachBatch` may have resolved records that it has yet to write.
-      if (!service.eachMessage && turns.has(state.name)) continue
+    this.commitResolved([...this.dirty].filter(({ name }) => service.eachMessage || !turns.has(name)))
+  }
+
+  private commitResolved(states: readonly PartitionState[], isUrgent = false): void {
+    if (!this.run.service.autoCommit) return
+    for (const state of states) {
       this.dirty.delete(state)
       if (state.position !== this.sentOffset(state)) this.addPosition(state)
     }
@@ -84,7 +94,7 @@ export class Commits {
   /** Sends the last commits of partitions that are handed over, and waits for the responses. */
   async flush(states: readonly PartitionState[]): Promise<void> {
     const { queue, run } = this
-    this.autoCommit()
+    this.autoCommitFinished()
     // Without any commit the next owner would begin at the end again, and skip what was produced meanwhile.
     for (const state of states)
       if (

@@ -75,7 +75,7 @@ export class ConsumeLoop implements PartitionConsumer {
   async stop(): Promise<void> {
     this.run.stop()
     this.fetcher.close()
-    this.commits.autoCommit()
+    this.commits.autoCommitFinished()
     while (this.run.turns.size > 0) await this.run.membership.changed.wait()
   }
 

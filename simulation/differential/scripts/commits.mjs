@@ -1,6 +1,6 @@
 // Automatic, manual and transactional commits.
 import { errors } from '../../kafka/protocol.mjs'
-import { at, below, forever, outcome, quick, sleep } from '../helpers.mjs'
+import { at, atLeast, below, forever, outcome, quick, sleep } from '../helpers.mjs'
 
 const commitsWith = argument => ({
   async run(sim) {
@@ -233,5 +233,24 @@ export default {
       return { uncommitted: sim.handled.length - sim.committed[0] }
     },
     expect: { uncommitted: below(1) },
+  },
+
+  'the progress of a long eachBatch is committed beside a busy partition': {
+    cluster: { partitions: 2 },
+    async run(sim) {
+      sim.send(0, 600)
+      setInterval(() => sim.send(1), 500)
+      const eachBatch = async ({ batch, resolveOffset, commitOffsetsIfNecessary, heartbeat }) => {
+        for (const { offset } of batch.messages) {
+          await sleep(100)
+          resolveOffset(offset)
+          await commitOffsetsIfNecessary().then(heartbeat)
+        }
+      }
+      await sim.start({ eachBatch, partitionsConsumedConcurrently: 2, autoCommitInterval: 5000 })
+      await sleep(50_000)
+      return { committed: sim.committed[0] }
+    },
+    expect: { committed: atLeast(1) },
   },
 }
