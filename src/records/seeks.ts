@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { now } from '../timing'
 import type { Commits } from './commits'
 import type { PartitionState, RunState } from './state'
 
@@ -14,6 +15,8 @@ let disableTimer: NodeJS.Timeout | undefined
 /** `consumer.seek()`. A seek takes effect when its partition is this member's and no handler runs for it. */
 export class Seeks {
   private readonly pending = new Map<string, bigint>()
+  /** When each partition was last revoked but still held at a GROUP_JOIN. */
+  private readonly revokedAtJoin = new Map<string, number>()
 
   constructor(
     private readonly run: RunState,
@@ -22,7 +25,7 @@ export class Seeks {
 
   /** @param offset -1 and -2 stand for the default offset */
   request(name: string, offset: bigint): void {
-    if (this.isOvertaken(name, offset)) return
+    if (this.isOvertaken(name, offset) || this.isTooLate(name)) return
     this.pending.set(name, offset)
     this.run.wake()
   }
@@ -64,9 +67,15 @@ export class Seeks {
       emit()
       return
     }
+    for (const { name, partition } of kept) if (partition.phase === 'draining') this.revokedAtJoin.set(name, now())
     clearTimeout(disableTimer)
     disableTimer = setTimeout(() => atGroupJoin.disable(), listenerMs).unref()
     atGroupJoin.run(new Map(kept.map(state => [state, state.stored])), emit)
+  }
+
+  /** Whether the partition was released since a recent GROUP_JOIN. A listener's seek would rewind it when it comes back. */
+  private isTooLate(name: string): boolean {
+    return !this.run.partitions.has(name) && now() - (this.revokedAtJoin.get(name) ?? -listenerMs) < listenerMs
   }
 
   /** Whether a GROUP_JOIN listener seeks to an offset that the partition has passed only since the event. */

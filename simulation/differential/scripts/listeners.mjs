@@ -1,5 +1,5 @@
 // Listeners of REBALANCING and GROUP_JOIN that rely on when stock kafkajs emits these events.
-import { at, range, sleep, topic } from '../helpers.mjs'
+import { at, atMost, range, sleep, topic } from '../helpers.mjs'
 
 /** Under traffic, three members join one after another. `setUp(service)` adds listeners and returns the options of `run()`. */
 const rebalances = (setUp, assigner) => ({
@@ -59,4 +59,32 @@ export default {
 
   'a commit at REBALANCING prevents duplicates': rebalances(commitsAtRebalancing),
   'a commit at REBALANCING prevents duplicates in an eager group': rebalances(commitsAtRebalancing, 'stickyAssignor'),
+
+  'a late seek of a GROUP_JOIN listener does not rewind a revoked partition when it comes back': {
+    cluster: { partitions: 4 },
+    async run(sim) {
+      sim.stream(100)
+      const stored = [0, 0, 0, 0]
+      const start = () => {
+        const service = sim.service().on('GROUP_JOIN', async ({ memberAssignment }) => {
+          await sleep(400)
+          for (const id of memberAssignment[topic] ?? []) service.consumer.seek(at(stored[id], id))
+        })
+        // Of the two partitions that move, one is idle and one is busy.
+        const eachMessage = ({ partition, message }) =>
+          sleep(partition === 3 && sim.now < 15_000 ? 399 : 0).then(
+            () => (stored[partition] = Number(message.offset) + 1),
+          )
+        return service.start({ eachMessage, partitionsConsumedConcurrently: 4 })
+      }
+      await start()
+      await sleep(10_000)
+      const { consumer } = await start()
+      await sleep(60_000)
+      await consumer.disconnect()
+      await sleep(30_000)
+      return { duplicates: sim.duplicates }
+    },
+    expect: { duplicates: atMost(1, 5) },
+  },
 }
