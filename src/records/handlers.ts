@@ -131,7 +131,9 @@ export class HandlerTurn implements Turn {
   private readonly heartbeat = async (): Promise<void> => {
     this.run.heartbeatCalledAt = this.progressAt = now()
     if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
-    if (this.run.turns.get(this.state.name) !== this || !this.tellToReturn(this.shouldInterrupt())) return
+    if (this.run.turns.get(this.state.name) !== this || !this.shouldInterrupt()) return
+    // A handler that resolves nothing and still returns normally has ignored the rejection, and finished its batch.
+    this.tellToReturn(this.hasResolved)
     this.wasInterrupted = true
     throw this.run.service.rebalanceError()
   }

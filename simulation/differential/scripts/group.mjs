@@ -245,4 +245,18 @@ export default {
     },
     expect: { ms: atMost(1, 1000) },
   },
+
+  'a batch with heartbeats from a timer is handled once in an eager rebalance': {
+    ...handsOver(
+      work => ({
+        async eachBatch({ batch, heartbeat }) {
+          const timer = setInterval(() => heartbeat().catch(() => {}), 500)
+          for (const message of batch.messages) await work(batch, message)
+          clearInterval(timer)
+        },
+      }),
+      { ms: atMost(1.1) },
+    ),
+    assigner: 'stickyAssignor',
+  },
 }
