@@ -25,7 +25,8 @@ export class RebalanceEvents {
 
   /** Emits the first GROUP_JOIN of a run, which has no REBALANCING before it. */
   started(): void {
-    this.emitGroupJoin()
+    this.listed = new Set(this.inUse)
+    this.events.groupJoin(this.membership.lastRound!, this.inUse)
   }
 
   /** A JoinGroup is about to be sent. */
@@ -52,23 +53,21 @@ export class RebalanceEvents {
   }
 
   private emitBoth(): void {
+    const { events, inUse, loop } = this
+    const round = this.membership.lastRound!
     this.warnOfKeptRecords()
     this.emitRebalancing()
-    if (this.events.hasListeners('group_join')) this.loop.seeks.duringGroupJoin(() => this.emitGroupJoin())
-    else this.emitGroupJoin()
+    this.isRebalancing = false
+    this.listed = new Set(inUse)
+    const emit = () => events.groupJoin(round, inUse)
+    // The next tick comes after the promises of an async REBALANCING listener, and before I/O can continue a handler.
+    process.nextTick(events.hasListeners('group_join') ? () => loop.seeks.duringGroupJoin(emit) : emit)
   }
 
   private emitRebalancing(): void {
     if (this.isRebalancing) return
     this.isRebalancing = true
     this.events.rebalancing()
-  }
-
-  private emitGroupJoin(): void {
-    const { inUse } = this
-    this.isRebalancing = false
-    this.listed = new Set(inUse)
-    this.events.groupJoin(this.membership.lastRound!, inUse)
   }
 
   /**

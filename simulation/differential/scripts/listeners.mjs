@@ -47,6 +47,11 @@ export default {
     }
   }),
 
+  'an async listener pauses at REBALANCING before GROUP_JOIN resumes': rebalances(service => {
+    service.on('REBALANCING', () => Promise.resolve().then(() => service.consumer.pause([{ topic }])))
+    service.on('GROUP_JOIN', () => service.consumer.resume([{ topic }]))
+  }),
+
   'state that is rebuilt at GROUP_JOIN is there for every running handler': rebalances(service => {
     let assigned = []
     service.on('GROUP_JOIN', ({ memberAssignment }) => (assigned = memberAssignment[topic] ?? []))
