@@ -90,11 +90,12 @@ export class Positions {
     const { isolationLevel } = this.run.service.fetch
     const needing = (...lookups: PartitionState['lookup'][]) => states.filter(({ lookup }) => lookups.includes(lookup))
     const [starts, ends, highWatermarks] = await Promise.all([
-      this.list(leader, needing('earliest', 'range'), earliest, isolationLevel),
-      this.list(leader, needing('latest', 'range'), latest, isolationLevel),
+      this.list(leader, needing('earliest', 'zero', 'range'), earliest, isolationLevel),
+      this.list(leader, needing('latest', 'zero', 'range'), latest, isolationLevel),
       this.list(leader, needing('range'), latest, 0),
     ])
     return (state: PartitionState) => {
+      if (state.lookup === 'zero') state.lookup = offsetOf(starts, state) === 0n ? 'earliest' : 'latest'
       if (state.lookup === 'range')
         this.checkRange(state, offsetOf(starts, state), offsetOf(ends, state), offsetOf(highWatermarks, state))
       else this.begin(state, offsetOf(state.lookup === 'earliest' ? starts : ends, state))

@@ -40,7 +40,7 @@ export class Seeks {
   }
 
   update(): void {
-    const { partitions, turns, service } = this.run
+    const { partitions, turns } = this.run
     for (const [name, offset] of this.pending) {
       const state = partitions.get(name)
       if (!state || state.lookup === 'committed' || turns.has(name)) continue
@@ -48,13 +48,23 @@ export class Seeks {
       state.moveTo(offset)
       state.stored = offset
       state.retryAt = 0
-      // Not a bug: stock kafkajs makes no difference between -1 and -2, and services store -1 for "nothing yet".
-      if (offset < 0n) state.lookup = service.fromBeginning(state.topic) || !service.autoCommit ? 'earliest' : 'latest'
+      if (offset < 0n) state.lookup = this.lookupFor(state, offset)
       else {
         state.lookup = null
         this.commits.moved(state)
       }
     }
+  }
+
+  /**
+   * Where a seek to -1 or -2 leads. Not a bug: with stock kafkajs both mean the default offset, or offset 0 without
+   * `autoCommit`, and services store -1 for "nothing yet".
+   */
+  private lookupFor({ topic }: PartitionState, offset: bigint): PartitionState['lookup'] {
+    const { service } = this.run
+    if (service.fromBeginning(topic)) return 'earliest'
+    if (service.autoCommit) return 'latest'
+    return offset === -1n ? 'zero' : 'earliest'
   }
 
   /**

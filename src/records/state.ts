@@ -20,8 +20,11 @@ export class PartitionState {
    * target of the last seek. `Seeks` compares it with the seeks of GROUP_JOIN listeners.
    */
   stored = -1n
-  /** What `Positions` has to look up before the partition can be fetched. */
-  lookup: 'committed' | 'earliest' | 'latest' | 'range' | null = 'committed'
+  /**
+   * What `Positions` has to look up before the partition can be fetched. `zero`: offset 0 if the log still has it, else its
+   * end. `range`: both ends, after OFFSET_OUT_OF_RANGE.
+   */
+  lookup: 'committed' | 'earliest' | 'latest' | 'zero' | 'range' | null = 'committed'
   buffer: FetchBuffer
   /** When a Fetch last brought records. */
   receivedAt = Number.NEGATIVE_INFINITY

@@ -116,6 +116,19 @@ export default {
   },
 
   ...Object.fromEntries(specialSeeks),
+  'seek() to -1 without autoCommit goes to the end of a log that retention has shortened': {
+    async run(sim) {
+      sim.fill(5)
+      sim.cluster.partitions[0].start = 1
+      const { consumer } = await sim.start({ autoCommit: false }, latest)
+      consumer.seek(at(-1))
+      await sleep(3000)
+      sim.send()
+      await sleep(1000)
+      return { offsets: sim.offsets }
+    },
+    expect: { offsets: [5] },
+  },
 
   'seek() at GROUP_JOIN repeats no long job': seeksAtJoin({ queryMs: 0, handlerMs: 3000, records: 3 }),
   'seek() at GROUP_JOIN repeats no record': seeksAtJoin({ queryMs: 0, handlerMs: 10, records: 500 }),
