@@ -109,9 +109,9 @@ export class CommitQueue {
         if (!cluster.partitions(pending.topic)[Number(pending.entry.partition)]) throw error
         void cluster.refresh()
       }
-      // After `stop()` commits are retried for one session at most, or it would wait as long as the brokers are down.
+      // After `stop()` commits are retried only while brokers respond, and for one session at most.
       const stoppingMs = now() - stoppedAt
-      if (stoppingMs >= (membership.hasSession ? membership.config.sessionTimeout : 0)) throw error
+      if (stoppingMs >= (membership.mayConsume ? membership.config.sessionTimeout : 0)) throw error
       const keepsFailing = pending.backoff.failures >= failuresToLog
       // An invalid generation lasts until the next round ends, and that round may wait a whole session for a dead member.
       if (stoppingMs >= 0 && keepsFailing && isMembershipLost(error)) throw error

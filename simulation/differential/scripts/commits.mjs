@@ -253,4 +253,17 @@ export default {
     },
     expect: { committed: atLeast(1) },
   },
+
+  'a stop whose handler awaits a commit ends within seconds while the broker is down': {
+    async run(sim) {
+      sim.stream(100)
+      const eachMessage = ({ message }) => sleep(90).then(() => consumer.commitOffsets([at(message.offset)]))
+      const { consumer } = await sim.start({ autoCommit: false, eachMessage })
+      await sleep(3050)
+      sim.cluster.kill(sim.cluster.brokers[0])
+      await sleep(500)
+      return { ms: await sim.time(consumer.disconnect()) }
+    },
+    expect: { ms: below(10_000) },
+  },
 }
