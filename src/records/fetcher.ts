@@ -216,6 +216,7 @@ class BrokerFetcher {
       const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
       const results = byName(await whileOverdue(response, timing, () => membership.group.cluster.refresh()))
       const hasRecords = [...results.values()].some(({ records }) => records.length > 0)
+      if (hasRecords) this.run.receivedAt.set(this.address.nodeId, now())
       if (hasRecords) this.shortWaitMs = shortWait.minMs
       else if (maxWaitTime <= this.shortWaitMs) this.shortWaitMs = Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
       this.retryAt = 0
@@ -249,10 +250,7 @@ class BrokerFetcher {
         this.retries.requestFailed(state, retriableError(`Replica ${nodeId} is not in the metadata`))
       return
     }
-    if (fetched.records.length > 0) {
-      buffer.add(fetched)
-      state.receivedAt = now()
-    }
+    if (fetched.records.length > 0) buffer.add(fetched)
     const end = service.fetch.isolationLevel === 1 && lastStableOffset >= 0n ? lastStableOffset : highWatermark
     // After a response without any records there is no backlog, even below the end offset: the rest is not readable.
     buffer.hasBacklog = responseHasRecords && end > buffer.fetchOffset

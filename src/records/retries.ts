@@ -9,8 +9,11 @@ interface Streak {
   error: unknown
   /** The attempt whose outcome kafkajs' retrier waits for; null during the back-off. */
   attempt: { resolve(): void; reject(error: unknown): void } | null
-  /** The back-off lasts until this time, even if the retrier already waits for an attempt. */
-  notBefore: number
+  /**
+   * Before each retry, stock kafkajs waits for the long polls of the other brokers, and services rely on how long their retries
+   * last that way. So all retries but the first wait until these brokers have sent records, for `maxWaitTimeInMs` at most.
+   */
+  awaited: { readonly brokers: readonly number[]; readonly since: number }
   /** Set by a rebalance: the next error starts a new count. */
   isForgiven: boolean
   /** The retrier has given up, and the consumer is about to crash. */
@@ -54,33 +57,33 @@ export class Retries {
    * that ends the partition's back-off, and that the next `failed()` or `succeeded()` settles.
    */
   private beginStreak(state: PartitionState, error: unknown): void {
-    const streak: Streak = { since: now(), error, attempt: null, notBefore: 0, isForgiven: false, isOver: false }
+    const streak: Streak = {
+      since: now(),
+      error,
+      attempt: null,
+      awaited: { brokers: [], since: 0 },
+      isForgiven: false,
+      isOver: false,
+    }
     this.streaks.set(state, streak)
     let attempts = 0
     const attempt = () =>
       new Promise<void>((resolve, reject) => {
         if (attempts++ === 0) return reject(error)
         streak.attempt = { resolve, reject }
-        if (attempts > 2 && this.hasIdleBroker) streak.notBefore = now() + this.run.service.fetch.maxWaitTime
+        if (attempts > 2) streak.awaited = { brokers: this.otherBrokers, since: now() }
         this.backoffEnded.notify()
         this.run.wake()
       })
     this.run.service.retry(attempt).catch(final => this.giveUp(streak, final))
   }
 
-  /**
-   * Before each retry, stock kafkajs waits for the long poll of an idle broker. Services rely on how long their retries last
-   * that way, so all retries but the first wait for as long here.
-   */
-  private get hasIdleBroker(): boolean {
-    const { partitions, service, membership } = this.run
-    const { cluster } = membership.group
-    const busy = [...partitions.values()].filter(
-      state => this.streaks.has(state) || now() - state.receivedAt < service.fetch.maxWaitTime,
-    )
-    return (
-      new Set(busy.map(({ topic, partition }) => cluster.leaderOf(topic, partition.id))).size < cluster.brokers.size
-    )
+  /** The brokers that lead none of the failing partitions. */
+  private get otherBrokers(): number[] {
+    const { cluster } = this.run.membership.group
+    const failing = [...this.run.partitions.values()].filter(state => this.streaks.has(state))
+    const leaders = new Set(failing.map(({ topic, partition }) => cluster.leaderOf(topic, partition.id)?.nodeId))
+    return [...cluster.brokers.keys()].filter(nodeId => !leaders.has(nodeId))
   }
 
   /**
@@ -119,7 +122,10 @@ export class Retries {
 
   isBackingOff(state: PartitionState): boolean {
     const streak = this.streaks.get(state)
-    return streak !== undefined && (streak.attempt === null || !this.run.isDueOrWake(streak.notBefore))
+    if (!streak) return false
+    const { brokers, since } = streak.awaited
+    const isAwaiting = brokers.some(nodeId => (this.run.receivedAt.get(nodeId) ?? -1) < since)
+    return !streak.attempt || (isAwaiting && !this.run.isDueOrWake(since + this.run.service.fetch.maxWaitTime))
   }
 
   /** The last error, while the handler has not succeeded since. */

@@ -26,8 +26,6 @@ export class PartitionState {
    */
   lookup: 'committed' | 'earliest' | 'latest' | 'zero' | 'range' | null = 'committed'
   buffer: FetchBuffer
-  /** When a Fetch last brought records. */
-  receivedAt = Number.NEGATIVE_INFINITY
   /** The preferred read replica that the leader has named, and when that expires (KIP-392). */
   readReplica: { readonly nodeId: number; readonly until: number } | null = null
   /** Counts the partition's failed lookups and fetches. `retryAt` is the time of the next attempt; 0 without a failure. */
@@ -79,6 +77,8 @@ export class RunState {
   readonly partitions = new Map<string, PartitionState>()
   /** The running handlers. Keyed by partition name, because one may outlast its `PartitionState`. Written by `Workers`. */
   readonly turns = new Map<string, Turn>()
+  /** When each broker last sent records, by its id. Written by `Fetcher`. */
+  readonly receivedAt = new Map<number, number>()
   /** True from the first GROUP_JOIN until `stop()`. */
   isRunning = false
   stoppedAt = Number.POSITIVE_INFINITY

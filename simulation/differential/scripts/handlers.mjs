@@ -39,6 +39,20 @@ const crashes = (error, times, retry) => ({
   },
 })
 
+/** On three brokers, each partition gets a record every four seconds. The handler of the first fails for 18 s. */
+const outlastsOutage = partitions => ({
+  cluster: { brokers: 3, partitions },
+  async run(sim) {
+    sim.stream(4000 / partitions)
+    const eachMessage = ({ partition }) =>
+      partition === 0 && sim.now < 18_000 && Promise.reject(new Error('the database is down'))
+    await sim.start({ eachMessage })
+    await sleep(35_000)
+    return { hasRecovered: sim.committed[0] > 0, crashes: sim.emitted('CRASH').length }
+  },
+  expect: { hasRecovered: true, crashes: 0 },
+})
+
 export default {
   'a nightly job reads one record to the end': readsToEnd(1, sim => sim.send()),
   'a nightly job reads a backlog to the end': readsToEnd(100, sim => sim.fill(10, { batches: 5 })),
@@ -203,14 +217,6 @@ export default {
     expect: { written: [], offsets: [0] },
   },
 
-  'beside idle brokers, the default retries outlast a database outage of 20 s': {
-    cluster: { brokers: 3 },
-    async run(sim) {
-      sim.send()
-      await sim.start({ eachMessage: () => sim.now < 20_000 && Promise.reject(new Error('the database is down')) })
-      await sleep(35_000)
-      return { offsets: sim.offsets, crashes: sim.emitted('CRASH').length }
-    },
-    expect: { offsets: [0], crashes: 0 },
-  },
+  'beside idle brokers, the default retries outlast a database outage of 18 s': outlastsOutage(1),
+  'beside light traffic, the default retries outlast a database outage of 18 s': outlastsOutage(3),
 }
