@@ -1,30 +1,49 @@
+/** The bytes from which a value was decoded: `bytes[start .. end)`. */
+interface Source {
+  readonly bytes: Uint8Array
+  readonly start: number
+  readonly end: number
+}
+
+interface Name extends Source {
+  readonly text: string
+  /** The name that followed this one when it was last read. */
+  next: Name | undefined
+}
+
+const maxSingles = 0x4000
+
 /**
  * Interns topic names, topic lists and one-partition lists while subscriptions are decoded. The leader of thousands of
  * members decodes millions of names, of which only a few hundred differ.
  *
- * Use one table per rebalance round: it only grows, and it retains the last member's bytes. Returned values are shared,
- * so do not modify them.
+ * Use one table per rebalance round, because it retains the bytes that it has read. Returned values are shared, so do
+ * not modify them.
  */
 export class NameTable {
-  private readonly names: string[] = []
-  /** UTF-8 of all names, one after the other: name i is `pool[starts[i] .. starts[i + 1])`. */
-  private pool = new Uint8Array(256)
-  private starts = new Int32Array(17)
-  /** The name that followed name i when it was read last; -1 where none did. */
-  private followers = new Int32Array(16).fill(-1)
-  /** Open addressing: name index + 1, and 0 where free. At most half full. */
-  private slots = new Int32Array(32)
-  private last = -1
-  private lastTopics: { bytes: Uint8Array; start: number; end: number; topics: readonly string[] } | null = null
+  /** One name per hash. A name replaces another of the same hash, so crafted collisions cannot slow the leader. */
+  private readonly byHash = new Map<number, Name>()
+  private last: Name | undefined
+  private lastTopics: (Source & { readonly topics: readonly string[] }) | undefined
   private readonly singles = new Map<number, readonly number[]>()
 
   /** The name that `bytes[start .. end)` encodes. Invalid UTF-8 reads as U+FFFD, as in Java. */
   read(bytes: Uint8Array, start: number, end: number): string {
     // Members mostly list topics in the same order, so first try the name that followed last time.
-    const expected = this.last < 0 ? -1 : this.followers[this.last]!
-    if (expected < 0 || !this.matches(expected, bytes, start, end)) return this.lookUp(bytes, start, end)
-    this.last = expected
-    return this.names[expected]!
+    const expected = this.last?.next
+    const name = expected && matches(expected, bytes, start, end) ? expected : this.lookUp(bytes, start, end)
+    if (this.last) this.last.next = name
+    this.last = name
+    return name.text
+  }
+
+  private lookUp(bytes: Uint8Array, start: number, end: number): Name {
+    const key = hash(bytes, start, end)
+    const known = this.byHash.get(key)
+    if (known && matches(known, bytes, start, end)) return known
+    const name = { bytes, start, end, text: decodeName(bytes, start, end), next: undefined }
+    this.byHash.set(key, name)
+    return name
   }
 
   /**
@@ -34,10 +53,8 @@ export class NameTable {
   repeatedTopics(bytes: Uint8Array, start: number): { topics: readonly string[]; end: number } | null {
     const last = this.lastTopics
     if (!last) return null
-    const length = last.end - last.start
-    if (length > bytes.length - start) return null
-    for (let i = 0; i < length; i++) if (bytes[start + i] !== last.bytes[last.start + i]) return null
-    return { topics: last.topics, end: start + length }
+    const end = start + last.end - last.start
+    return end <= bytes.length && matches(last, bytes, start, end) ? { topics: last.topics, end } : null
   }
 
   rememberTopics(bytes: Uint8Array, start: number, end: number, topics: readonly string[]): void {
@@ -52,78 +69,21 @@ export class NameTable {
     if (this.singles.size < maxSingles) this.singles.set(partition, list)
     return list
   }
-
-  private matches(index: number, bytes: Uint8Array, start: number, end: number): boolean {
-    const from = this.starts[index]!
-    const length = end - start
-    if (this.starts[index + 1]! - from !== length) return false
-    const { pool } = this
-    for (let i = 0; i < length; i++) if (pool[from + i] !== bytes[start + i]) return false
-    return true
-  }
-
-  private lookUp(bytes: Uint8Array, start: number, end: number): string {
-    const mask = this.slots.length - 1
-    let slot = hash(bytes, start, end) & mask
-    for (let probes = 0; probes < maxProbes; probes++) {
-      const index = this.slots[slot]! - 1
-      if (index < 0) return this.add(bytes, start, end, slot)
-      if (this.matches(index, bytes, start, end)) return this.follow(index)
-      slot = (slot + 1) & mask
-    }
-    return decodeName(bytes, start, end)
-  }
-
-  private follow(index: number): string {
-    if (this.last >= 0) this.followers[this.last] = index
-    this.last = index
-    return this.names[index]!
-  }
-
-  private add(bytes: Uint8Array, start: number, end: number, slot: number): string {
-    const index = this.names.length
-    if (index === this.followers.length) {
-      this.grow()
-      return this.lookUp(bytes, start, end)
-    }
-    const from = this.starts[index]!
-    const to = from + end - start
-    if (to > this.pool.length) this.pool = copied(this.pool, new Uint8Array(2 * to))
-    for (let i = start; i < end; i++) this.pool[from + i - start] = bytes[i]!
-    this.names.push(decodeName(bytes, start, end))
-    this.starts[index + 1] = to
-    this.slots[slot] = index + 1
-    return this.follow(index)
-  }
-
-  private grow(): void {
-    const size = this.followers.length * 2
-    this.followers = copied(this.followers, new Int32Array(size).fill(-1))
-    this.starts = copied(this.starts, new Int32Array(size + 1))
-    this.slots = new Int32Array(size * 2)
-    const mask = this.slots.length - 1
-    for (let index = 0; index < this.names.length; index++) {
-      let slot = hash(this.pool, this.starts[index]!, this.starts[index + 1]!) & mask
-      while (this.slots[slot] !== 0) slot = (slot + 1) & mask
-      this.slots[slot] = index + 1
-    }
-  }
 }
 
-/** After this many hash collisions a name is decoded without interning, so crafted names cannot slow the leader. */
-const maxProbes = 16
-const maxSingles = 0x4000
-
-function copied<A extends { set(from: A): void }>(from: A, to: A): A {
-  to.set(from)
-  return to
+function matches(known: Source, bytes: Uint8Array, start: number, end: number): boolean {
+  const { bytes: knownBytes, start: from } = known
+  const length = end - start
+  if (known.end - from !== length) return false
+  for (let i = 0; i < length; i++) if (knownBytes[from + i] !== bytes[start + i]) return false
+  return true
 }
 
-/** FNV-1a, its upper half folded into the lower. */
+/** FNV-1a, folded to 16 bits to limit the size of the table. */
 function hash(bytes: Uint8Array, start: number, end: number): number {
   let h = 0x811c9dc5
   for (let i = start; i < end; i++) h = Math.imul(h ^ bytes[i]!, 0x01000193)
-  return h ^ (h >>> 15)
+  return (h ^ (h >>> 16)) & 0xffff
 }
 
 // A byte order mark is part of a name, as it is in Java.

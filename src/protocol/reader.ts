@@ -40,24 +40,20 @@ export class Reader {
 
   int16(field: string): number {
     const at = this.offset
-    if (this.problem) return 0
-    if (this.bytes.length - at < 2) {
-      this.fail(field, 'truncated', at)
-      return 0
-    }
-    this.offset = at + 2
-    return ((this.bytes[at]! << 24) | (this.bytes[at + 1]! << 16)) >> 16
+    return this.advance(field, 2) ? ((this.bytes[at]! << 24) | (this.bytes[at + 1]! << 16)) >> 16 : 0
   }
 
   int32(field: string): number {
     const at = this.offset
-    if (this.problem) return 0
-    if (this.bytes.length - at < 4) {
-      this.fail(field, 'truncated', at)
-      return 0
-    }
-    this.offset = at + 4
-    return int32At(this.bytes, at)
+    return this.advance(field, 4) ? int32At(this.bytes, at) : 0
+  }
+
+  /** Moves past a field of fixed size. Returns false if it is truncated, or an earlier field was malformed. */
+  private advance(field: string, size: number): boolean {
+    if (size > this.remaining) this.fail(field, 'truncated', this.offset)
+    if (this.problem) return false
+    this.offset += size
+    return true
   }
 
   string(field: string): string {
@@ -69,21 +65,19 @@ export class Reader {
 
   nullableString(field: string): string | null {
     const at = this.offset
-    const announced = this.int16(field)
-    if (this.problem || announced === -1) return null
-    const length = this.length(field, announced, at)
-    this.offset += length
-    return this.problem ? null : this.names.read(this.bytes, at + 2, at + 2 + length)
+    return this.skipContent(field, at, this.int16(field)) ? this.names.read(this.bytes, at + 2, this.offset) : null
   }
 
   /** Returns a view of the input, not a copy. */
   nullableBytes(field: string): Uint8Array | null {
     const at = this.offset
-    const announced = this.int32(field)
-    if (this.problem || announced === -1) return null
-    const length = this.length(field, announced, at)
-    this.offset += length
-    return this.problem ? null : this.bytes.subarray(at + 4, at + 4 + length)
+    return this.skipContent(field, at, this.int32(field)) ? this.bytes.subarray(at + 4, this.offset) : null
+  }
+
+  /** Moves past the content of a field whose length was read at `at`. Returns false if it is null or malformed. */
+  private skipContent(field: string, at: number, length: number): boolean {
+    if (length < -1 || length > this.remaining) this.fail(field, lengthProblem(length), at)
+    return length >= 0 && this.advance(field, length)
   }
 
   topics(): readonly string[] {
@@ -95,10 +89,7 @@ export class Reader {
     }
     const count = this.count('topics', 2)
     const topics: string[] = []
-    for (let i = 0; i < count; i++) {
-      topics.push(this.string('topics'))
-      if (this.problem) return []
-    }
+    for (let i = 0; i < count && !this.problem; i++) topics.push(this.string('topics'))
     if (this.problem) return []
     this.names.rememberTopics(this.bytes, start, this.offset, topics)
     return topics
@@ -123,12 +114,6 @@ export class Reader {
     if (this.problem) return 0
     if (count >= 0 && count <= this.remaining / itemSize) return count
     this.fail(field, count === -1 ? 'null' : lengthProblem(count), at)
-    return 0
-  }
-
-  private length(field: string, length: number, at: number): number {
-    if (length >= 0 && length <= this.remaining) return length
-    this.fail(field, lengthProblem(length), at)
     return 0
   }
 
