@@ -6,22 +6,18 @@ export interface TopicPartitions {
   readonly partitions: readonly number[]
 }
 
-/** Why a field could not be read. */
-export type ProblemReason =
-  /** No bytes at all. */
-  | 'empty'
-  /** The bytes end inside a fixed-size field, for example when the version number is higher than the body's. */
-  | 'truncated'
-  /** A count or a length that is larger than the bytes that are left. */
-  | 'oversized'
-  /** A negative version, count or length. */
-  | 'negative'
-  /** Null (-1) where the schema allows none. */
-  | 'null'
-  /** The field matches none of its known layouts. */
-  | 'unknown-layout'
-  /** A negative partition id in an assignment; the other partitions were read. */
-  | 'negative-partition'
+/** The reasons why a field cannot be read, with their descriptions for log lines. */
+const descriptions = {
+  empty: 'there are no bytes',
+  truncated: 'the bytes end before the field does',
+  oversized: 'its count or length is larger than the bytes left',
+  negative: 'its version, count or length is negative',
+  null: 'it is null',
+  'unknown-layout': 'its layout is not known',
+  'negative-partition': 'a partition id is negative',
+}
+
+export type ProblemReason = keyof typeof descriptions
 
 /** The first error found while decoding. */
 export interface Problem {
@@ -57,14 +53,4 @@ export interface Assignment {
 /** Formats a decoding problem for a log line. */
 export function describeProblem({ field, reason, offset }: Problem): string {
   return `${field} at byte ${offset}: ${descriptions[reason]}`
-}
-
-const descriptions: Record<ProblemReason, string> = {
-  empty: 'there are no bytes',
-  truncated: 'the bytes end before the field does',
-  oversized: 'its count or length is larger than the bytes left',
-  negative: 'its version, count or length is negative',
-  null: 'it is null',
-  'unknown-layout': 'its layout is not known',
-  'negative-partition': 'a partition id is negative',
 }
