@@ -1,4 +1,4 @@
-import type { Class, Group } from './group'
+import { append, type Class, type Group } from './group'
 import { isOffRack, type Racks } from './racks'
 
 /**
@@ -90,11 +90,7 @@ function splitTopics({ topics, start }: Group, { localRacksOf }: Racks): Rows {
   const ofTopic = new Int32Array(topics.length + 1)
   for (let t = 0; t < topics.length; t++) {
     const alike = new Map<number, number[]>()
-    for (let p = start[t]!; p < start[t + 1]!; p++) {
-      const row = alike.get(localRacksOf[p]!)
-      if (row) row.push(p)
-      else alike.set(localRacksOf[p]!, [p])
-    }
+    for (let p = start[t]!; p < start[t + 1]!; p++) append(alike, localRacksOf[p]!, p)
     for (const row of alike.values()) topic[rows.push(row) - 1] = t
     ofTopic[t + 1] = rows.length
   }

@@ -95,6 +95,13 @@ export function finderOf(names: readonly string[]): (name: string) => number {
   }
 }
 
+/** Adds an item to the list under `key`. */
+export function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
+  const list = lists.get(key)
+  if (list) list.push(item)
+  else lists.set(key, [item])
+}
+
 /** A topic's partition count, or 0 if the request lacks the topic. Safe for names like `__proto__`. */
 export function partitionsOf(topics: PlanRequest['topics'], name: string): number {
   const spec = Object.hasOwn(topics, name) ? topics[name] : 0

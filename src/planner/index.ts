@@ -40,16 +40,13 @@ function* planningWithLists(request: PlanRequest, override?: PlanOverride): Work
 
 function planning(request: PlanRequest, override?: PlanOverride): Work<NumberedPlan> {
   const { strategy, topics } = request
+  function* sticky(group: Group, claims: Claims, racks: Racks | undefined): Work<Int32Array> {
+    return override?.(group, claims) ?? (yield* planSticky(makeGrid(group, racks), claims))
+  }
   switch (strategy) {
     case 'sticky':
     case 'cooperative-sticky':
-      return planBy(
-        request,
-        function* (group, claims, racks) {
-          return override?.(group, claims) ?? (yield* planSticky(makeGrid(group, racks), claims))
-        },
-        true,
-      )
+      return planBy(request, sticky, true)
     case 'range':
       return planBy(request, group => range(group, topics), false)
     case 'roundrobin':

@@ -1,5 +1,6 @@
 import { nobody } from './claims'
 import type { Grid } from './grid'
+import { append } from './group'
 import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
@@ -80,9 +81,7 @@ export function restoreFormerOwners(
       const m = plan[p]!
       if (owner[p] === m || former.get(p) === m) return
       const lists = swappable.get(m) ?? new Map<number, number[]>()
-      const list = lists.get(owner[p]!)
-      if (list) list.push(p)
-      else lists.set(owner[p]!, [p])
+      append(lists, owner[p]!, p)
       swappable.set(m, lists)
     }
     for (const p of row) note(p)

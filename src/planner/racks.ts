@@ -1,4 +1,5 @@
 import type { Group } from './group'
+import { doRacksMatter } from './range'
 import type { PlanRequest } from './types'
 import type { Work } from './work'
 
@@ -28,46 +29,32 @@ export function* readRacks(group: Group, specs: PlanRequest['topics']): Work<Rac
   const racks = [...new Set(rackOf)].filter(rack => rack !== '').sort()
   if (racks.length === 0) return undefined
 
-  const replicas = new ReplicaRacks()
+  const distinctLists = new Map<string, number>()
   const listOf = new Int32Array(group.start.at(-1)!)
   for (let t = 0; t < group.topics.length; t++) {
     const spec = specs[group.topics[t]!]!
     const first = group.start[t]!
     for (let p = first; p < group.start[t + 1]!; p++)
-      listOf[p] = replicas.numberOf(typeof spec === 'number' ? [] : spec[p - first]!)
+      listOf[p] = indexIn(distinctLists, typeof spec === 'number' ? '' : spec[p - first]!.join('\n'))
     yield
   }
-  if (!replicas.matterTo(racks)) return undefined
+  // In these lists of replica racks, an empty name stands for an unknown rack.
+  const lists = [...distinctLists.keys()].map(key => [...new Set(key.split('\n'))])
+  if (!doRacksMatter(racks, lists)) return undefined
 
   // Merge replica lists that match the same member racks.
-  const localRacks: Set<string>[] = []
-  const byRacks = new Map<string, number>()
-  const localRacksOfList = replicas.lists.map(list => {
-    const those = list.has('') ? racks : racks.filter(rack => list.has(rack))
-    const key = those.join('\n')
-    if (!byRacks.has(key)) byRacks.set(key, localRacks.push(new Set(those)) - 1)
-    return byRacks.get(key)!
+  const distinctSets = new Map<string, number>()
+  const setOfList = lists.map(list => {
+    const local = list.includes('') ? racks : racks.filter(rack => list.includes(rack))
+    return indexIn(distinctSets, JSON.stringify(local))
   })
-  return { rackOf, localRacksOf: listOf.map(list => localRacksOfList[list]!), localRacks }
+  const localRacks = [...distinctSets.keys()].map(key => new Set<string>(JSON.parse(key)))
+  return { rackOf, localRacksOf: listOf.map(list => setOfList[list]!), localRacks }
 }
 
-class ReplicaRacks {
-  /** The distinct sets of replica racks. An empty name stands for an unknown rack. */
-  readonly lists: ReadonlySet<string>[] = []
-  private readonly numbers = new Map<string, number>()
-
-  numberOf(racks: readonly (string | null)[]): number {
-    const key = racks.join('\n')
-    let number = this.numbers.get(key)
-    if (number === undefined) {
-      number = this.lists.push(new Set(key.split('\n'))) - 1
-      this.numbers.set(key, number)
-    }
-    return number
-  }
-
-  matterTo(racks: readonly string[]): boolean {
-    const all = new Set(this.lists.flatMap(list => [...list]))
-    return racks.some(rack => all.has(rack)) && this.lists.some(list => list.size < all.size)
-  }
+/** Returns the index of a key. A new key gets the next free index. */
+function indexIn(indexes: Map<string, number>, key: string): number {
+  let index = indexes.get(key)
+  if (index === undefined) indexes.set(key, (index = indexes.size))
+  return index
 }

@@ -1,5 +1,5 @@
 import { nobody } from './claims'
-import { type Group, subscribersOf } from './group'
+import { append, type Group, subscribersOf } from './group'
 import type { PlanRequest, TopicSpec } from './types'
 import type { Work } from './work'
 
@@ -99,10 +99,7 @@ function coPartitioned(topics: readonly TopicRanges[]): Iterable<TopicRanges[]> 
   const groups = new Map<string, TopicRanges[]>()
   for (const topic of topics) {
     if (topic.subscribers.every(m => topic.rackOf[m] === '')) continue
-    const key = `${topic.plan.length}:${topic.subscribers.join()}`
-    const alike = groups.get(key)
-    if (alike) alike.push(topic)
-    else groups.set(key, [topic])
+    append(groups, `${topic.plan.length}:${topic.subscribers.join()}`, topic)
   }
   return groups.values()
 }

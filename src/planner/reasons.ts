@@ -1,5 +1,5 @@
 import { type Claims, isWithheld, nobody } from './claims'
-import { type Group, topicsByPartition } from './group'
+import { append, type Group, topicsByPartition } from './group'
 import { isOffRack, type Racks } from './racks'
 
 /** Longer chains are printed with their middle left out. */
@@ -61,11 +61,7 @@ export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefine
 function pairUp(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
   /** By member: the partitions that it gains, reversed so that `pop` returns them in order. */
   const gains = new Map<number, number[]>()
-  for (const p of [...moves].reverse()) {
-    if (plan[p] === owner[p]) continue
-    if (gains.has(plan[p]!)) gains.get(plan[p]!)!.push(p)
-    else gains.set(plan[p]!, [p])
-  }
+  for (const p of [...moves].reverse()) if (plan[p] !== owner[p]) append(gains, plan[p]!, p)
   const next = new Map<number, number>()
   const previous = new Map<number, number>()
   for (const lost of moves) {
