@@ -19,7 +19,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   // Stock kafkajs members do not report their previous partitions, so moves cannot be counted.
   if (strategy === stockName)
     return {
-      fields: { ...group, ...(joined ? { joined } : {}), ...(left ? { left } : {}) },
+      fields: { ...group, ...unlessEmpty({ joined, left }) },
       message: `${cause}: all partitions were paused and reassigned, because a member runs stock kafkajs`,
     }
   return {
@@ -28,11 +28,9 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
       moved,
       kept,
       minimumMoves,
-      ...(waiting > 0 ? { waiting } : {}),
+      ...unlessEmpty({ waiting }),
       ...(noReaderMs === null ? {} : { noReaderMs: Math.round(noReaderMs) }),
-      ...(joined ? { joined } : {}),
-      ...(left ? { left } : {}),
-      ...problemFields(plan, finished),
+      ...unlessEmpty({ joined, left, ...problemFields(plan, finished) }),
     },
     message:
       partitions > 0 && moved + kept + waiting === 0
@@ -66,8 +64,7 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
       groupId,
       generation,
       assigned: sizeOf(assigned),
-      ...(got > 0 ? { gained: got } : {}),
-      ...(gave > 0 ? { gaveUp: gave } : {}),
+      ...unlessEmpty({ gained: got, gaveUp: gave }),
     },
     message:
       `Has ${counted(sizeOf(assigned), 'partition')}: ${parts.join(', ')}` +
@@ -104,16 +101,16 @@ function problemFields(
   const byReason = new Map<string, number>()
   for (const { reason, count } of rejectedClaims) byReason.set(reason, (byReason.get(reason) ?? 0) + count)
   return {
-    ...(rejectedClaims.length > 0
-      ? { rejectedClaims: [...byReason].map(([reason, count]) => `${reason} ${count}`).join(', ') }
-      : {}),
-    ...(missingTopics.length > 0 ? { missingTopics: list(missingTopics) } : {}),
-    ...(unreadableMembers.length > 0
-      ? { unreadableMembers: list(unreadableMembers.map(({ memberId }) => memberId)) }
-      : {}),
-    ...(fallback ? { fallback: 'round robin' } : {}),
+    rejectedClaims: [...byReason].map(([reason, count]) => `${reason} ${count}`).join(', '),
+    missingTopics: list(missingTopics),
+    unreadableMembers: list(unreadableMembers.map(({ memberId }) => memberId)),
+    fallback: fallback ? 'round robin' : '',
   }
 }
+
+/** Leaves out the fields that are 0 or an empty string. */
+const unlessEmpty = (fields: LogFields): LogFields =>
+  Object.fromEntries(Object.entries(fields).filter(([, value]) => value))
 
 const describe = (byTopic: PartitionsByTopic) =>
   describePartitions(

@@ -11,12 +11,7 @@ export interface FieldsFirstLogger {
 }
 
 /** A logger in kafkajs' shape: the text first. */
-interface MessageFirstLogger {
-  debug(message: string, extra?: object): void
-  info(message: string, extra?: object): void
-  warn(message: string, extra?: object): void
-  error(message: string, extra?: object): void
-}
+type MessageFirstLogger = Record<keyof Log, (message: string, fields?: object) => void>
 
 /** The package's internal logger. It ignores errors of the user's logger, so they cannot break a rebalance. */
 export type Log = Required<FieldsFirstLogger>

@@ -23,19 +23,19 @@ export interface PrometheusRegistry {
   getSingleMetric(name: string): unknown
 }
 
-interface Configuration {
+type MetricType<Metric> = new (configuration: {
   name: string
   help: string
   labelNames: string[]
   registers: never[]
   buckets?: number[]
-}
+}) => Metric
 
 /** The part of prom-client that this package uses. Pass `import * as client from 'prom-client'`. */
 export interface PrometheusClient {
-  Counter: new (configuration: Configuration) => Counter
-  Gauge: new (configuration: Configuration) => Gauge
-  Histogram: new (configuration: Configuration) => Histogram
+  Counter: MetricType<Counter>
+  Gauge: MetricType<Gauge>
+  Histogram: MetricType<Histogram>
   register: PrometheusRegistry
 }
 
@@ -85,20 +85,15 @@ type Metrics = ReturnType<typeof metricsOn>
 
 /** Creates the metrics or reuses registered ones, because a registry rejects duplicate names. */
 function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
-  const once = <Metric>(name: string, make: () => Metric): Metric =>
-    (registry.getSingleMetric(name) as Metric | undefined) ?? make()
-  const configuration = (name: string, help: string, more: string[]): Configuration => ({
-    name,
-    help,
-    labelNames: ['group_id', 'client_id', ...more],
-    registers: [registry as never],
-  })
-  const counter = (name: string, help: string, ...more: string[]): Counter =>
-    once(name, () => new client.Counter(configuration(name, help, more)))
-  const gauge = (name: string, help: string, ...more: string[]): Gauge =>
-    once(name, () => new client.Gauge(configuration(name, help, more)))
-  const histogram = (name: string, help: string, buckets: number[], ...more: string[]): Histogram =>
-    once(name, () => new client.Histogram({ ...configuration(name, help, more), buckets }))
+  function metric<Metric>(Type: MetricType<Metric>, name: string, help: string, labels: string[], more = {}): Metric {
+    const labelNames = ['group_id', 'client_id', ...labels]
+    const registered = registry.getSingleMetric(name) as Metric | undefined
+    return registered ?? new Type({ name, help, labelNames, registers: [registry as never], ...more })
+  }
+  const counter = (name: string, help: string, ...labels: string[]) => metric(client.Counter, name, help, labels)
+  const gauge = (name: string, help: string, ...labels: string[]) => metric(client.Gauge, name, help, labels)
+  const histogram = (name: string, help: string, buckets: number[], ...labels: string[]) =>
+    metric(client.Histogram, name, help, labels, { buckets })
 
   return {
     rebalances: counter('kafka_consumer_rebalance_total', 'Rebalances completed', 'protocol'),
