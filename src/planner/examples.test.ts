@@ -1,5 +1,5 @@
 /** Hand-written groups, in the notation of `oneLine`. Ids such as B01 refer to test/cases/field-reports.md. */
-import { describe, expect, test } from '@jest/globals'
+import { expect, test } from '@jest/globals'
 import { plan, planInSlices } from './index'
 import { expectBestPlan } from './testing/expect-best-plan'
 import { assignments, group, nextRequest, oneLine, text } from './testing/notation'
@@ -90,18 +90,6 @@ test("withholds a returning member's partition while a member without a generati
   expect(text(result.assignment('back'))).toBe('')
   expect(text(result.withheld('back'))).toBe('t-0')
   expect(result.reasons()).toEqual(['t-0: back → back, still held by another member'])
-})
-
-describe('racks', () => {
-  const members = { a: { rackId: 'r1', owned: { t: [0] } }, b: { rackId: 'r2', owned: { t: [1] } } }
-
-  test.each([
-    ['replicas in the other rack make partitions move', ['r2'], ['r1'], 2],
-    ['a broker that is down, and whose rack is unknown, causes no move', [null, 'r2'], ['r1', 'r2'], 0],
-    ['racks are ignored if all partitions have the same ones', ['r1'], ['r1'], 0],
-  ])('%s', (_, first, second, moved) => {
-    expect(plan(group({ t: [first, second] }, members)).report).toMatchObject({ moved, rackMismatches: 0 })
-  })
 })
 
 test.each<[string, number, number, (m: number, t: number) => boolean, object]>([

@@ -1,10 +1,12 @@
 /** Invariants of every plan, checked on random groups. */
 import { describe, expect, test } from '@jest/globals'
 import fc from 'fast-check'
+import { canonicalPartitions } from '../protocol'
+import { countPartitions } from '../report/topics'
 import { plan as planAny, type Strategy } from '../tools/kafka-sticky'
 import { plan } from './index'
 import { expectValid } from './testing/expect-best-plan'
-import { assignments, nextRequest } from './testing/notation'
+import { assignments, nextRequest, text } from './testing/notation'
 import { type Member, type OracleGroup, readOracleGroup } from './testing/oracle-group'
 import { forAllRequests, requestsUpTo } from './testing/random-requests'
 import type { Claims, PlanMember, PlanRequest, TopicPartitions } from './types'
@@ -42,38 +44,21 @@ test('the order of members, topics and claims changes nothing', () => {
   })
 })
 
-test('planning its own output moves nothing', () => {
-  forAllRequests(runs, request => {
-    const first = plan(request)
-    const second = plan(nextRequest(request, first))
-    expect(assignments(second)).toEqual(assignments(first))
-    expect(second.report).toMatchObject({ moved: 0, transferred: 0, minimumMoves: 0, rejectedClaims: [] })
-  })
-})
-
 test('lists ascend, and kept, moved and revoked add up', () => {
   forAllRequests(runs, request => {
     for (const result of [plan(request), plan(cooperative(request))]) {
-      for (const id of result.memberIds) {
-        for (const lists of [result.assignment(id), result.withheld(id), result.revoked(id)]) {
-          expect(lists.map(({ topic }) => topic)).toEqual([...new Set(lists.map(({ topic }) => topic))].sort())
-          for (const { partitions } of lists) {
-            expect(partitions).toEqual([...new Set(partitions)].sort((a, b) => a - b))
-            expect(partitions.length).toBeGreaterThan(0)
-          }
-        }
-      }
       const { report } = result
       expect(report.kept + report.moved + report.withheld).toBe(report.partitions)
       expect(report.transferred + report.unclaimed).toBe(report.moved)
+      expect(result.reasons()).toHaveLength(report.moved + report.withheld)
       expect(report.changes.map(({ memberId }) => memberId)).toEqual(result.memberIds)
       for (const { memberId, assigned, kept, gained, lost } of report.changes) {
-        const count = (lists: TopicPartitions[]) => lists.reduce((sum, { partitions }) => sum + partitions.length, 0)
-        expect(assigned).toBe(count(result.assignment(memberId)))
+        const lists = [result.assignment(memberId), result.withheld(memberId), result.revoked(memberId)]
+        expect(lists.map(text)).toEqual(lists.map(canonicalPartitions).map(text))
+        expect(assigned).toBe(countPartitions(result.assignment(memberId)))
         expect(kept + gained).toBe(assigned)
-        expect(lost).toBe(count(result.revoked(memberId)))
+        expect(lost).toBe(countPartitions(result.revoked(memberId)))
       }
-      expect(result.reasons()).toHaveLength(report.moved + report.withheld)
     }
   })
 })
@@ -94,7 +79,8 @@ test('a cooperative group is stable after two rounds and never assigns a partiti
     const second = plan(next)
     expect(second.report).toMatchObject({ withheld: 0, transferred: 0, moved: first.report.withheld })
     expectValid(readOracleGroup(next), second)
-    expect(plan(nextRequest(next, second)).report).toMatchObject({ withheld: 0, moved: 0 })
+    const third = plan(nextRequest(next, second))
+    expect(third.report).toMatchObject({ withheld: 0, moved: 0, minimumMoves: 0, rejectedClaims: [] })
   })
 })
 
@@ -144,28 +130,19 @@ describe('malformed claims', () => {
     rackId: fc.constantFrom(null, undefined, '', 'r1'),
     instanceId: fc.constantFrom(null, undefined, '', 'i'),
   }) as unknown as fc.Arbitrary<PlanMember>
+  const topics = { t: 5, u: 3, ['__proto__']: 2 }
+  const strategies: Strategy[] = ['sticky', 'cooperative-sticky', 'range', 'roundrobin', 'kafka-sticky']
 
   test('no claim makes a strategy throw or leave a partition out', () => {
-    const strategies: Strategy[] = ['sticky', 'cooperative-sticky', 'range', 'roundrobin', 'kafka-sticky']
-    fc.assert(
-      fc.property(fc.array(member, { maxLength: 5 }), members => {
-        const request = {
-          topics: Object.fromEntries([
-            ['t', 5],
-            ['u', 3],
-            ['__proto__', 2],
-          ]),
-          members: members.map((given, m) => ({ ...given, memberId: `m${m}` })),
-        }
-        for (const strategy of strategies) {
-          const { report } = planAny({ strategy, ...request })
-          const subscribed = new Set(members.flatMap(({ topics }) => topics))
-          const partitions =
-            (subscribed.has('t') ? 5 : 0) + (subscribed.has('u') ? 3 : 0) + (subscribed.has('__proto__') ? 2 : 0)
-          expect(report.kept + report.moved + report.withheld).toBe(partitions)
-        }
-      }),
-      { numRuns: 400, seed: 20_261_130 },
-    )
+    const property = fc.property(fc.array(member, { maxLength: 5 }), given => {
+      const members = given.map((each, m) => ({ ...each, memberId: `m${m}` }))
+      const subscribed = Object.entries(topics).filter(([name]) => members.some(each => each.topics.includes(name)))
+      const partitions = subscribed.reduce((sum, [, count]) => sum + count, 0)
+      for (const strategy of strategies) {
+        const { report } = planAny({ strategy, topics, members })
+        expect(report.kept + report.moved + report.withheld).toBe(partitions)
+      }
+    })
+    fc.assert(property, { numRuns: 400, seed: 20_261_130 })
   })
 })

@@ -26,22 +26,12 @@ test('a chain that begins with a partition that nobody owned', () => {
 })
 
 test('a long chain is printed without its middle', () => {
-  const links = 9
-  const topics = Object.fromEntries(Array.from({ length: links }, (_, i) => [`t${i}`, i === 0 ? 2 : 1]))
-  const members = Object.fromEntries(
-    Array.from({ length: links + 1 }, (_, i) => {
-      const own = i === 0 ? { t0: [0, 1] } : i < links ? { [`t${i}`]: [0] } : {}
-      const subscribed = [`t${i - 1}`, `t${i}`].filter(topic => topic in topics)
-      return [`m${i}`, { topics: subscribed, owned: own }]
-    }),
-  )
-  const lines = reasons(group(topics, members))
-  expect(lines).toHaveLength(links)
-  for (const line of lines) {
-    expect(line).toContain(
-      'chain m0 (t0-1) → m1 (t1-0) → m2 … 5 more … (t7-0) → m8 (t8-0) → m9; m0 owned 2, target 1; m9 owned 0, target 1',
-    )
-  }
+  // Member i owns topic i, and subscribes to the topic before it too. Only m0 has a partition too many.
+  const middle = [1, 2, 3, 4, 5, 6].map(i => `m${i}: t${i - 1} t${i}: t${i}-0`).join(' | ')
+  const request = oneLine(`t0=2 t1=1 t2=1 t3=1 t4=1 t5=1 t6=1 | m0: t0: t0-0..1 | ${middle} | m7: t6:`)
+  const chain =
+    'chain m0 (t0-1) → m1 (t1-0) → m2 … 3 more … (t5-0) → m6 (t6-0) → m7; m0 owned 2, target 1; m7 owned 0, target 1'
+  expect(reasons(request)).toEqual(Array(7).fill(expect.stringContaining(chain)))
 })
 
 test('racks make members exchange partitions', () => {

@@ -35,26 +35,16 @@ export function expectBestPlan(request: PlanRequest): void {
 /** Asserts that the plan lists every member, and gives each subscribed partition to exactly one subscriber. */
 export function expectValid(group: OracleGroup, result: Plan): Solution {
   expect([...result.memberIds]).toEqual(group.members.map(({ memberId }) => memberId).sort())
-  const members = new Map(group.members.map(member => [member.memberId, member]))
-  const owners = new Map<string, string>()
-  for (const memberId of result.memberIds) {
-    const lists = [...result.assignment(memberId), ...result.withheld(memberId)]
-    for (const { topic, partitions } of lists) {
-      for (const id of partitions) {
-        const key = JSON.stringify([topic, id])
-        if (owners.has(key)) throw new Error(`${topic}-${id} is assigned to ${owners.get(key)} and to ${memberId}`)
-        owners.set(key, memberId)
-      }
-    }
-  }
-  const solution = group.partitions.map(({ topic, id }) => {
-    const key = JSON.stringify([topic, id])
-    const member = members.get(owners.get(key) ?? '')
-    if (!member) throw new Error(`${topic}-${id} is assigned to nobody`)
-    if (!member.topics.has(topic)) throw new Error(`${topic}-${id} is assigned to ${member.memberId}, no subscriber`)
-    owners.delete(key)
-    return member
-  })
-  if (owners.size > 0) throw new Error(`assigned beyond the subscribed partitions: ${[...owners.keys()]}`)
-  return solution
+  const planned = group.members.flatMap(member =>
+    [...result.assignment(member.memberId), ...result.withheld(member.memberId)].flatMap(({ topic, partitions }) =>
+      partitions.map(id => ({ topic, id, member })),
+    ),
+  )
+  planned.sort((a, b) => (a.topic === b.topic ? a.id - b.id : a.topic < b.topic ? -1 : 1))
+  expect(namesOf(planned)).toBe(namesOf(group.partitions))
+  expect(planned.filter(({ topic, member }) => !member.topics.has(topic))).toEqual([])
+  return planned.map(({ member }) => member)
 }
+
+const namesOf = (partitions: readonly { topic: string; id: number }[]) =>
+  partitions.map(({ topic, id }) => `${topic}-${id}`).join('\n')

@@ -2,72 +2,36 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { PlanMember, TopicSpec } from '../types'
+import { readClaim } from './notation'
 
-type Assignment = Readonly<Record<string, readonly string[]>>
+/** Each member's partitions, as `topic-partition`. */
+type Assignment = Record<string, string[]>
 
-export interface GoldenRow {
-  readonly n: number
-  readonly kind: string
-  readonly topics: Readonly<Record<string, TopicSpec>>
-  readonly members: readonly PlanMember[]
-  readonly hashMapOrder: readonly string[]
-  readonly answers: Readonly<Record<'range' | 'roundrobin' | 'sticky', Assignment>>
-}
-
-interface RawRow {
+interface Row extends Record<'range' | 'roundrobin' | 'sticky', Assignment> {
   n: number
   kind: string
   partitions: Record<string, number>
   partitionRacks: Record<string, string[]> | null
-  members: {
-    id: string
-    topics: string[]
-    owned: string[]
-    generation: number
-    rack: string | null
-    instance: string | null
-  }[]
+  members: { id: string; topics: string[]; owned: string[]; generation: number; rack?: string; instance?: string }[]
   hashMapOrder: string[]
-  range: Assignment
-  roundrobin: Assignment
-  sticky: Assignment
 }
 
-export function goldenRows(): GoldenRow[] {
-  const text = readFileSync(join(__dirname, '../../../test/cases/kafka-golden.jsonl'), 'utf8')
-  return text
-    .split('\n')
-    .filter(line => line !== '')
-    .map(line => readRow(JSON.parse(line) as RawRow))
+export function goldenRows() {
+  const lines = readFileSync(join(__dirname, '../../../test/cases/kafka-golden.jsonl'), 'utf8').trimEnd().split('\n')
+  return lines.map(line => readRow(JSON.parse(line)))
 }
 
-function readRow(raw: RawRow): GoldenRow {
-  const racksOf = (topic: string, count: number) =>
-    Array.from({ length: count }, (_, partition) => raw.partitionRacks![`${topic}-${partition}`]!)
+function readRow({ n, kind, partitions, partitionRacks, members, hashMapOrder, range, roundrobin, sticky }: Row) {
+  const specOf = (topic: string, count: number): TopicSpec =>
+    partitionRacks ? Array.from({ length: count }, (_, id) => partitionRacks[`${topic}-${id}`]!) : count
   return {
-    n: raw.n,
-    kind: raw.kind,
-    topics: Object.fromEntries(
-      Object.entries(raw.partitions).map(([topic, count]) => [
-        topic,
-        raw.partitionRacks ? racksOf(topic, count) : count,
-      ]),
-    ),
-    members: raw.members.map(member => ({
-      memberId: member.id,
-      topics: member.topics,
-      owned: member.owned.map(parsePartition).map(({ topic, partition }) => ({ topic, partitions: [partition] })),
-      generation: member.generation,
-      instanceId: member.instance,
-      rackId: member.rack,
-    })),
-    hashMapOrder: raw.hashMapOrder,
-    answers: { range: raw.range, roundrobin: raw.roundrobin, sticky: raw.sticky },
+    n,
+    kind,
+    topics: Object.fromEntries(Object.entries(partitions).map(([topic, count]) => [topic, specOf(topic, count)])),
+    members: members.map(({ id, topics, owned, generation, instance, rack }): PlanMember => {
+      return { memberId: id, topics, owned: owned.map(readClaim), generation, instanceId: instance, rackId: rack }
+    }),
+    hashMapOrder,
+    answers: { range, roundrobin, sticky },
   }
-}
-
-/** "topic-partition", split at the last dash. */
-function parsePartition(name: string): { topic: string; partition: number } {
-  const dash = name.lastIndexOf('-')
-  return { topic: name.slice(0, dash), partition: Number(name.slice(dash + 1)) }
 }

@@ -1,24 +1,19 @@
 import type { Plan, PlanMember, PlanRequest, Strategy, TopicPartitions, TopicSpec } from '../types'
 
-/** A member in test notation: `owned` as `{ t: [0, 1] }`, `topics` defaulting to all topics of the request. */
-export interface Line extends Partial<PlanMember> {
-  readonly owned?: Record<string, readonly number[]>
-}
-
-/** Builds a plan request from members by id. Their generation defaults to 1. */
+/** Builds a plan request from members by id. By default they subscribe to all topics and have generation 1. */
 export function group(
   topics: Record<string, TopicSpec>,
-  members: Record<string, Line>,
+  members: Record<string, Partial<PlanMember>>,
   strategy: Strategy = 'sticky',
 ): PlanRequest {
   return {
     strategy,
     topics,
-    members: Object.entries(members).map(([memberId, line]) => ({
+    members: Object.entries(members).map(([memberId, fields]) => ({
       memberId,
       topics: Object.keys(topics),
       generation: 1,
-      ...line,
+      ...fields,
     })),
   }
 }
@@ -60,22 +55,18 @@ export function oneLine(text: string, strategy: PlanRequest['strategy'] = 'stick
 }
 
 function readMember(text: string, all: readonly string[]): PlanMember {
-  const [id = '', topics = '', claims = ''] = text.split(':')
-  const owned = words(claims).filter(word => !word.startsWith('@'))
-  const generation =
-    words(claims)
-      .find(word => word.startsWith('@'))
-      ?.slice(1) ?? '1'
+  const [member = '', generation = '1'] = text.split('@')
+  const [id = '', topics = '', claims = ''] = member.split(':')
   return {
     memberId: id.trim(),
     topics: topics.trim() === '*' ? all : words(topics),
-    owned: owned.map(readClaim),
+    owned: words(claims).map(readClaim),
     generation: generation === '-' ? null : Number(generation),
   }
 }
 
 /** `t-3`, or `t-3..5` for several; the partition may be negative. */
-function readClaim(text: string): TopicPartitions {
+export function readClaim(text: string): TopicPartitions {
   const [, topic = '', first = '', last = first] = /^(.*?)-(-?\d+)(?:\.\.(\d+))?$/.exec(text) ?? []
   const count = Number(last) - Number(first) + 1
   return { topic, partitions: Array.from({ length: count }, (_, i) => Number(first) + i) }
