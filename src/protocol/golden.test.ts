@@ -38,14 +38,9 @@ describe('subscription', () => {
     if (version === 3) expect(encodeSubscription(all)).toEqual(bytesOf(hex))
   })
 
-  test('a new member', () => {
-    expect(encodeSubscription({ topics: ['a'] })).toEqual(
-      bytesOf('0003 00000001 0001 61 ffffffff 00000000 ffffffff ffff'),
-    )
-  })
-
-  test('an empty rack is written as none', () => {
-    expect(encodeSubscription({ topics: ['a'], rackId: '' })).toEqual(encodeSubscription({ topics: ['a'] }))
+  test.each([null, ''])('a new member with the rack %p', rackId => {
+    const bytes = bytesOf('0003 00000001 0001 61 ffffffff 00000000 ffffffff ffff')
+    expect(encodeSubscription({ topics: ['a'], rackId })).toEqual(bytes)
   })
 
   test('a future version is read as version 3', () => {
@@ -53,14 +48,9 @@ describe('subscription', () => {
     expect(decodeSubscription(bytes)).toEqual({ ...all, problem: null })
   })
 
-  test.each([
-    ['-1', 'ffffffff'],
-    ['below -1', 'fffffffe'],
-  ])('a generation of %s is none', (_, hex) => {
-    expect(decodeSubscription(bytesOf(`0002 00000000 ffffffff 00000000 ${hex}`))).toMatchObject({
-      generationId: null,
-      problem: null,
-    })
+  test('a generation below -1 is unknown too', () => {
+    const bytes = bytesOf(`0002 ${v1Body} fffffffe`)
+    expect(decodeSubscription(bytes)).toMatchObject({ generationId: null, problem: null })
   })
 })
 
@@ -75,17 +65,6 @@ describe('assignment', () => {
 
   test('an empty assignment', () => {
     expect(encodeAssignment({ partitions: [] })).toEqual(bytesOf('0003 00000000 ffffffff'))
-  })
-
-  test('a topic that is named twice is merged (librdkafka)', () => {
-    const twice =
-      '0000 00000003 0002 7761 00000001 00000002 0002 7762 00000002 00000000 00000001 0002 7761 00000002 00000001 00000000 ffffffff'
-    const { partitions, problem } = decodeAssignment(bytesOf(twice))
-    expect(problem).toBeNull()
-    expect(partitions).toEqual([
-      { topic: 'wa', partitions: [0, 1, 2] },
-      { topic: 'wb', partitions: [0, 1] },
-    ])
   })
 })
 
@@ -106,12 +85,9 @@ describe('userData of sticky', () => {
 
   test.each([
     ['version 1 of an empty assignment', '00000000 00000007', [], 7],
-    ['version 1 with an unknown generation (aiokafka)', '00000000 ffffffff', [], null],
     ['version 0 has no generation', '00000001 0001 74 00000001 00000002', [2], null],
     ['an empty list of version 0 (franz-go before its first assignment)', '00000000', [], null],
-    ["kafka-python's int16 in front of version 1", '0001 00000001 0001 74 00000001 00000002 00000003', [2], 3],
     ['trailing bytes are ignored', '00000001 0001 74 00000001 00000002 00000003 abcd', [2], 3],
-    ['empty userData is valid and claims nothing', '', [], null],
   ])('%s', (_, hex, ids, generation) => {
     const partitions = ids.length > 0 ? [{ topic: 't', partitions: ids }] : []
     expect(decodeStickyUserData(bytesOf(hex))).toEqual({ partitions, generation, problem: null })

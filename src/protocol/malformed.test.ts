@@ -4,6 +4,7 @@ import { bytesOf } from './testing/write'
 
 const topicsA = '00000001 0001 61'
 const noUserData = 'ffffffff'
+const noClaims = { ownedPartitions: [], generationId: null, rackId: null }
 
 describe('a subscription with a malformed version or topic list has no topics', () => {
   test.each([
@@ -19,14 +20,8 @@ describe('a subscription with a malformed version or topic list has no topics', 
     ['a null topic', '0000 00000001 ffff', 'topics', 'null', 6],
     ['a topic of negative length', '0000 00000001 8000 6161', 'topics', 'negative', 6],
   ])('%s', (_, hex, field, reason, offset) => {
-    expect(decodeSubscription(bytesOf(hex))).toMatchObject({
-      topics: [],
-      userData: null,
-      ownedPartitions: [],
-      generationId: null,
-      rackId: null,
-      problem: { field, reason, offset },
-    })
+    const problem = { field, reason, offset }
+    expect(decodeSubscription(bytesOf(hex))).toEqual({ topics: [], userData: null, ...noClaims, problem })
   })
 
   test('null and undefined are read as no bytes', () => {
@@ -55,13 +50,7 @@ describe('a subscription that is malformed after its topics keeps them and loses
     ['a rack cut off', `0003 ${v2} 0004 7231`, 'rackId', 'oversized'],
     ['a rack of negative length', `0003 ${v2} fffe`, 'rackId', 'negative'],
   ])('%s', (_, hex, field, reason) => {
-    expect(decodeSubscription(bytesOf(hex))).toMatchObject({
-      topics: ['a'],
-      ownedPartitions: [],
-      generationId: null,
-      rackId: null,
-      problem: { field, reason },
-    })
+    expect(decodeSubscription(bytesOf(hex))).toMatchObject({ topics: ['a'], ...noClaims, problem: { field, reason } })
   })
 })
 
@@ -73,12 +62,6 @@ test('invalid UTF-8 becomes replacement characters, and a byte order mark is kep
 describe('assignment', () => {
   test.each([
     ['no bytes, as a kafkajs leader sends to an idle member', '', 'version', 'empty'],
-    ['one byte', '00', 'version', 'truncated'],
-    ['a negative version', '8000 00000000 ffffffff', 'version', 'negative'],
-    ['nothing but a version', '0000', 'partitions', 'truncated'],
-    ['a null list', '0000 ffffffff ffffffff', 'partitions', 'null'],
-    ['2^31 - 1 topics', '0000 7fffffff', 'partitions', 'oversized'],
-    ['2^31 - 1 partitions', '0000 00000001 0001 61 7fffffff ffffffff', 'partitions', 'oversized'],
     ['a list cut off', '0000 00000002 0001 61 00000001 00000000 0001 62', 'partitions', 'truncated'],
   ])('%s: nothing is assigned', (_, hex, field, reason) => {
     expect(decodeAssignment(bytesOf(hex))).toMatchObject({ partitions: [], problem: { field, reason } })

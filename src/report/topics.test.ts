@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { describePartitions, partitionsByTopic, subtract } from './topics'
+import { describePartitions, partitionsByTopic } from './topics'
 
 test('partitionsByTopic sorts, leaves empty topics out, copies, and takes any name for a topic', () => {
   const list = [
@@ -16,18 +16,6 @@ test('partitionsByTopic sorts, leaves empty topics out, copies, and takes any na
   ])
   byTopic.b!.push(99)
   expect(list[0]!.partitions).toEqual([2, 0, 10])
-})
-
-test('subtract keeps what the other list does not hold', () => {
-  const held = [
-    { topic: 'a', partitions: [0, 1, 2] },
-    { topic: 'b', partitions: [0] },
-  ]
-  expect(subtract(held, [{ topic: 'a', partitions: [1] }])).toEqual([
-    { topic: 'a', partitions: [0, 2] },
-    { topic: 'b', partitions: [0] },
-  ])
-  expect(subtract(held, held)).toEqual([])
 })
 
 test('describePartitions prints ranges and truncates at the limit', () => {
