@@ -19,6 +19,8 @@ module.exports = {
       roots: ['<rootDir>/src', '<rootDir>/test', '<rootDir>/testkit', '<rootDir>/lab/model'],
       testMatch: ['**/*.test.ts'],
       testPathIgnorePatterns: ['/test/packaging/'],
+      // Looking up a global is slow in jest's sandbox, and the planner's and fast-check's inner loops use these.
+      sandboxInjectedGlobals: ['Array', 'JSON', 'Map', 'Math', 'Number', 'Object', 'Set'],
     },
     // The tarball as its users get it.
     { ...common, displayName: 'packaging', roots: ['<rootDir>/test/packaging'], testMatch: ['**/*.test.ts'] },
