@@ -56,3 +56,12 @@ test('under range, moves of members that send no claims are counted against the 
   first.accepted()
   expect((await leader.plan('range', members)).report).toMatchObject({ moved: 0, kept: 4, minimumMoves: 0 })
 })
+
+test('a static member that restarts without claims is credited with the last assignment of its instance', async () => {
+  const { leader } = leaderOf('range')
+  const memberMetadata = toBuffer(encodeSubscription({ topics: ['orders'] }))
+  const first = await leader.plan('range', [{ memberId: 'old', groupInstanceId: 'pod', memberMetadata }])
+  first.accepted()
+  const second = await leader.plan('range', [{ memberId: 'new', groupInstanceId: 'pod', memberMetadata }])
+  expect(second.report).toMatchObject({ moved: 0, kept: 4 })
+})

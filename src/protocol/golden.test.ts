@@ -48,9 +48,11 @@ describe('subscription', () => {
     expect(decodeSubscription(bytes)).toEqual({ ...all, problem: null })
   })
 
-  test('a generation below -1 is unknown too', () => {
-    const bytes = bytesOf(`0002 ${v1Body} fffffffe`)
-    expect(decodeSubscription(bytes)).toMatchObject({ generationId: null, problem: null })
+  test.each([
+    ['00000000', 0],
+    ['fffffffe', null],
+  ])('only a negative generation is unknown: %s', (hex, generationId) => {
+    expect(decodeSubscription(bytesOf(`0002 ${v1Body} ${hex}`))).toMatchObject({ generationId, problem: null })
   })
 })
 

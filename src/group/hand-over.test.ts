@@ -1,0 +1,23 @@
+import { expect, test } from '@jest/globals'
+import { yieldToEventLoop } from '../timing'
+import { HandOver } from './hand-over'
+import type { Membership, PartitionConsumer } from './membership'
+import { Partitions } from './partitions'
+
+test('a partition is held until a commit that onPartitionsRevoked did not await is acknowledged', async () => {
+  const partitions = new Partitions()
+  partitions.assign([{ topic: 't', partitions: [0] }], 1)
+  let acknowledge = () => {}
+  let commit = Promise.resolve()
+  const callService = async () => {
+    commit = new Promise(resolve => (acknowledge = resolve))
+  }
+  const membership = { isActive: true, config: {}, group: { partitions, coordinator: {}, reporter: { callService } } }
+  const consumer = { isBusy: () => false, flush: () => commit, phasesChanged() {} }
+  void new HandOver(membership as unknown as Membership, consumer as unknown as PartitionConsumer).beforeJoin(false)
+  await yieldToEventLoop()
+  expect(partitions.held).toHaveLength(1)
+  acknowledge()
+  await yieldToEventLoop()
+  expect(partitions.held).toEqual([])
+})
