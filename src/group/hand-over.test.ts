@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { yieldToEventLoop } from '../timing'
 import { HandOver } from './hand-over'
-import type { Membership, PartitionConsumer } from './membership'
+import type { MemberListener, Membership, PartitionConsumer } from './membership'
 import { Partitions } from './partitions'
 
 test('a partition is held until a commit that onPartitionsRevoked did not await is acknowledged', async () => {
@@ -14,7 +14,10 @@ test('a partition is held until a commit that onPartitionsRevoked did not await 
   }
   const membership = { isActive: true, config: {}, group: { partitions, coordinator: {}, reporter: { callService } } }
   const consumer = { isBusy: () => false, flush: () => commit, phasesChanged() {} }
-  void new HandOver(membership as unknown as Membership, consumer as unknown as PartitionConsumer).beforeJoin(false)
+  const listener = { releasing() {} } as unknown as MemberListener
+  void new HandOver(membership as unknown as Membership, consumer as unknown as PartitionConsumer, listener).beforeJoin(
+    false,
+  )
   await yieldToEventLoop()
   expect(partitions.held).toHaveLength(1)
   acknowledge()

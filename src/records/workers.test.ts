@@ -13,11 +13,11 @@ import { Workers } from './workers'
 test.each([
   [true, 1],
   [false, 0],
-])('a turn begins only while the session lasts: hasSession %p', (hasSession, turns) => {
+])('a turn begins only while the session lasts: mayConsume %p', (mayConsume, turns) => {
   const decode = () => new Promise(() => {})
   const service = { concurrency: 1, fetch: { maxBytes: 100 }, isPaused: () => false, decode } as unknown as Service
   const ignore = () => {}
-  const run = new RunState(service, { hasSession } as Membership, ignore, ignore)
+  const run = new RunState(service, { mayConsume } as Membership, ignore, ignore)
   run.isRunning = true
   const state = new PartitionState(Object.assign(new Partition('t', 0), { phase: 'active' }), service)
   state.moveTo(0n)
