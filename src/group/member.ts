@@ -102,7 +102,8 @@ export class Member {
     await this.waitWhileFailing()
     if (!membership.isActive) return
     do {
-      await this.handOver.beforeJoin(await this.probe.mayKeepPartitions())
+      const isCooperative = (await this.probe.mayKeepPartitions()) && !this.listener.needsEagerRebalance()
+      await this.handOver.beforeJoin(isCooperative)
       const earliest = membership.syncedAt + betweenRoundsMs
       if (membership.lastRound && now() < earliest) await membership.group.coordinator.sleep(earliest - now())
       if (!membership.isActive) return

@@ -60,6 +60,8 @@ export interface PartitionConsumer {
 
 /** What happens to the member, for kafkajs' events. */
 export interface MemberListener {
+  /** Whether the listeners of these events rely on all partitions being revoked in a rebalance. */
+  needsEagerRebalance(): boolean
   /** A JoinGroup is about to be sent. */
   joining(reason: string): void
   /** A round has ended. `assignedTopics` may name some that this member does not subscribe. */

@@ -29,6 +29,21 @@ export class RebalanceEvents {
     this.events.groupJoin(this.membership.lastRound!, this.inUse)
   }
 
+  /**
+   * Whether the member has to give up all its partitions in a rebalance, as stock kafkajs does. Stock delivers uncommitted
+   * records again then, so a listener may discard them. A service that seeks, or has `onPartitionsRevoked`, does not rely on that.
+   */
+  needsEagerRebalance(): boolean {
+    const { commits, seeks } = this.loop
+    if (!this.mayDiscardRecords || !commits.areDeferred || seeks.wereUsed) return false
+    this.membership.group.reporter.warnOnce(
+      'eager-for-listeners',
+      {},
+      'This service commits records after their handler has returned, and has a REBALANCING or GROUP_JOIN listener, which might discard them. So all its partitions pause in a rebalance, and go back to their committed offset. To keep them running, flush in onPartitionsRevoked, and discard nothing in those listeners',
+    )
+    return true
+  }
+
   /** A JoinGroup is about to be sent. */
   joining(): void {
     if (this.inUse.length === 0) this.emitRebalancing()
@@ -70,16 +85,16 @@ export class RebalanceEvents {
     this.events.rebalancing()
   }
 
-  /**
-   * Stock kafkajs redelivers uncommitted records after a rebalance, so some listeners of these events discard them.
-   * Kept partitions do not rewind here, so this warns a service that commits manually and has no `onPartitionsRevoked`.
-   */
-  private warnOfKeptRecords(): void {
-    const { reporter } = this.membership.group
+  /** The service commits manually, listens to one of the two events, and was not written for cooperative rebalancing. */
+  private get mayDiscardRecords(): boolean {
     const hasListeners = this.events.hasListeners('rebalancing') || this.events.hasListeners('group_join')
-    if (this.autoCommit || !hasListeners || reporter.hasCallback('onPartitionsRevoked')) return
-    if (this.loop.commits.uncommitted().topics.length === 0) return
-    reporter.warnOnce(
+    return !this.autoCommit && hasListeners && !this.membership.group.reporter.hasCallback('onPartitionsRevoked')
+  }
+
+  /** Warns a service that `needsEagerRebalance` does not cover, because it seeks or has never committed. */
+  private warnOfKeptRecords(): void {
+    if (!this.mayDiscardRecords || this.loop.commits.uncommitted().topics.length === 0) return
+    this.membership.group.reporter.warnOnce(
       'uncommitted-kept',
       {},
       'Uncommitted records of kept partitions are not delivered again after a rebalance. If a REBALANCING or GROUP_JOIN listener discards them, they are lost: flush them in onPartitionsRevoked instead, and in onPartitionsLost discard only those of the lost partitions',

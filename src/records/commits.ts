@@ -11,6 +11,8 @@ const overdueMs = 1500
 
 /** Decides what is committed, and when: automatically by the options of `run()`, or because the service asks. */
 export class Commits {
+  /** True once a handler has returned before the service committed its records, in a partition that has a commit. */
+  areDeferred = false
   private readonly queue: CommitQueue
   /** Partitions whose position has changed since it was last sent. An auto commit covers only these. */
   private readonly dirty = new Set<PartitionState>()
@@ -24,6 +26,12 @@ export class Commits {
   resolve(state: PartitionState, position: bigint): void {
     state.position = position
     this.dirty.add(state)
+  }
+
+  /** Called without `autoCommit` when a handler has returned. */
+  noteIfDeferred(state: PartitionState): void {
+    const sent = this.sentOffset(state)
+    this.areDeferred ||= state.committed >= 0n && state.stored > sent
   }
 
   /** A seek or a reset has set the position. Stock kafkajs commits that at once, too. */

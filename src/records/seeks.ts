@@ -14,6 +14,8 @@ let disableTimer: NodeJS.Timeout | undefined
 
 /** `consumer.seek()`. A seek takes effect when its partition is this member's and no handler runs for it. */
 export class Seeks {
+  /** Whether the service has called `seek()` during this run. */
+  wereUsed = false
   private readonly pending = new Map<string, bigint>()
   /** When each partition was last revoked but still held at a GROUP_JOIN. */
   private readonly revokedAtJoin = new Map<string, number>()
@@ -25,6 +27,7 @@ export class Seeks {
 
   /** @param offset -1 and -2 stand for the default offset */
   request(name: string, offset: bigint): void {
+    this.wereUsed = true
     if (this.isOvertaken(name, offset) || this.isTooLate(name)) return
     this.pending.set(name, offset)
     this.run.wake()

@@ -2,13 +2,12 @@
 import { at, atMost, range, sleep, topic } from '../helpers.mjs'
 
 /** Under traffic, three members join one after another. `setUp(service)` adds listeners and returns the options of `run()`. */
-const rebalances = (setUp, assigner) => ({
-  assigner,
+const rebalances = (setUp, assignor) => ({
   cluster: { partitions: 6 },
   async run(sim) {
     const end = sim.stream(20)
     for (const _ of range(3)) {
-      const service = sim.service()
+      const service = sim.service({ assignor })
       await service.start(setUp(service))
       await sleep(12_300)
     }
@@ -34,6 +33,21 @@ function commitsAtRebalancing(service) {
     done.set(partition, Number(message.offset) + 1)
   }
   return { eachMessage, autoCommit: false, partitionsConsumedConcurrently: 6 }
+}
+
+/** A sink that writes and commits its buffer every second. It discards the buffer at `event`, as stock kafkajs allows. */
+const discardsBufferAt = event => service => {
+  let buffer = []
+  setInterval(() => {
+    service.sim.handled.push(...buffer)
+    const next = new Map(buffer.splice(0).map(({ partition, offset }) => [partition, offset + 1]))
+    service.consumer.commitOffsets([...next].map(([partition, offset]) => at(offset, partition))).catch(() => {})
+  }, 1000)
+  service.on(event, () => (buffer = []))
+  const eachBatch = async ({ batch: { partition, messages } }) => {
+    for (const { offset } of messages) buffer.push({ partition, offset: Number(offset) })
+  }
+  return { eachBatch, autoCommit: false }
 }
 
 export default {
@@ -62,8 +76,15 @@ export default {
     return { eachMessage, partitionsConsumedConcurrently: 6 }
   }),
 
-  'a commit at REBALANCING prevents duplicates': rebalances(commitsAtRebalancing),
-  'a commit at REBALANCING prevents duplicates in an eager group': rebalances(commitsAtRebalancing, 'stickyAssignor'),
+  'a commit at REBALANCING prevents duplicates': rebalances(commitsAtRebalancing, { onPartitionsRevoked() {} }),
+  'a commit at REBALANCING prevents duplicates in an eager rebalance': rebalances(commitsAtRebalancing),
+
+  ...Object.fromEntries(
+    ['REBALANCING', 'GROUP_JOIN'].map(event => [
+      `a sink that discards its buffer at ${event} loses nothing`,
+      { ...rebalances(discardsBufferAt(event)), expect: { lost: 0, duplicates: atMost(1, 50), crashes: 0 } },
+    ]),
+  ),
 
   'a late seek of a GROUP_JOIN listener does not rewind a revoked partition when it comes back': {
     cluster: { partitions: 4 },
