@@ -26,7 +26,7 @@ function start(obstacleOf: () => Obstacle | null) {
   )
   membership.enter('consuming')
   const health = new Health(reporter)
-  health.watch({ membership, loop: { obstacleOf, handledAt: 0, longestSilenceMs: 0 } })
+  health.watch({ membership, loop: { obstacleOf, handledAt: 0, progress: { longestSilenceMs: 0 } } })
   health.started()
   return { health, membership, partitions, messages: () => lines.map(({ message }) => message) }
 }

@@ -4,6 +4,7 @@ import type { MemberState, Membership } from './group/membership'
 import type { Partition } from './group/partitions'
 import type { Reporter } from './group/reporter'
 import type { ConsumeLoop, Obstacle } from './records/consume-loop'
+import type { Progress } from './records/progress'
 import { dateOf, now } from './timing'
 
 const checkEveryMs = 1000
@@ -46,7 +47,7 @@ export const notStarted: ConsumerStatus = {
 
 interface Watched {
   readonly membership: Membership
-  readonly loop: Pick<ConsumeLoop, 'obstacleOf' | 'handledAt' | 'longestSilenceMs'>
+  readonly loop: Pick<ConsumeLoop, 'obstacleOf' | 'handledAt'> & { progress: Pick<Progress, 'longestSilenceMs'> }
 }
 
 interface Standstill extends Obstacle {
@@ -103,8 +104,8 @@ export class Health {
         healthy: false,
         reason: `no progress for ${options.maxPollIntervalMs} ms: the consumer has left the group`,
       }
-    if (loop.longestSilenceMs > options.maxPollIntervalMs)
-      return { healthy: false, reason: `a handler has made no progress for ${seconds(loop.longestSilenceMs)}` }
+    if (loop.progress.longestSilenceMs > options.maxPollIntervalMs)
+      return { healthy: false, reason: `a handler has made no progress for ${seconds(loop.progress.longestSilenceMs)}` }
     // A standstill alone leaves the consumer healthy: a restart does not bring a broker back.
     return {
       healthy: true,

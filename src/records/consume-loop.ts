@@ -2,14 +2,15 @@ import { AsyncResource } from 'node:async_hooks'
 import { describeError } from '../errors'
 import type { Membership, PartitionConsumer } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import { now, within } from '../timing'
+import { within } from '../timing'
 import { Commits } from './commits'
 import { Fetcher } from './fetcher'
 import { Positions } from './positions'
+import { Progress } from './progress'
 import { Retries } from './retries'
 import { Seeks } from './seeks'
 import type { Service } from './service'
-import { PartitionState, RunState, type Turn } from './state'
+import { PartitionState, RunState } from './state'
 import { Workers } from './workers'
 
 /** The longest that `run()` waits for the start offsets. Lookups that take longer or fail go on in the background. */
@@ -31,6 +32,7 @@ export interface Obstacle {
 export class ConsumeLoop implements PartitionConsumer {
   readonly commits: Commits
   readonly seeks: Seeks
+  readonly progress: Progress
   private readonly run: RunState
   private readonly retries: Retries
   private readonly positions: Positions
@@ -50,6 +52,7 @@ export class ConsumeLoop implements PartitionConsumer {
     this.seeks = new Seeks(this.run, this.commits)
     this.positions = new Positions(this.run, this.commits, this.retries)
     this.fetcher = new Fetcher(this.run, this.retries)
+    this.progress = new Progress(this.run, this.fetcher)
     this.workers = new Workers(this.run, this.commits, this.seeks, this.retries)
   }
 
@@ -122,59 +125,12 @@ export class ConsumeLoop implements PartitionConsumer {
     return this.commits.flush(partitions.flatMap(({ name }) => this.run.partitions.get(name) ?? []))
   }
 
-  /**
-   * Whether the member has to leave its group, because a handler has made no progress for `maxPollIntervalMs`. After
-   * `stop()` the session timeout is a limit too, because the handler itself may be awaiting `stop()`.
-   */
   isStuck(): boolean {
-    const { options, config } = this.run.membership
-    if (Math.min(this.longestSilenceMs, now() - this.run.stoppedAt) > config.sessionTimeout) return true
-    // A long job looks like a hang, and would be repeated for ever. So the default spares the jobs that stock kafkajs survives.
-    return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
-  }
-
-  /**
-   * Whether stock kafkajs would have lost its membership over the running handlers. It cannot rejoin while a handler runs,
-   * and it sends heartbeats only as long as the fetcher of some broker does not wait for a handler.
-   */
-  private wouldEvictStock(): boolean {
-    const { turns, membership, service } = this.run
-    const silent = [...turns.values()].filter(turn => silenceOf(turn) > membership.config.sessionTimeout)
-    if (silent.some(({ state, progressAt }) => state.partition.phase !== 'active' || progressAt < membership.syncedAt))
-      return true
-    const waitingForWorker = silent.length === service.concurrency ? this.withRecords : []
-    return this.coversAllBrokers([...silent.map(({ state }) => state), ...waitingForWorker])
+    return this.progress.isStuck()
   }
 
   isFailing(): boolean {
     return this.retries.isFailing
-  }
-
-  /**
-   * Whether stock kafkajs would have stopped emitting HEARTBEAT, which liveness probes listen to. It does so when no
-   * handler has made progress for `ms` and records of every broker wait; the fetcher of an idle broker would still send
-   * heartbeats. While a worker is idle, a handler has to be silent for a whole session.
-   */
-  hangsFor(ms: number): boolean {
-    const { run } = this
-    const silences = [...run.turns.values()].map(silenceOf)
-    if (silences.length === 0 || Math.min(...silences, now() - run.handledAt) <= ms) return false
-    if (!this.coversAllBrokers(this.withRecords)) return false
-    return run.idleWorkers === 0 || this.longestSilenceMs > run.membership.config.sessionTimeout
-  }
-
-  private get withRecords(): PartitionState[] {
-    return [...this.run.partitions.values()].filter(({ buffer }) => !buffer.isEmpty)
-  }
-
-  private coversAllBrokers(states: readonly PartitionState[]): boolean {
-    const { brokers } = this.run.membership.group.cluster
-    return new Set(states.map(state => this.fetcher.brokerOf(state))).size >= brokers.size
-  }
-
-  /** The longest time for which a running handler has made no progress; 0 if none runs. */
-  get longestSilenceMs(): number {
-    return Math.max(0, ...[...this.run.turns.values()].map(silenceOf))
   }
 
   /** When a handler last finished a record; 0 if none has. */
@@ -210,6 +166,3 @@ export class ConsumeLoop implements PartitionConsumer {
     return hasRecords ? 'it waits for the handlers of other partitions (see partitionsConsumedConcurrently)' : null
   }
 }
-
-/** The time since a handler's last progress, in ms. One that waits for its commit is not to blame. */
-const silenceOf = ({ progressAt, pendingCommits }: Turn): number => (pendingCommits > 0 ? 0 : now() - progressAt)
