@@ -35,7 +35,8 @@ export class Consumer {
   private run: Run | null = null
   /**
    * What prevented this package from taking over the consume loop, for the warning `eager-instead`. Null if there is
-   * nothing to warn about: the takeover worked, or the user also lists a third-party assigner.
+   * nothing to warn about: the takeover worked, or the user also lists a third-party assigner. It keeps its initial value if
+   * kafkajs never calls the hook.
    */
   private missing: string | null = 'Runner.prototype.start'
 

@@ -14,7 +14,7 @@ export interface AssignorOptions {
    */
   readonly logger?: FieldsFirstLogger | undefined
   /** Called with a report after each round of a rebalance, on every member; not awaited. */
-  readonly onRebalance?: ((report: RebalanceReport) => void | Promise<void>) | undefined
+  readonly onRebalance?: ((report: RebalanceReport) => unknown) | undefined
   /**
    * Called before partitions are revoked, after their handlers have returned and while offsets can still be committed.
    * Also called at `stop()` and `disconnect()`. An eager member revokes all partitions before each rebalance.

@@ -74,7 +74,7 @@ export interface MemberListener {
   failed(error: unknown): void
 }
 
-/** A heartbeat counts as late after this time, which is stock kafkajs' default `heartbeatInterval`. */
+/** A heartbeat, or any response, counts as late after this time, which is stock kafkajs' default `heartbeatInterval`. */
 const lateMs = 3000
 const catchUpMs = 250
 

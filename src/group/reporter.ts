@@ -24,12 +24,12 @@ export interface PartitionsEvent {
 }
 
 /** A partition callback is awaited for up to half the session timeout. Errors are logged and do not stop the group. */
-export type PartitionsCallback = (event: PartitionsEvent) => void | Promise<void>
+export type PartitionsCallback = (event: PartitionsEvent) => unknown
 
 /** The assignor's options that concern reporting. `AssignorOptions` explains them. */
 export interface ReporterOptions extends Partial<Record<PartitionsCallbackName, PartitionsCallback | undefined>> {
   readonly logger?: FieldsFirstLogger | undefined
-  readonly onRebalance?: ((report: RebalanceReport) => void | Promise<void>) | undefined
+  readonly onRebalance?: ((report: RebalanceReport) => unknown) | undefined
   readonly metrics?: RebalanceMetrics | undefined
   readonly stormWatch?: StormLimits | false | undefined
 }

@@ -64,6 +64,6 @@ function wholeBatches(bytes: Buffer): Pick<FetchedPartition, 'records' | 'nextOf
   }
   if (last < 0) return noRecords
   const delta = bytes[magicAt]! >= 2 ? bytes.readInt32BE(last + lastOffsetDeltaAt) : 0
-  // A copy, or one slow partition would keep the whole response in memory.
+  // The bytes are copied: a subarray would keep the whole response in memory while one partition is slow.
   return { records: Buffer.from(bytes.subarray(0, end)), nextOffset: bytes.readBigInt64BE(last) + BigInt(delta) + 1n }
 }

@@ -39,7 +39,7 @@ export class Commits {
     // Without an initial offset, even a seek to where the partition began counts as uncommitted.
     if (this.run.service.autoCommit) state.initial = -1n
     this.dirty.add(state)
-    this.autoCommitFinished()
+    this.autoCommitIdlePartitions()
   }
 
   /** Moves the position back to the committed offset, but not below `limit`. */
@@ -75,7 +75,7 @@ export class Commits {
    * The auto commit of a stop, a hand-over or a seek. It leaves out the partitions of a running `eachBatch`, which may have
    * resolved records that it has yet to write. Stock kafkajs does not commit those at such moments either.
    */
-  autoCommitFinished(): void {
+  autoCommitIdlePartitions(): void {
     const { service, turns } = this.run
     this.commitResolved([...this.dirty].filter(({ name }) => service.eachMessage || !turns.has(name)))
   }
@@ -102,7 +102,7 @@ export class Commits {
   /** Sends the last commits of partitions that are handed over, and waits for the responses. */
   async flush(states: readonly PartitionState[]): Promise<void> {
     const { queue, run } = this
-    this.autoCommitFinished()
+    this.autoCommitIdlePartitions()
     // Without any commit the next owner would begin at the end again, and skip what was produced meanwhile.
     for (const state of states)
       if (
@@ -160,7 +160,7 @@ export class Commits {
       return membership.group.reporter.warnOnce(
         'commit-dropped',
         { topic, partition: Number(entry.partition) },
-        `A commit for ${name} was left out: this member has released the partition, so its records may be handled again. Commit in onPartitionsRevoked to avoid that`,
+        `A commit for partition ${entry.partition} of ${topic} was left out: this member has released it, so its records may be handled again. To avoid that, let onPartitionsRevoked commit, and wait there for writes that are under way`,
       )
     if (turn) turn.pendingCommits++
     if (state && offset >= state.position) this.dirty.delete(state)

@@ -57,7 +57,7 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   /**
-   * Fixes where "the end of the log" is before `run()` resolves, so that a record produced after that is not skipped. It
+   * Looks up the end of the log before `run()` resolves, so that a record produced after that is not skipped. It
    * takes two passes: one for the committed offsets, and one for the log ends of partitions without any.
    */
   async findStartOffsets(): Promise<void> {
@@ -78,7 +78,7 @@ export class ConsumeLoop implements PartitionConsumer {
   async stop(): Promise<void> {
     this.run.stop()
     this.fetcher.close()
-    this.commits.autoCommitFinished()
+    this.commits.autoCommitIdlePartitions()
     while (this.run.turns.size > 0) await this.run.membership.changed.wait()
   }
 
@@ -156,7 +156,8 @@ export class ConsumeLoop implements PartitionConsumer {
     const { partition, backoff, buffer, lookup } = state
     const cause = backoff.error ? `: ${describeError(backoff.error)}` : ''
     const broker = this.fetcher.brokerOf(state)
-    if (!this.run.membership.mayConsume) return 'the coordinator does not respond'
+    if (!this.run.membership.hasSession) return 'the coordinator does not respond'
+    if (!this.run.membership.mayConsume) return 'no broker responds'
     if (partition.phase === 'waiting') return 'onPartitionsAssigned has not returned'
     if (partition.phase === 'draining') return 'its hand-over waits for other handlers, a commit or onPartitionsRevoked'
     if (lookup === 'committed') return `its committed offset cannot be read${cause}`

@@ -10,8 +10,8 @@ interface Streak {
   /** The attempt whose outcome kafkajs' retrier waits for; null during the back-off. */
   attempt: { resolve(): void; reject(error: unknown): void } | null
   /**
-   * Before each retry, stock kafkajs waits for the long polls of the other brokers, and services rely on how long their retries
-   * last that way. So all retries but the first wait until these brokers have sent records, for `maxWaitTimeInMs` at most.
+   * Before each retry, stock kafkajs waits for the long polls of the other brokers, which delays its CRASH. To outlast the same
+   * outages, all retries but the first wait until these brokers have sent records, for `maxWaitTimeInMs` at most.
    */
   awaited: { readonly brokers: readonly number[]; readonly since: number }
   /** Set by a rebalance: the next error starts a new count. */

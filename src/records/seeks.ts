@@ -88,7 +88,7 @@ export class Seeks {
 
   /** Whether the partition was released since a recent GROUP_JOIN. A listener's seek would rewind it when it comes back. */
   private isTooLate(name: string): boolean {
-    return !this.run.partitions.has(name) && now() - (this.revokedAtJoin.get(name) ?? -listenerMs) < listenerMs
+    return !this.run.partitions.has(name) && now() - (this.revokedAtJoin.get(name) ?? -Infinity) < listenerMs
   }
 
   /** Whether a GROUP_JOIN listener seeks to an offset that the partition has passed only since the event. */

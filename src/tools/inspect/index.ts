@@ -97,7 +97,10 @@ async function inspect(flags: Flags): Promise<Report> {
   const wantsPlan = hasChanges || strategy !== undefined || claims === 'joined' || reasons
   if (!wantsPlan && save === undefined) return { group: reportOn(group), whatIf: null }
   if (!['Stable', 'Empty'].includes(group.state))
-    throw new CommandError('STICKY_ERR_TIMEOUT', `the group is still rebalancing (${group.state}): try again later`)
+    throw new CommandError(
+      'STICKY_ERR_TIMEOUT',
+      `the group is still rebalancing (${group.state}), perhaps waiting for running handlers: try again, or raise --timeout`,
+    )
   // Default to the group's own protocol, if the planner supports it.
   const planned = strategy ?? strategies.find(each => each === group.protocol) ?? 'cooperative-sticky'
   const request = claims === 'joined' ? joinedRequest(group, planned) : currentRequest(group, planned)
