@@ -9,7 +9,7 @@ import type { Service } from './service'
 import { PartitionState, RunState } from './state'
 import { Workers } from './workers'
 
-// Such a turn would end at once and wake the consume loop for the next one, in a busy loop.
+// A turn that began without `mayConsume` would end at once and wake the consume loop for the next one, in a busy loop.
 test.each([
   [true, 1],
   [false, 0],

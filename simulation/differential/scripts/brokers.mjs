@@ -37,7 +37,7 @@ const freezes = broker => ({
   cluster: { brokers: 3, partitions: 36 },
   row: 'broker failures',
   async run(sim) {
-    // Which brokers a member asks for metadata depends on timing, so each gets a different maxWaitTimeInMs.
+    // Which brokers a member asks for metadata depends on timing, so each member gets a different maxWaitTimeInMs.
     await Promise.all(range(12).map(i => sim.start({}, { heartbeatInterval: 1000, maxWaitTimeInMs: 500 + 130 * i })))
     await sleep(10_000)
     sim.cluster.stop(broker, { frozen: true, failOverMs: 9000 })

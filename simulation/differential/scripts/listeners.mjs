@@ -82,7 +82,7 @@ export default {
   ...Object.fromEntries(
     ['REBALANCING', 'GROUP_JOIN'].map(event => [
       `a sink that discards its buffer at ${event} loses nothing`,
-      { ...rebalances(discardsBufferAt(event)), expect: { lost: 0, duplicates: atMost(1, 50), crashes: 0 } },
+      { ...rebalances(discardsBufferAt(event)), expect: { lost: 0, duplicates: atMost(1, 5), crashes: 0 } },
     ]),
   ),
 
