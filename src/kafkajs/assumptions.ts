@@ -16,7 +16,7 @@ export const assumptions = {
       ...['addMultipleTargetTopics', 'committedOffsets'],
       ...['brokerPool.retrier', 'brokerPool.createBroker', 'connectionPoolBuilder.build'],
     ],
-    object: ['rootLogger', 'brokerPool.metadata'],
+    object: ['rootLogger', 'brokerPool.brokers', 'brokerPool.metadata'],
   },
   connection: {
     function: [

@@ -84,6 +84,7 @@ export interface KafkaJSCluster {
   /** Offsets by topic and partition, shared within a Kafka instance. A transaction's `sendOffsets()` writes them. */
   committedOffsets(options: { groupId: string }): Record<string, Record<string, string>>
   brokerPool: {
+    brokers: Record<number, KafkaJSBroker>
     metadata: MetadataResponse | null
     metadataMaxAge?: number
     /** Calls `attempt` until it succeeds, calls `bail`, or has failed too often. */
@@ -98,6 +99,7 @@ export interface KafkaJSCluster {
 
 export interface KafkaJSBroker extends Broker {
   connect(): Promise<void>
+  disconnect(): Promise<void>
   /** Set by `connect()`: finds the encoder of a request, in the highest version that both sides know. */
   lookupRequest(
     apiKey: number,

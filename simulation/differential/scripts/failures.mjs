@@ -1,6 +1,8 @@
 // Connections that break or time out, and authentication and authorization errors.
 import { errors } from '../../kafka/protocol.mjs'
-import { atLeast, below, quick, range, sleep } from '../helpers.mjs'
+import { atLeast, below, outcome, quick, range, sleep } from '../helpers.mjs'
+
+const openSockets = sim => [...sim.network.links].filter(({ socket }) => !socket.ended).length
 
 const withPassword = () => ({
   ...quick,
@@ -195,10 +197,81 @@ export default {
       const { length } = service.requests
       sim.cluster.start(1)
       await sleep(60_000)
-      const open = [...sim.network.links].filter(({ socket }) => !socket.ended).length
-      return { requests: service.requests.length - length, open }
+      return { requests: service.requests.length - length, open: openSockets(sim) }
     },
     expect: { requests: 0, open: 0 },
+  },
+
+  'a describeGroup() that is pending at disconnect() leaves no connection open': {
+    stockFails: true,
+    cluster: { brokers: 3 },
+    async run(sim) {
+      const service = await sim.start({}, quick)
+      // Each call asks a random broker, so these connect to all.
+      for (const _ of range(20)) await service.consumer.describeGroup()
+      // STOP is emitted just before the connections are closed.
+      service.on('STOP', () => outcome(service.consumer.describeGroup()))
+      await service.consumer.disconnect()
+      await sleep(10_000)
+      return { open: openSockets(sim) }
+    },
+    expect: { open: 0 },
+  },
+
+  // Before run(), describeGroup() uses kafkajs' own connections. Unlike those of the package, they reconnect.
+  'describeGroup() works again after a response was cut off': {
+    stockFails: true,
+    async run(sim) {
+      const service = sim.service()
+      await service.subscribe()
+      service.onRequest = (_, link) => {
+        service.onRequest = null
+        link.respond = bytes => {
+          link.toClient(() => link.socket.receive(bytes.subarray(0, 10)))
+          link.reset(false)
+        }
+      }
+      await outcome(service.consumer.describeGroup())
+      await sleep(1000)
+      return { next: await outcome(service.consumer.describeGroup()) }
+    },
+    expect: { next: 'resolves' },
+  },
+
+  'describeGroup() works when a connection that has timed out opens after all': {
+    stockFails: true,
+    cluster: { latency: 100 },
+    async run(sim) {
+      const service = sim.service()
+      await service.subscribe()
+      resetConnections(sim)
+      await sleep(1000)
+      sim.network.cuts.set('m0', sim.now + 2000)
+      outcome(service.consumer.describeGroup())
+      // The late socket opens one round trip after the network is back, and the broker closes it after another.
+      await sleep(2300)
+      return { next: await outcome(service.consumer.describeGroup()) }
+    },
+    expect: { next: 'resolves' },
+  },
+
+  'describeGroup() calls that are retried together leave no connection open': {
+    stockFails: true,
+    cluster: { latency: 100 },
+    async run(sim) {
+      const service = sim.service()
+      await service.subscribe()
+      service.onRequest = (api, link) => {
+        if (api !== 'DescribeGroups') return
+        service.onRequest = null
+        link.reset(false)
+      }
+      const outcomes = await Promise.all(range(3).map(() => outcome(service.consumer.describeGroup())))
+      await sleep(2000)
+      await service.consumer.disconnect()
+      return { outcomes, open: openSockets(sim), hasTimedOut: service.hasLogged(/Connection timeout/) }
+    },
+    expect: { outcomes: ['resolves', 'resolves', 'resolves'], open: 0, hasTimedOut: false },
   },
 
   'a member that is cut off for longer than its session stops within seconds, since its work will be repeated': {

@@ -1,4 +1,4 @@
-import type { KafkaJSCluster } from '../internals'
+import type { KafkaJSBroker, KafkaJSCluster } from '../internals'
 
 /** The calls of a starting consumer, and of `describeGroup()`, that connect to a broker. */
 const connecting = ['connect', 'refreshMetadataIfNecessary', 'findGroupCoordinator'] as const
@@ -12,10 +12,14 @@ export function closeLateConnections(cluster: KafkaJSCluster): void {
   let disconnects = 0
   let isDisconnected = false
   let underWay = 0
+  const { brokerPool } = cluster
+  /** kafkajs forgets its brokers when it disconnects, also one that a call under way has just connected again. */
+  const forgotten = new Set<KafkaJSBroker>()
   const disconnect = cluster.disconnect.bind(cluster)
   cluster.disconnect = () => {
     disconnects++
     isDisconnected = true
+    if (underWay > 0) for (const broker of Object.values(brokerPool.brokers)) forgotten.add(broker)
     return disconnect()
   }
 
@@ -27,17 +31,16 @@ export function closeLateConnections(cluster: KafkaJSCluster): void {
       underWay++
       const [outcome] = await Promise.allSettled([call(...args)])
       underWay--
-      if (isDisconnected && disconnects > before) {
-        void disconnect().catch(() => {})
-        // The caller's next request would connect again.
-        if (name === 'findGroupCoordinator') throw disconnected()
-      }
+      const isLate = isDisconnected && disconnects > before
+      if (isLate) void Promise.allSettled([disconnect(), ...[...forgotten].map(broker => broker.disconnect())])
+      if (underWay === 0) forgotten.clear()
+      // The caller's next request would connect again.
+      if (isLate && name === 'findGroupCoordinator') throw disconnected()
       if (outcome.status === 'rejected') throw outcome.reason
       return outcome.value
     }
   }
 
-  const { brokerPool } = cluster
   const retry = brokerPool.retrier
   brokerPool.retrier = attempt =>
     retry((bail, count, ms) =>

@@ -1,0 +1,15 @@
+import { Socket } from 'node:net'
+import { expect, test } from '@jest/globals'
+import type { KafkaJSConnection } from '../internals'
+import { resetOnReconnect } from './reconnects'
+
+// The scripts about describeGroup() in simulation/ test the rest of this repair. This part needs a socket of Node.
+test('a dead connection that kafkajs ends again and again causes no MaxListenersExceededWarning', async () => {
+  const Connection = require('kafkajs/src/network/connection')
+  const logger = { namespace: () => logger, debug() {} }
+  const socket = new Socket().destroy()
+  const connection: KafkaJSConnection = Object.assign(new Connection({ logger }), { socket })
+  resetOnReconnect(connection)
+  for (let i = 0; i < 20; i++) await connection.disconnect()
+  expect(socket.listenerCount('connect')).toBe(0)
+})
