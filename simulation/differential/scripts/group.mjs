@@ -122,6 +122,30 @@ export default {
     expect: { ms: below(3000) },
   },
 
+  'a member that stops during its first JoinGroup does not hold up the next rebalance': {
+    cluster: { latency: 20 },
+    async run(sim) {
+      await sim.start({}, quick)
+      const brief = sim.service()
+      brief.onRequest = api => api === 'JoinGroup' && brief.consumer.disconnect()
+      brief.start()
+      await sim.until(() => brief.emitted('DISCONNECT').length > 0)
+      return { ms: await sim.time(sim.start({}, quick)) }
+    },
+    expect: { ms: below(5000) },
+  },
+
+  'a member that stops keeps its partitions until onPartitionsRevoked has returned': {
+    async run(sim) {
+      const first = await sim.start({}, { ...quick, assignor: { onPartitionsRevoked: () => sleep(2000) } })
+      first.consumer.disconnect()
+      const second = sim.service(quick)
+      second.start()
+      return { ms: await sim.until(() => second.assigned.length > 0) }
+    },
+    expect: { ms: (ours, stock) => ours >= 2000 && stock < 2000 },
+  },
+
   'a database that is down for minutes causes no storm of rebalances': {
     cluster: { partitions: 12 },
     async run(sim) {

@@ -102,6 +102,17 @@ export default {
     expect: { recordsPerCall: atLeast(0.95) },
   },
 
+  'an idle partition whose offset is looked up later than the others causes no burst of fetches': {
+    cluster: { partitions: 2 },
+    async run(sim) {
+      sim.commit(0, 0)
+      const service = await sim.start()
+      await sleep(4000)
+      return { fetches: service.sent('Fetch').length }
+    },
+    expect: { fetches: below(10) },
+  },
+
   'a slow handler does not pull the backlog into memory': {
     cluster: { partitions: 100 },
     async run(sim) {
