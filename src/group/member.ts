@@ -22,6 +22,8 @@ import { TopicWatch } from './topic-watch'
 const secondRoundMs = 2000
 /** The least time between two rounds, so that slower members get their SyncGroup response before the next round begins. */
 const betweenRoundsMs = 25
+/** The same for a member that rebalances eagerly because of its listeners: stock kafkajs' default `heartbeatInterval`. */
+const betweenEagerRoundsMs = 3000
 /** A failed join is logged at this many consecutive failures, and again whenever their number has doubled. */
 const failuresToLog = 4
 
@@ -100,6 +102,7 @@ export class Member {
   private async rebalance(): Promise<void> {
     const { membership } = this
     await this.waitWhileFailing()
+    await this.waitBetweenEagerRounds()
     if (!membership.isActive) return
     do {
       const isCooperative = (await this.probe.mayKeepPartitions()) && !this.listener.needsEagerRebalance()
@@ -123,6 +126,19 @@ export class Member {
     const { sessionTimeout, rebalanceTimeout } = membership.config
     const deadline = now() + Math.min(sessionTimeout, rebalanceTimeout) / 2
     while (membership.isActive && consumer.isFailing() && now() < deadline)
+      await membership.changed.wait(deadline - now())
+  }
+
+  /** Each eager round repeats all uncommitted records, so members that join in quick succession should share one. */
+  private async waitBetweenEagerRounds(): Promise<void> {
+    const { membership, listener } = this
+    const deadline = membership.syncedAt + Math.min(betweenEagerRoundsMs, membership.config.rebalanceTimeout / 3)
+    while (
+      membership.isActive &&
+      membership.group.partitions.held.length > 0 &&
+      listener.needsEagerRebalance() &&
+      now() < deadline
+    )
       await membership.changed.wait(deadline - now())
   }
 

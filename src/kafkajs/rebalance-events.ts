@@ -35,12 +35,13 @@ export class RebalanceEvents {
    */
   needsEagerRebalance(): boolean {
     const { commits, seeks } = this.loop
-    if (!this.mayDiscardRecords || !commits.areDeferred || seeks.wereUsed) return false
-    this.membership.group.reporter.warnOnce(
-      'eager-for-listeners',
-      {},
-      'This service commits records after their handler has returned, and has a REBALANCING or GROUP_JOIN listener, which might discard them. So all its partitions pause in a rebalance, and go back to their committed offset. To keep them running, flush in onPartitionsRevoked, and discard nothing in those listeners',
-    )
+    if (!this.mayDiscardRecords || !commits.mayBeDeferred || seeks.wereUsed) return false
+    if (commits.areDeferred)
+      this.membership.group.reporter.warnOnce(
+        'eager-for-listeners',
+        {},
+        'This service commits records after their handler has returned, and has a REBALANCING or GROUP_JOIN listener, which might discard them. So all its partitions pause in a rebalance, and go back to their committed offset. To keep them running, flush in onPartitionsRevoked, and discard nothing in those listeners',
+      )
     return true
   }
 

@@ -11,8 +11,11 @@ const overdueMs = 1500
 
 /** Decides what is committed, and when: automatically by the options of `run()`, or because the service asks. */
 export class Commits {
-  /** True once a handler has returned before the service committed its records, in a partition that has a commit. */
-  areDeferred = false
+  /**
+   * True once a handler has returned before the service committed its records, in a partition that has a commit. Null until a
+   * handler has returned, and with `autoCommit`.
+   */
+  areDeferred: boolean | null = null
   private readonly queue: CommitQueue
   /** Partitions whose position has changed since it was last sent. An auto commit covers only these. */
   private readonly dirty = new Set<PartitionState>()
@@ -28,8 +31,15 @@ export class Commits {
     this.dirty.add(state)
   }
 
-  /** Called without `autoCommit` when a handler has returned. */
-  noteIfDeferred(state: PartitionState): void {
+  /** `areDeferred`, or nothing is known yet and the first handler call may begin at any moment. */
+  get mayBeDeferred(): boolean {
+    const { partitions, turns } = this.run
+    const mayHaveCommit = ({ committed, lookup }: PartitionState) => committed >= 0n || lookup === 'committed'
+    return this.areDeferred ?? (turns.size === 0 && [...partitions.values()].some(mayHaveCommit))
+  }
+
+  handlerReturned(state: PartitionState): void {
+    if (this.run.service.autoCommit) return
     const sent = this.sentOffset(state)
     this.areDeferred ||= state.committed >= 0n && state.stored > sent
   }

@@ -54,6 +54,7 @@ export class HandlerTurn implements Turn {
       await run.service.eachMessage!({ topic, partition, message, heartbeat, pause })
       open.handled++
       open.startOffset = state.stored = next
+      commits.handlerReturned(state)
       run.handledAt = this.progressAt = now()
       // A handler that seeks to its own record wants it again: that record must not be committed.
       if (this.seeks.has(state)) break
@@ -94,6 +95,7 @@ export class HandlerTurn implements Turn {
     run.handledAt = now()
     state.buffer.closeBatch()
     state.stored = state.position === rest.nextOffset ? afterLast : state.position
+    commits.handlerReturned(state)
     // What is not resolved is fetched again: the handler may have changed the messages, or wait for more to come with them.
     state.resolvesInPart = state.position < rest.nextOffset
     if (state.position !== rest.nextOffset) state.refetchFrom(state.position)

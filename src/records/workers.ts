@@ -72,7 +72,6 @@ export class Workers {
       this.retries.failed(state, error)
     }
     run.turns.delete(state.name)
-    if (!run.service.autoCommit) commits.noteIfDeferred(state)
     this.seeks.update()
     if (run.service.autoCommit && (!state.buffer.open || !run.mayHandle(state) || commits.isOverdue)) {
       commits.autoCommit()

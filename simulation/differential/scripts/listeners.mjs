@@ -50,6 +50,25 @@ const discardsBufferAt = event => service => {
   return { eachBatch, autoCommit: false }
 }
 
+/** A sink with committed offsets that has not flushed yet. `disturb(sim, start)` adds records and members. */
+const discardsEarly = disturb => ({
+  cluster: { partitions: 4 },
+  async run(sim) {
+    for (const id of range(4)) sim.commit(id, 0)
+    const buffers = new Map()
+    const start = () => {
+      const service = sim.service().on('REBALANCING', () => buffers.set(service, []))
+      buffers.set(service, [])
+      const eachMessage = ({ message }) => sleep(20).then(() => buffers.get(service).push(message))
+      return service.start({ eachMessage, autoCommit: false })
+    }
+    await disturb(sim, start)
+    await sleep(30_000)
+    return { lost: sim.sent - [...buffers.values()].flat().length, duplicates: sim.duplicates }
+  },
+  expect: { lost: 0, duplicates: atMost(1.3) },
+})
+
 export default {
   'a handler that returns early between REBALANCING and GROUP_JOIN loses nothing': rebalances(service => {
     let isRebalancing = false
@@ -84,6 +103,28 @@ export default {
       `a sink that discards its buffer at ${event} loses nothing`,
       { ...rebalances(discardsBufferAt(event)), expect: { lost: 0, duplicates: atMost(1, 5), crashes: 0 } },
     ]),
+  ),
+
+  'a sink that discards its buffer during its first batch loses nothing': discardsEarly(async (sim, start) => {
+    sim.send(0, 500)
+    await start()
+    await sleep(7000)
+    await start()
+  }),
+  'a sink whose first records come during a round loses nothing': discardsEarly(async (sim, start) => {
+    const [first] = [await start(), await start()]
+    await sleep(10_000)
+    first.onRequest = api => api === 'JoinGroup' && sim.sent === 0 && sim.fill(1)
+    await start()
+  }),
+  'a sink repeats few more records than with stock when pods join in quick succession': discardsEarly(
+    async (sim, start) => {
+      sim.fill(100)
+      for (const _ of range(4)) {
+        start()
+        await sleep(800)
+      }
+    },
   ),
 
   'a late seek of a GROUP_JOIN listener does not rewind a revoked partition when it comes back': {
