@@ -266,4 +266,14 @@ export default {
     },
     expect: { ms: below(10_000) },
   },
+
+  'autoCommitThreshold commits after exactly that many records': {
+    async run(sim) {
+      sim.fill(7)
+      await sim.start({ autoCommitThreshold: 3 })
+      await sleep(1000)
+      return { commits: sim.emitted('COMMIT_OFFSETS').map(({ topics }) => topics[0].partitions[0].offset) }
+    },
+    expect: { commits: ['3', '6', '7'] },
+  },
 }
