@@ -5,6 +5,6 @@ const { NodeTracerProvider } = require('@opentelemetry/sdk-trace-node')
 const { report } = require('../testkit/member-process.cjs')
 
 const onEnd = ({ name, status, attributes }) =>
-  report('event', { payload: { name, status: status.code, ...attributes } })
+  report('event', { payload: { name, status: status.code, error: status.message, ...attributes } })
 new NodeTracerProvider({ spanProcessors: [{ onStart() {}, onEnd }] }).register()
 new KafkaJsInstrumentation()
