@@ -39,8 +39,11 @@ await Promise.all([
 await jest(['packaging', 'unit'])
 await step('fuzz', ['scripts/fuzz-protocol.mjs', `--count=${process.env.FULL ? 1_000_000 : 50_000}`])
 await step('simulated brokers', ['--test', 'simulation/kafka/group.test.mjs', 'simulation/kafka/log.test.mjs'])
-await step('simulation', ['simulation/simulate.mjs', '--suite'])
-await step('mutation test', ['simulation/mutation-test.mjs'])
+// The simulation runs on a virtual clock, so it can use the time in which the tests below wait for browser and brokers.
+const background = { buffered: true, whenIdle: true }
+const simulated = step('simulation', ['simulation/simulate.mjs', '--suite'], background).then(() =>
+  step('mutation test', ['simulation/mutation-test.mjs'], background),
+)
 await timed('waiting for browser and Kafka', () => ready)
 // The unit tests already cover every preset, so only `--full` shows each in the browser.
 await jest(['e2e'], { without: '/presets.test' })
@@ -48,6 +51,7 @@ await jest(['e2e'], { without: '/presets.test' })
 await Promise.all([
   jest(['integration'], { workers: 3, without: '/long/' }),
   step('demo', ['scripts/main.mjs', 'scripts/demo/main.ts'], { buffered: true }),
+  simulated,
 ])
 finish()
 
@@ -57,9 +61,9 @@ async function timed(name, action) {
   times.push([name, Date.now() - start])
 }
 
-async function step(name, args, { essential = false, buffered = false } = {}) {
+async function step(name, args, { essential = false, ...options } = {}) {
   const start = begin(name)
-  const status = await run(process.execPath, args, { buffered })
+  const status = await run(process.execPath, args, options)
   if (status === 0) totals.passed++
   else fail(name, `exit status ${status}`)
   end(name, start, status)

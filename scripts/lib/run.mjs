@@ -1,6 +1,7 @@
 // Running programs from scripts.
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
+import { constants, setPriority } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -8,12 +9,13 @@ export const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
 
 /**
  * Runs a program and resolves to its exit status, or 1 if a signal killed it. Set `buffered` for programs that run in
- * parallel: their output is printed when they exit.
+ * parallel: their output is printed when they exit. With `whenIdle`, the program gets only the CPU time that others leave.
  */
-export function run(command, args, { env = {}, buffered = false } = {}) {
+export function run(command, args, { env = {}, buffered = false, whenIdle = false } = {}) {
   return new Promise(resolve => {
     const stdio = buffered ? ['ignore', 'pipe', 'pipe'] : 'inherit'
     const child = spawn(command, args, { cwd: root, stdio, env: { ...process.env, ...env } })
+    if (whenIdle && child.pid) setPriority(child.pid, constants.priority.PRIORITY_LOW)
     const chunks = []
     for (const stream of [child.stdout, child.stderr]) stream?.on('data', data => chunks.push(data))
     child.once('error', error => {
