@@ -34,7 +34,7 @@ const inRack = (rackId: string, topics: string[]) => ({
   assigners: [{ name: 'cooperative-sticky', options: { rackId } }],
 })
 
-// An assignment that ignores racks could happen to match one of these, but not both.
+// An assignment that ignores racks could happen to pass one of these two cases, but not both.
 test.each([
   ['local', racks],
   ['rotated', [...racks.slice(1), racks[0]!]],
@@ -81,7 +81,7 @@ test('members, links, brokers and topics fail at random: the group breaks no rul
   say(`timeline in ${await saveEvidence(kafka, seed, result)}\n${figureTable(result)}`)
   const ours = result.groups[0]!
   expect(problems(ours).slice(0, 10)).toEqual([])
-  // A history without records or commits would break no rule either.
+  // An empty history would also break no rule, so check that the run had records and commits.
   expect(ours.history.acknowledged.length).toBeGreaterThan(0)
   expect(ours.history.log.some(({ type }) => type === 'commit')).toBe(true)
 }, 1_800_000)

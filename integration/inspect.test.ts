@@ -73,7 +73,7 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
   await expectLag(group, audit, 5)
 })
 
-/** Records that nobody finishes are the group's lag. */
+/** Stalls all handlers, produces records, and waits until `inspect` reports those records as the group's lag. */
 async function expectLag(group: Group, topic: string, partitions: number): Promise<void> {
   for (const member of group.running) await member.setHandlerDelay(3_600_000)
   const producer = new Kafka({ brokers: sharedKafka.brokers, logLevel: logLevel.NOTHING }).producer()
@@ -93,7 +93,7 @@ const sorted = (assignment: Record<string, number[]>) =>
 
 const withoutPlanMs = ({ answer: { planMs, ...answer }, ...rest }: WhatIf) => ({ answer, ...rest })
 
-/** Compares by member id, except for the new member, whose id `inspect` could not know. */
+/** Checks the prediction of `inspect`. Members are matched by id, except the new one, whose id `inspect` could not know. */
 function expectPredicted(group: Group, { members, answer }: WhatIf, before: Settled, after: Settled): void {
   for (const predicted of members) {
     const member = group.running.find(({ memberId }) => memberId === predicted.memberId) ?? group.member('newcomer')

@@ -86,7 +86,8 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     const newcomer = await add(group, 'java', 'java', { properties: { 'group.protocol': 'consumer' } })
     await group.balanced()
     expect(ours.leader).toBeFalsy()
-    // Half are revoked. More would mean that our protocol probe had been counted as a third member.
+    // Half of the six partitions are revoked. More would mean that the broker had counted our protocol probe
+    // (src/group/protocol-probe.ts) as a third member.
     const taken = ours.callbacks.flatMap(({ callback, partitions }) => partitionKeys(partitions).map(() => callback))
     expect(taken).toEqual(Array(3).fill('onPartitionsRevoked'))
     expect(await runCommand(['inspect', ...groupFlags(group)])).toMatchObject({
@@ -94,7 +95,7 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
       stderr: expect.stringContaining('KIP-848'),
     })
     await newcomer.kill()
-    // Without a member of the new protocol the broker makes it a classic group again, and a member leads it.
+    // Once no member uses the KIP-848 protocol, the broker turns the group back into a classic one, which a member leads.
     expect((await group.settled()).leader.name).toBe('ours')
     await group.everyRecordOnce()
   })

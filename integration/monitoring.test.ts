@@ -14,7 +14,7 @@ import { createTopics } from '../testkit/topics'
 import { until } from '../testkit/wait'
 import { spawnWatched, temporaryDirectory, type WatchedProcess } from '../testkit/watchdog'
 
-/** `npm run verify` unpacks Debian's package into the first folder. */
+/** The folder with the Prometheus programs. `npm run verify` unpacks Debian's Prometheus package into `.cache/`. */
 const bin = [join(root, '.cache/prometheus/usr/bin'), '/usr/bin'].find(folder => existsSync(`${folder}/prometheus`))
 const testWithPrometheus = bin ? test : test.skip
 const groupId = 'monitored'

@@ -39,7 +39,7 @@ test.each(['eachMessage', 'eachBatch'] as const)(
       const isInterrupted = (error: unknown) => mode === 'eachBatch' && /The group is rebalancing/.test(String(error))
       const failed = events.filter(({ payload }) => payload.status === SpanStatusCode.ERROR)
       expect(failed.filter(({ payload }) => !isInterrupted(payload.error))).toEqual([])
-      // The instrumentation reads this from kafkajs' internals.
+      // The instrumentation reads the cluster id from kafkajs' internals.
       expect(spans()[0]!['messaging.kafka.cluster.id']).toEqual(expect.any(String))
     }
   },

@@ -8,7 +8,7 @@ const [program, ...args] = process.argv.slice(2)
 await ensurePackages()
 await ensureBuild()
 
-// Node 20 cannot run TypeScript, so the program is bundled. esbuild can be imported only now that it is installed.
+// Node 20 cannot run TypeScript, so the program is bundled. esbuild is imported here, after the packages are installed.
 const { build } = await import('esbuild')
 const outfile = join(root, '.cache/scripts', `${program.replaceAll('/', '-')}.cjs`)
 await build({

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'))
 const readme = readFileSync('README.md', 'utf8')
-/** Markdown links and images, and HTML's, that lead to a file of the project. */
+/** Matches the links and images, in Markdown or HTML, that point to a file of the project. */
 const relative = /(!?\[[^\]]*\]\(|(?:src|srcset|href)=")(?![a-z]+:|#)([^)"]+)/g
 
 /** The README's paragraph that the first release removes. */

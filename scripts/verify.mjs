@@ -35,7 +35,7 @@ await Promise.all([
   step('types of the page', ['node_modules/typescript/bin/tsc', '-p', 'lab'], { buffered: true }),
   step('API pages', ['node_modules/typedoc/bin/typedoc'], { buffered: true }),
 ])
-// One jest run for both, so that unit tests use the second core during the slow `npm pack`.
+// The packaging and unit tests share one jest run, so that unit tests use the second core during the slow `npm pack`.
 await jest(['packaging', 'unit'])
 await step('fuzz', ['scripts/fuzz-protocol.mjs', `--count=${process.env.FULL ? 1_000_000 : 50_000}`])
 await step('simulated brokers', ['--test', 'simulation/kafka/group.test.mjs', 'simulation/kafka/log.test.mjs'])
@@ -45,7 +45,7 @@ const simulated = step('simulation', ['simulation/simulate.mjs', '--suite'], bac
   step('mutation test', ['simulation/mutation-test.mjs'], background),
 )
 await timed('waiting for browser and Kafka', () => ready)
-// The unit tests already cover every preset, so only `--full` shows each in the browser.
+// The unit tests already cover every preset of the lab page, so only `--full` opens each preset in the browser.
 await jest(['e2e'], { without: '/presets.test' })
 // These tests mostly wait for timeouts, so three files and the demo can share two cores.
 await Promise.all([

@@ -10,7 +10,7 @@ import { Summary } from './runner/summary.mjs'
 import { seeds } from './runner/tasks.mjs'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
-/** Each must be found by the `saved` scenario that it names, or else within 100 random scenarios. */
+/** The bugs to inject. A bug must be found by its `saved` scenario or, if it names none, within 100 random scenarios. */
 const mutants = [
   {
     what: 'a partition is given out before it is released',

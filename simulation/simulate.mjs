@@ -28,7 +28,10 @@ const { values } = parseArgs({
   },
 })
 
-/** All saved scenarios and scripts, and random runs of both kinds. The first of these are checked for determinism. */
+/**
+ * Yields all saved scenarios and scripted differential tests, then random scenarios and random differential tests.
+ * The first ten random tasks of both kinds run twice, to check that they are deterministic.
+ */
 function* suite({ seed: first = 1, runs = 1000 }) {
   yield* savedFiles().flatMap(loadScenarios)
   yield* matchingScripts('.')

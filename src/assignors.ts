@@ -7,11 +7,11 @@ import type { Strategy } from './planner/types'
 /** An element of `partitionAssigners`. */
 export interface PartitionAssigner {
   (config: AssignerConfig): Assigner
-  /** The status of the consumer, for health probes (docs/health.md). If several share this assigner: of the newest. */
+  /** The consumer's status, for health probes (docs/health.md). If consumers share this assigner, the newest one is reported. */
   status(): ConsumerStatus
 }
 
-/** Creates an element of `partitionAssigners`. The factory itself also works as one, with default options. */
+/** Creates an element of `partitionAssigners`. The factory itself can also be listed there, and then uses the defaults. */
 export interface AssignorFactory {
   (config: AssignerConfig): Assigner
   (options?: AssignorOptions): PartitionAssigner

@@ -136,7 +136,7 @@ export class Consumer {
 
 const consumers = new WeakMap<object, Consumer>()
 
-/** The consumer that `config` belongs to: kafkajs gives each its own cluster. */
+/** The consumer that `config` belongs to: kafkajs gives each consumer its own cluster object. */
 export function consumerOf(config: AssignerConfig): Consumer {
   const cluster = config.cluster as KafkaJSCluster
   if (typeof cluster?.findGroupCoordinator !== 'function')

@@ -1,6 +1,6 @@
 /**
- * Monotonic time in ms. The session timeout uses `Date` instead, because this clock stops while the machine is
- * suspended and the coordinator's does not.
+ * Monotonic time in ms. The session timeout uses `Date` instead, because the monotonic clock stops while the machine is
+ * suspended, and the coordinator's clock does not.
  */
 export const now = (): number => Math.round(performance.now())
 

@@ -1,4 +1,4 @@
-/** The README's figures depend on these two calculations. */
+/** Tests two calculations of the benchmarks, because the figures in the README depend on them. */
 import { expect, test } from '@jest/globals'
 import { longestPause } from '../bench/groups/pause'
 import { fewestMoves } from '../testkit/broker-view'

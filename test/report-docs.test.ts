@@ -1,4 +1,4 @@
-/** docs/report.md, docs/metrics.md and the log lines of docs/operations.md name what there is, and nothing else. */
+/** Checks that docs/report.md, metrics.md and operations.md name exactly the existing fields, metrics and log lines. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
@@ -15,7 +15,7 @@ function column(text: string, heading: string, index: number): string[] {
   return rows.flatMap(row => [...row.split(' | ')[index]!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!))
 }
 
-/** A member joins, and one leaves. */
+/** Returns a test group in which one member has joined and one has left. */
 function observe(): ReportedGroup {
   const group = new ReportedGroup('sticky')
   group.round(['a'], { orders: 4 })

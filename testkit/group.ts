@@ -72,7 +72,7 @@ export class Group {
     return Promise.all(names.map(name => this.addWith(name)))
   }
 
-  /** @param command starts another client than kafkajs; see `Member.create`. */
+  /** @param command starts a client other than kafkajs; see `Member.create`. */
   async addWith(name: string, changes: Partial<MemberConfig> = {}, command?: string[]): Promise<Member> {
     ok(!this.members.has(name), `there is a member ${name} already`)
     const config = {

@@ -74,7 +74,7 @@ export class Ledger {
         this.commits.push({ at, key: partitionKey({ topic, partition: Number(partition) }), offset: Number(offset) })
   }
 
-  /** Only the first call counts, which has the time of the kill. The exit is reported later. */
+  /** Notes a member's death. A killed member is reported at the kill and again at its exit; only the first time is kept. */
   died(member: string, at: number): void {
     if (!this.deaths.has(member)) this.deaths.set(member, at)
   }

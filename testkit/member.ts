@@ -54,7 +54,7 @@ export class Member {
   private isConsuming = false
   private readonly runningCalls: Handling[] = []
   private readonly process: WatchedProcess
-  /** By command id: settles the promise of that command. */
+  /** The callbacks that settle the promises of the commands sent to the process, indexed by command id. */
   private readonly onResponse: ((response: { value?: unknown; error?: string }) => void)[] = []
 
   /** @param command starts a program that speaks the protocol of member-process.cjs; by default a kafkajs consumer. */

@@ -16,7 +16,7 @@ export const passwords = { admin: 'admin-pw', operator: 'operator-pw', half: 'ha
  */
 export const lifetimeMs = 16_000
 
-/** The credentials are those of `admin`. `ca` is the path of the brokers' certificate. */
+/** The returned Kafka has the credentials of the user `admin`. `ca` is the path of the brokers' certificate. */
 export async function startSecuredKafka(options: KafkaOptions): Promise<RunningKafka & { ca: string }> {
   const directory = temporaryDirectory('secured')
   const ca = join(directory, 'ca.pem')

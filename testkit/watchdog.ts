@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { root } from './root'
 
-/** `label` stands for all containers and networks that have it. */
+/** A `label` resource stands for all containers and networks that carry that Docker label. */
 type Resource = { pid: number } | { directory: string } | { label: string } | { image: string }
 
 let watchdogInput: Socket | undefined
@@ -40,7 +40,7 @@ export type WatchedProcess = ReturnType<typeof spawnWatched>
 export function spawnWatched(command: string, args: string[], options: SpawnOptions) {
   // Detached, so that Ctrl-C reaches only this process, which then stops its children in order.
   const child = spawn(command, args, { ...options, detached: true })
-  // The operating system reuses process ids.
+  // The process id is taken off the watchdog's list when the child exits, because the operating system reuses ids.
   if (child.pid) child.once('exit', removeOnExit({ pid: child.pid }))
   const exited = new Promise<number | null>(resolve => child.once('close', resolve))
   const end = (signal: NodeJS.Signals) => {

@@ -50,7 +50,7 @@ async function installOthers(): Promise<Contender[]> {
   return others
 }
 
-/** Measures a row with every contender. Returns a line of the table for each of its goals. */
+/** Measures one scenario of rows.ts with every client. Returns one table line for each goal of the scenario. */
 async function compare(broker: Broker, name: string, row: Row, runs: number, others: Contender[]): Promise<Cell[][]> {
   const measured: Record<Contender['id'], Figures[]> = { stock: [], ours: [], platformatic: [], confluent: [] }
   const pairs = Array.from({ length: runs }, (): Contender[] => [{ id: 'stock' }, { id: 'ours' }])

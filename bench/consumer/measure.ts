@@ -7,7 +7,7 @@ import { startProxy } from './proxy'
 import { idle, type Metric, type Row, steady } from './rows'
 
 export interface Contender {
-  /** Its name in clients.cjs. */
+  /** The name under which clients.cjs exports this Kafka client. */
   id: 'stock' | 'ours' | 'platformatic' | 'confluent'
   /** The Node executable, if it differs from the one that runs the benchmark. */
   execPath?: string | undefined
@@ -16,7 +16,7 @@ export interface Contender {
 
 export type Figures = Partial<Record<Metric, number>>
 
-/** One run of one row by one contender, in a new process and a new group. */
+/** Runs one scenario of rows.ts once with one Kafka client, in a new process and a new group. */
 export async function measure(broker: Broker, row: Row, { id, execPath, packagePath }: Contender): Promise<Figures> {
   const { load, service, roundTripMs } = row
   const groupId = randomUUID()

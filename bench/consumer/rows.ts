@@ -28,7 +28,7 @@ export interface Row {
 }
 
 export const steady = { partitions: 12, perSecond: 300, warmUpSeconds: 3, seconds: 8 }
-/** `seconds` is a multiple of kafkajs' default maxWaitTimeInMs, so the count does not depend on when it starts. */
+/** `seconds` is a multiple of kafkajs' default maxWaitTimeInMs, so any start time gives the same request count. */
 export const idle = { warmUpSeconds: 2, seconds: 10 }
 
 const deep: Backlog = { topic: 'deep', partitions: 12, records: 900_000, recordsPerBatch: 500, recordBytes: 100 }
@@ -81,7 +81,7 @@ export const rows: Record<string, Row> = {
     service: {},
     goals: { requestsPerMinute: ['≤', 3.5] },
   },
-  // These come last: creating their partitions keeps the broker busy for a while.
+  // The memory rows come last: creating their partitions keeps the broker busy for a while.
   memory,
   'memory-max-bytes': { ...memory, service: { ...memory.service, fetch: { maxBytes: 2 ** 20 } } },
   'memory-gzip': { ...memory, load: { ...wide, topic: 'wide-gzip', gzip: true } },

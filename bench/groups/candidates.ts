@@ -1,4 +1,4 @@
-/** What is compared, by the names that `--candidates` and `--deploys` take. */
+/** The assignors and rolling deploys to compare. The options `--candidates` and `--deploys` select them by key. */
 export interface Candidate {
   title: string
   assigner: string

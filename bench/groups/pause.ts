@@ -1,8 +1,8 @@
 import { type Ledger, partitionKey, recordKey } from '../../testkit/ledger'
 
 /**
- * The longest time for which one of the partitions had an acknowledged record and no handler call started, among the
- * pauses that reach into the interval. Unlike the gap between two calls, this excludes stalls of the producer.
+ * Returns the longest pause of any of `partitions` that overlaps the interval `from` to `to`. A partition pauses while an
+ * acknowledged record waits and no handler call starts. Unlike the gap between two calls, this excludes producer stalls.
  */
 export function longestPause({ acked, handlings }: Ledger, partitions: string[], from: number, to: number) {
   if (partitions.length === 0) return undefined

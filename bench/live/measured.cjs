@@ -24,7 +24,7 @@ exports.kafkajsConsumer = (contender, client, options) => {
   return consumer
 }
 
-/** Runs the commands of `Child`, and exits with the parent. */
+/** Runs the commands that the parent process sends through `Child` (child.ts), and exits when the parent does. */
 exports.serve = commands => {
   process.on('message', async ({ command, argument }) => process.send({ result: await commands[command](argument) }))
   process.on('disconnect', () => process.exit())

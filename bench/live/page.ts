@@ -1,4 +1,4 @@
-/** What the pages that benchmarks and `npm run versions` write have in common. */
+/** Shared helpers for the result pages that the benchmarks and `npm run versions` write. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'

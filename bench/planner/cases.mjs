@@ -37,7 +37,7 @@ export const cases = {
   'J62-new': ['100 × 500, 500 members on random halves, all new', { ...halves, isNew: true }],
 }
 
-/** Returns `topics` and `members` as the command `plan` takes them. The name is the random seed. */
+/** Returns `topics` and `members` of the case `name`, as the command `plan` takes them. `name` is also the random seed. */
 export function buildGroup(name) {
   const [, { sizes, members: count, share, topicsOf, leave, spared = 0, join = 0, isNew }] = cases[name]
   const { shuffled, hex } = seededRandom(name)

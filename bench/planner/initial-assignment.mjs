@@ -1,5 +1,5 @@
 /**
- * The balanced assignment from which a benchmark group starts. It uses none of the contenders, so it favours none.
+ * The balanced assignment from which a benchmark group starts. None of the compared planners computes it, so none is favoured.
  * Each topic is split evenly over its subscribers, and then cost-reducing paths (Harvey, Ladner, Lovász, Tamir 2006)
  * balance the totals.
  *
@@ -44,7 +44,7 @@ function balance(members, subscribers) {
   }
 }
 
-/** Searches breadth first, against the direction of the moves. `stepFrom` has each member's move toward the receiver. */
+/** Searches breadth first from `receiver` for a member to take a partition from. `stepFrom` has the moves on the way. */
 function findDonor(receiver, subscribers) {
   const stepFrom = new Map([[receiver, null]])
   const topicsSeen = new Set()

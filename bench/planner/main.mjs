@@ -18,7 +18,7 @@ const timeoutSeconds = 30
 const scratch = temporaryDirectory('bench-planner')
 const groupFile = join(scratch, 'group.json')
 
-/** Each function builds a contender and returns its command line. */
+/** Each function builds a contender (one of the planners that are compared) and returns its command line. */
 const builders = {
   ours: async () => [process.execPath, '--expose-gc', '--max-old-space-size=6000', `${root}/bench/planner/ours.mjs`],
   async 'franz-go'() {

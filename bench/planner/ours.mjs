@@ -21,7 +21,7 @@ async function assignment() {
 async function time() {
   for (;;) {
     const request = { ...JSON.parse(text), strategy: 'cooperative-sticky' }
-    // Not a full collection, after which V8 would discard its compiled code.
+    // Run only a minor garbage collection, because a full one would make V8 discard its compiled code.
     if (process.env.COLLECT_GARBAGE) global.gc({ type: 'minor' })
     const start = performance.now()
     plan(request)

@@ -9,7 +9,7 @@ export interface Size {
   topics: string[]
   /** The partition count of all topics together. */
   partitions: number
-  /** The least time from one change to the next. It makes both contenders use CPU for equally long. */
+  /** The least time from one change to the next. It makes the runs of stock kafkajs and this package equally long. */
   stepSeconds: number
 }
 

@@ -34,7 +34,7 @@ test("the coordinator's broker freezes: no member loses its partitions", async (
   await group.settled()
   const first = await coordinatorOf(group)
   await first.pause()
-  // A client that has a connection to the frozen broker would wait for it.
+  // This admin client gets only the other brokers, because a client connected to the frozen broker would wait for it.
   const brokers = kafka.brokers.filter(each => each !== first.address)
   const others = new Kafka({ brokers, requestTimeout: 1000, retry: { retries: 1 }, logLevel: logLevel.NOTHING })
   const admin = others.admin()
@@ -43,7 +43,7 @@ test("the coordinator's broker freezes: no member loses its partitions", async (
     return groups[0]?.members.length === 3
   })
   await admin.disconnect()
-  // A member that has not found the new coordinator by then is removed from the group.
+  // A member that has not found the new coordinator within its session timeout is removed from the group.
   await sleep(sessionTimeout + 1000)
   await first.resume()
   expect((await group.settled()).moved).toBe(0)
@@ -79,7 +79,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
       topics: { [topic]: 6 },
       notes: [`offsets of topic "${alone}" cannot be read: a partition has no leader`],
     })
-    // Only the added member reads that topic, so it shows in the plan and not among the group's topics.
+    // Only the added member reads the topic `alone`, so that topic shows in the plan and not among the group's topics.
     expect(shown.whatIf!.members.find(({ isNew }) => isNew)!.after).toEqual({ [alone]: [0, 1] })
   } finally {
     await frozen.resume()

@@ -1,4 +1,4 @@
-/** Gives each test of the importing file a real Chromium, and fails it on console errors or external requests. */
+/** Gives each test of the importing file a real Chromium, and fails the test on console errors or external requests. */
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -40,7 +40,7 @@ export const screenshot = (name: string) =>
 
 export const board = (name: string) => page.getByLabel(name, { exact: true })
 
-/** The consumer in whose row a board shows each `topic-partition`. */
+/** Maps each `topic-partition` to the consumer in whose row the named board shows it. */
 export const ownersOn = (name: string, chips = '.chip:not(.waiting)'): Promise<Record<string, string>> =>
   board(name)
     .locator(chips)
@@ -50,5 +50,5 @@ export const ownersOn = (name: string, chips = '.chip:not(.waiting)'): Promise<R
       ),
     )
 
-/** The figures of a board: moved, stopped, each has, idle. */
+/** Reads the figures of a board: moved partitions, stopped partitions, partitions per consumer, and idle consumers. */
 export const figuresOn = (name: string) => board(name).locator('dd').allTextContents()

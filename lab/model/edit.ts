@@ -17,7 +17,7 @@ export function editStart({ start: before, steps }: Scenario, actions: readonly 
   return { start, steps: possible.filter(({ length }) => length > 0) }
 }
 
-/** Unlike in a step, adding an existing topic or consumer replaces it. */
+/** Applies an action to the scenario's start. Unlike in a step, a topic or consumer that already exists is replaced. */
 function applyToStart(start: Start, action: Action): Start {
   if (action.do === 'topic') return { ...start, topics: upsert(start.topics, action.topic, 'topic') }
   if (action.do === 'join') return { ...start, consumers: upsert(start.consumers, action.consumer, 'id') }

@@ -1,4 +1,4 @@
-/** Figures that the page shows beside a board. */
+/** Figures that the page shows beside a board, which is the drawing of one strategy's assignment (view/board.tsx). */
 
 import { type Group, topicSpec } from '../../src/tools/scenario/scenario'
 import { countsOf, type Outcome, type Owners, running, subscription } from '../../src/tools/scenario/simulate'
@@ -22,7 +22,7 @@ export function hasStayed(
   return !rounds[0]?.request.members.some(({ memberId, generation }) => memberId === owner && generation === null)
 }
 
-/** Partitions whose owner is in none of their replicas' racks (KIP-881). Undefined where racks do not matter. */
+/** Counts partitions whose owner is in none of their replicas' racks (KIP-881). Undefined where racks do not matter. */
 export function otherRackOf(group: Group, owners: Owners): number | undefined {
   const rackOf = new Map(running(group).map(({ id, rackId }) => [id, rackId || undefined]))
   const withRacks = group.topics.filter(({ racks }) => racks?.length)

@@ -11,7 +11,7 @@ import { group, outcomeOf, showRound, state, update } from './state'
 
 /** Up to this many partitions are drawn beside the consumer's name; more go below it. */
 const BESIDE_NAME = 4
-/** With more partitions per consumer than this, their numbers are hidden so that the board fits the screen. */
+/** If a consumer has more partitions than this, partition numbers are hidden so that the board fits the screen. */
 const WITH_NUMBERS = 10
 
 export function Boards() {
@@ -71,7 +71,7 @@ function Board({ strategy }: { strategy: Strategy }) {
   )
 }
 
-/** A partition's chip after a round, and the consumer in whose row it belongs. */
+/** Returns a partition's chip (its button, see rows.tsx) after a round, and the consumer in whose row the chip belongs. */
 function chipOf(outcome: Outcome, round: Round | undefined, topic: string, partition: number) {
   const from = outcome.before.get(topic)?.[partition] ?? null
   const owner = (round ?? outcome).owners.get(topic)![partition] ?? null

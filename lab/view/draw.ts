@@ -18,7 +18,7 @@ export function draw(page: VNode): void {
   }
 }
 
-/** Uses layout offsets, because running animations and scrolling do not affect them. */
+/** Finds each partition's chip (rows.tsx) and its layout offsets, which animations and scrolling do not affect. */
 function chipPositions() {
   const chips = [...document.querySelectorAll<HTMLElement>('.chip')]
   return new Map(chips.map(chip => [chip.dataset.key, { chip, left: chip.offsetLeft, top: chip.offsetTop }]))

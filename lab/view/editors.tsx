@@ -6,7 +6,7 @@ import { nextNames } from '../model/edit'
 import { limits } from '../model/url'
 import { edit, state, update } from './state'
 
-/** Edits a topic or, without one, creates it. */
+/** A form that edits `topic`, or creates a new topic if `topic` is undefined. */
 export function TopicEditor({ topic }: { topic: Topic | undefined }) {
   // In a running group a topic can only grow.
   const min = topic && !state.editsStart ? topic.partitions + 1 : 1

@@ -30,7 +30,7 @@ export function moveFocus(event: KeyboardEvent & { currentTarget: HTMLElement })
   next.focus()
 }
 
-/** The horizontally closest chip in the closest line. */
+/** Finds the line of `others` nearest to `from`, and returns the horizontally closest chip (rows.tsx) in that line. */
 function nearest(from: HTMLElement, others: HTMLElement[]): HTMLElement | undefined {
   const rows = (chip: HTMLElement) => Math.abs(chip.offsetTop - from.offsetTop)
   const columns = (chip: HTMLElement) => Math.abs(chip.offsetLeft - from.offsetLeft)

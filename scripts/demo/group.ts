@@ -104,7 +104,10 @@ export class DemoGroup {
     )
   }
 
-  /** The broker also lists a static member that is down, so each owner must have handled a record since `time`. */
+  /**
+   * Returns the owners if each has handled a record of its partition since `time`, else false. The broker's list of owners
+   * is not enough, because it also includes a static member that is down.
+   */
   private async ownersReadingSince(time: number): Promise<Owners | false> {
     if (this.crashed) throw new Unrecoverable(`a consumer exited:\n${this.crashed.output.slice(-20).join('\n')}`)
     const owners = await stableOwners(this.admin, this.env.GROUP, this.consumers.size, [topic])
@@ -126,7 +129,7 @@ export class DemoGroup {
     ).length
   }
 
-  /** The leader's lines about rebalances. If there was no rebalance, the members' lines about their assignments. */
+  /** Returns the leader's log lines about rebalances or, if there was none, the members' lines about their assignments. */
   private logLines(): string[] {
     const wanted = this.log.some(({ event }) => event === 'rebalance') ? 'rebalance' : 'assignment'
     return this.log.filter(({ event }) => event === wanted).map(({ instance, msg }) => `${instance} logs "${msg}"`)

@@ -37,7 +37,7 @@ export function output(command, args, { timeout = 20_000 } = {}) {
 
 export const seconds = since => `${((Date.now() - since) / 1000).toFixed(1)} s`
 
-/** Installs the packages of the lock file where they are missing or older than it. */
+/** Installs the packages of the lock file if they are missing, or were installed before the lock file last changed. */
 export async function ensurePackages() {
   const installed = join(root, 'node_modules/.package-lock.json')
   const missing = !existsSync(installed)

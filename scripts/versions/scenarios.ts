@@ -70,7 +70,7 @@ async function restartStaticMember(group: Group): Promise<void> {
 export async function transactions(group: Group, topic: string): Promise<void> {
   const kafka = new Kafka({ brokers: group.kafka.brokers, logLevel: logLevel.NOTHING })
   const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
-  /** Writes one record and returns its offset. `skip` commits the offset after it for the group. */
+  /** Writes one record in a transaction and returns its offset. With `skip`, the next offset is committed for the group. */
   const write = async (end: 'commit' | 'abort', { skip = false } = {}) => {
     const transaction = await until('that a transaction begins', () => producer.transaction())
     const [written] = await transaction.send({ topic, messages: [{ partition: 0, value: end }] })

@@ -88,7 +88,7 @@ function* payloads({ plan, stock, ours }) {
       yield { kind: `payload of ${type}`, text: both('types', shape, mine.get(type)) }
 }
 
-/** An offset is a string, or null if there is none. */
+/** Null and undefined count as strings, because an offset field is a string, or null if there is no offset. */
 const typeOf = (key, value) => (key === 'batch' ? shapeOf(value) : typeof (value ?? ''))
 const shapeOf = payload => Object.fromEntries(Object.entries(payload ?? {}).map(([k, v]) => [k, typeOf(k, v)]))
 

@@ -35,10 +35,11 @@ function rowOf(plan, phase, stock, ours) {
   if (phase === 'backlog' && plan.handler === 'bulk' && ours.calls > stock.calls + 1) return undefined
   // Workers were as busy as stock's, but took the partitions in another order.
   if (isIdleAtMost(0)) return plan.handler === 'message' ? 'turns' : 'prefetch'
-  // With minBytes a new record waits for the Fetch in flight, which starts at different times in the two runs.
+  // With minBytes a new record waits for the Fetch in flight. Stock and the package start it at different times, so allow all of it.
   if (minBytes && phase === 'wait' && ours.ms <= withNoise(plan, maxWaitTimeInMs + plan.handlerMs)) return 'prefetch'
   if (minBytes && (phase !== 'backlog' || plan.second) && isIdleAtMost(maxWaitTimeInMs)) return 'prefetch'
-  // Our second connection may be in a Fetch of 200 ms. Stock waits for its long poll, unless it is just between two.
+  // A seek may wait 200 ms for a Fetch on the package's second connection to the broker.
+  // Stock usually waits for its long poll, but does not wait at all if the seek falls between two fetches.
   if (phase === 'rewind' && isIdleAtMost(200)) return 'seek'
   // A moving partition pauses for a round, while stock may finish before it notices the new member. Members learn of the
   // second round by their next heartbeat: after a quarter of the time since the first round, or at most a second.

@@ -56,10 +56,10 @@ export function generate(seed) {
         back: random.int(0, 12),
       }
     }),
-    /** A seek from outside a handler, when all is read. */
+    /** A seek from outside a handler, made after all records have been read. */
     rewind: !second &&
       random.chance(0.2) && { partition: random.int(0, partitions.length - 1), back: random.int(1, 10) },
-    /** Single records, to see how long each waits. */
+    /** Records that are sent one at a time, to measure how long a new record waits until it is handled. */
     probes: Array.from({ length: 4 }, () => ({
       partition: random.int(0, partitions.length - 1),
       afterMs: Math.round(random.logUniform(1, 1500)),
@@ -67,7 +67,7 @@ export function generate(seed) {
   }
 }
 
-/** What a partition holds at the start, and what arrives once that is read. */
+/** The records that a partition holds at the start (`backlog`), and those that arrive after it is read (`traffic`). */
 function contents(random, { transactions, compaction, retention }) {
   const batches = length => {
     const open = new Set()

@@ -2,7 +2,7 @@
 import { sleep } from '../runtime/clock.mjs'
 
 export class Handler {
-  /** `plan`: from `generate`. Its incidents are removed as they happen. */
+  /** `plan` comes from generate.mjs. The handler removes each entry of `plan.incidents` when it acts that entry out. */
   constructor(service, plan, ledger) {
     Object.assign(this, { service, plan, ledger })
   }

@@ -48,7 +48,7 @@ export class Ledger {
     this.positions[key] = offset + 1
   }
 
-  /** Goes back to `offset`, or as near as the log allows. */
+  /** Makes the consumer seek to `offset`, or to the start of the log if `offset` lies before that start. */
   seek(consumer, key, offset) {
     const { topic, id, start } = this.logs.get(key)
     this.update(() => (this.positions[key] = Math.max(start, offset)))

@@ -8,7 +8,7 @@ export class Service {
   lines = []
   requests = []
 
-  /** `client`: options of `new Kafka()`; `assignor`: of the package; all others: of `consumer()`. */
+  /** `client` holds options for `new Kafka()`, and `assignor` for the assignor. `options` go to `kafka.consumer()`. */
   constructor(sim, { client, assignor, fromBeginning = true, plansOnly = false, ...options } = {}) {
     const { kafkajs, plugin } = sim.modules
     const name = `m${sim.services.length}`
@@ -71,7 +71,10 @@ export class Service {
     return this
   }
 
-  /** Commits offsets in a transaction of a producer of the same client. A producer has one transaction at a time, hence `id`. */
+  /**
+   * Commits offsets in a transaction, using a producer of the consumer's Kafka client.
+   * A producer runs one transaction at a time, so each `id` gets its own producer.
+   */
   async transact({ topics }, { id = 0, outcome = 'commit' } = {}) {
     const createPartitioner = this.sim.modules.kafkajs.Partitioners.DefaultPartitioner
     this.producers ??= {}

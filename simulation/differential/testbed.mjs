@@ -52,7 +52,7 @@ export class Testbed extends Simulation {
   fill(count, { batches = 1, size } = {}) {
     for (const { id } of this.cluster.partitions) for (const _ of range(batches)) this.send(id, count, { size })
   }
-  /** Sends a batch every `ms`, to the partitions in turn. Returns a function that ends it. */
+  /** Sends a batch every `ms`, to the partitions in turn. Returns a function that stops the sending. */
   stream(ms, count = 1, size = 1) {
     let [turn, timer] = [0, null]
     const next = () => {

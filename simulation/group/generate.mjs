@@ -27,7 +27,7 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
   if (config.racks && hasStock) Object.assign(config, { metadataMaxAge: 3000, maxWait: 250 })
   // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch that the handler leaves in a rebalance.
   if (hasStock) config.autoResolve = false
-  // The limit grows with the latency, because a partition may queue behind handlers that commit each record.
+  // The allowed stall grows with the latency, because a partition may queue behind handlers that commit each record.
   if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
   const steps = []
   const add = (at, what, more = {}) => steps.push({ at: Math.round(at), do: what, ...more })

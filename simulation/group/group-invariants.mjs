@@ -101,7 +101,7 @@ export class GroupInvariants {
   /** Called every 500 ms of virtual time. */
   check(faultAt) {
     const { clock, checker, group, working } = this.sim
-    // A rebalance may wait one session for each dead member, and two for one that died while joining.
+    // A rebalance may wait one session timeout for each dead member, and two for a member that died while joining.
     if (group.state !== 'stable') this.unstableAt = clock.now
     else this.stableAt = clock.now
     if (working().length > 0 && clock.now - Math.max(this.stableAt, faultAt) > this.convergenceMs) {
@@ -195,7 +195,7 @@ export class GroupInvariants {
     if (moved.length) checker.fail('unnecessary moves', `${moved.length} partitions: ${moved.map(([key]) => key)}`)
   }
 
-  /** The members that started or stopped since `at`, provided that `rebalanceDelayMs` has not passed since. */
+  /** The members that started or stopped since the time `at`. Empty once `rebalanceDelayMs` has passed since `at`. */
   changedInDelay({ at }) {
     const { clock, config, checker, members } = this.sim
     if (checker.hadFault || config.racks || clock.now >= at + this.delay) return []

@@ -13,7 +13,7 @@ export class Member {
   lostAt = -1
   /** By partition: the offset of a seek in onPartitionsAssigned, which has to be the next one handled. */
   sought = new Map()
-  /** Partitions that its service has paused. */
+  /** The partitions that this member has paused with `consumer.pause()`. */
   paused = new Set()
   hasPaused = false
 

@@ -19,7 +19,7 @@ export class RecordInvariants {
     this.clock = sim.clock
   }
 
-  /** Records the first violation of each kind. That of a stock kafkajs member gets a prefix, and does not fail the run. */
+  /** Records the first violation of each kind. Violations by stock members get a prefix, and do not fail the run. */
   fail(kind, text, member = null) {
     const name = member?.isStock ? `stock kafkajs: ${kind}` : kind
     if (this.violations.some(violation => violation.kind === name)) return
@@ -154,7 +154,7 @@ export class RecordInvariants {
       if (line.includes(text)) this.fail('forbidden log line', line, member)
   }
 
-  /** The partitions of subscribed topics that have unhandled records, each with the `first` such offset. */
+  /** The partitions of subscribed topics that have unhandled records. `first` is the lowest unhandled offset. */
   missing() {
     const list = []
     for (const { topic, key, start, end } of this.sim.cluster.partitions) {

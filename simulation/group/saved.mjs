@@ -57,7 +57,7 @@ export function loadScenarios(file) {
   })
 }
 
-/** Expands a step with `times`. Each member that it starts gets the next number. */
+/** Expands a step into `times` copies, `everyMs` apart. Members that the copies start get consecutive numbers. */
 function repeat({ times = 1, everyMs = 10, ...step }) {
   const key = step.do === 'start' ? 'who' : 'as'
   return Array.from({ length: times }, (_, i) => ({

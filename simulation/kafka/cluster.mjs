@@ -12,7 +12,7 @@ export class Cluster {
   version = 0
   /** The offsets of open transactions, by transactional id. */
   transactions = new Map()
-  /** Error codes with which all brokers respond: to a `fetch`, a `commit`, any request about the `group`, an `authentication`. */
+  /** By kind of request: the error code with which all brokers refuse it, or 0. `group` means any request to the coordinator. */
   refusals = { fetch: 0, commit: 0, group: 0, authentication: 0 }
   /** Until this time Heartbeat responses are held back, as by a coordinator that waits for a dead replica. */
   heartbeatsWaitUntil = 0
@@ -75,7 +75,7 @@ export class Cluster {
     }
   }
 
-  /** Appends one batch; `batch` as in `Log.append`. */
+  /** Appends one batch of `count` records to a partition. `batch` holds further options for `Log.append` in log.mjs. */
   produce(topic, id, count, batch) {
     const partition = this.partition(topic, id)
     partition.append({ ...batch, count, at: this.clock.now })

@@ -114,7 +114,8 @@ export class Group {
     if (chooseProtocol(this.all) !== this.protocol) return this.prepare(`${id} changes the protocol of the group`)
     this.save()
     member.joining = null
-    // A returning leader gets its old id as the leader's, and no members. KIP-814 changes that in JoinGroup v9.
+    // If the replaced member was the leader, the response names its old id as the leader and lists no members, so the
+    // new member computes no assignment. KIP-814 changes this behaviour in JoinGroup v9.
     reply({ ...this.joinResponse(member), leader, members: [] })
   }
 

@@ -14,7 +14,10 @@ export class Log {
   open = new Map()
   aborted = []
 
-  /** `size`: the bytes of each value. With a `producer` id the batch is part of its transaction. `marker` ends that: `commit` or `abort`. */
+  /**
+   * Appends a batch of `count` records, whose values have `size` bytes each. With a `producer` id, the batch belongs to
+   * that producer's transaction. A `marker` (`commit` or `abort`) ends the transaction.
+   */
   append({ count, at, size = 1, producer = -1, marker }) {
     const base = this.end
     const offsets = Array.from({ length: count }, (_, i) => base + i)
@@ -31,8 +34,8 @@ export class Log {
   }
 
   /**
-   * Removes the records that `isObsolete(offset)`, except in the last batch, which is in the active segment. Kafka keeps the header of
-   * an emptied batch if it is the last of an idempotent producer: `keepsEmpty`.
+   * Removes the records for which `isObsolete(offset)` is true, except in the last batch (Kafka's active segment).
+   * With `keepsEmpty`, emptied batches stay in the log, as Kafka keeps the header of an idempotent producer's last batch.
    */
   compact(isObsolete, { keepsEmpty = false } = {}) {
     for (const batch of this.batches.slice(0, -1).filter(({ marker }) => !marker))

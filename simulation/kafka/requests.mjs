@@ -77,7 +77,8 @@ export const handlers = {
     const error = coordinatorError(broker)
     if (error) joined(joinError(error, memberId))
     else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
-    // `unknownJoin` simulates brokers that treat unknown ids differently from Apache Kafka.
+    // `unknownJoin` simulates brokers that, unlike Apache Kafka, accept a JoinGroup with an unknown instance id, close the
+    // connection, ignore the request, or respond with another error code.
     else if (unknownJoin === 'accepts') group.join({ ...request, clientId, memberId: '' }, joined)
     else if (unknownJoin === 'closes') link.reset(false)
     else if (unknownJoin !== 'ignores') joined(joinError(unknownJoin, memberId))

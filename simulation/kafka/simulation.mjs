@@ -19,7 +19,7 @@ export class Simulation {
 
   log(text) {
     const { clock } = this
-    // A sample of each line goes into the hash by which the suite detects nondeterminism.
+    // Every seventh character goes into the run's hash. runner/worker.mjs compares two runs' hashes to detect nondeterminism.
     for (let i = 0; i < text.length; i += 7) clock.hash = mix(clock.hash, text.charCodeAt(i))
     this.trace?.(`${(clock.now / 1000).toFixed(4).padStart(9)} ${text}`)
   }

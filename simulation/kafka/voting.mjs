@@ -17,7 +17,7 @@ export function chooseProtocol(members) {
   return [...votes].sort(([a, votesOfA], [b, votesOfB]) => votesOfB - votesOfA || bucket(a) - bucket(b))[0][0]
 }
 
-/** At a tie the broker takes the first in the order of a Java HashMap with up to 12 keys. */
+/** The bucket of a protocol name in a Java HashMap with up to 12 keys. In a tied vote, Kafka picks the lowest bucket. */
 function bucket(name) {
   let hash = 0
   for (let i = 0; i < name.length; i++) hash = (Math.imul(31, hash) + name.charCodeAt(i)) | 0

@@ -28,7 +28,7 @@ export async function trace(task, module) {
   return violations.length > 0
 }
 
-/** Prints the smallest form of a scenario that still has a violation of this kind. Returns whether it has one. */
+/** Prints the smallest form of `scenario` that still has a violation of `kind`. Returns false if the original has none. */
 export async function shrink(scenario, module, kind) {
   let best = scenario
   const keepIfFailing = async (steps, config) => {

@@ -5,7 +5,7 @@ const execArgv = ['--max-semi-space-size=64', '--single-threaded']
 
 /**
  * Runs an iterable of tasks in `jobs` worker processes, until `shouldStop()`. Calls `onResult(task, result)` for each.
- * An endless loop counts as a violation, and its worker is replaced.
+ * A task that gets stuck in an endless loop counts as a violation: worker.mjs kills its process, and a new one is started.
  */
 export async function runAll(tasks, { module, jobs, onResult, shouldStop }) {
   const queue = tasks[Symbol.iterator]()

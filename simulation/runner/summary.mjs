@@ -14,7 +14,7 @@ export class Summary {
     for (const { kind, text } of result.violations) (this.violations[kind] ??= {})[seed] ??= text
   }
 
-  /** Violations by stock kafkajs members are printed, but are no failure. */
+  /** Whether any run failed. Violations by members that run stock kafkajs (without this package) are only printed. */
   get failed() {
     return Object.keys(this.violations).some(kind => !kind.startsWith('stock kafkajs'))
   }

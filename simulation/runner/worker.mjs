@@ -4,7 +4,8 @@ import { progress } from '../runtime/clock.mjs'
 import { execute } from './execute.mjs'
 
 // Kills this process when one event takes 10 s of CPU time; wall time would fail on a busy machine.
-// SIGTERM tells the pool that a stock kafkajs member was in the endless loop.
+// The signal tells pool.mjs whose code was stuck: SIGTERM for a group member that runs stock kafkajs (without this
+// package), which does not count as a failure, and SIGKILL for any other code.
 const watchdog = `
 const { workerData: progress } = require('node:worker_threads')
 const spent = () => process.cpuUsage().user / 1e6

@@ -7,7 +7,7 @@ import { mix, rng } from './random.mjs'
 
 const real = { setImmediate, Date }
 const epoch = 1_800_000_000_000
-/** Shared with the watchdog thread: [the number of events so far, 1 while a stock kafkajs member is executing]. */
+/** Read by the watchdog in runner/worker.mjs: [the number of events so far, 1 while a stock kafkajs member is executing]. */
 export const progress = new Int32Array(new SharedArrayBuffer(8))
 
 /** Runs all promises and ticks that are due, as Node does between two callbacks. */
@@ -15,7 +15,7 @@ const drainMicrotasks = process._tickCallback.bind(process)
 
 let clock = null
 
-/** Every AsyncLocalStorage in use. Each slows all promises down, so the next run disables them. */
+/** Every AsyncLocalStorage in use. An enabled storage slows all promises down, so each new Clock disables the old ones. */
 const storages = new Set()
 const { run: runInStorage } = AsyncLocalStorage.prototype
 AsyncLocalStorage.prototype.run = function (...args) {
@@ -75,7 +75,7 @@ export class Clock {
     if (event.cancelled) return true
     if (event.time > this.now) this.eventsAtThisTime = 0
     else if (++this.eventsAtThisTime > 200_000) throw new Error('livelock: endless events without time advancing')
-    // A handler that computes has moved the clock past the events that were due meanwhile.
+    // The event can be overdue, because a message handler simulates CPU work by moving the clock forward.
     this.now = Math.max(this.now, event.time)
     const { process } = event
     if (process && !process.admits(event)) return true
@@ -94,7 +94,10 @@ export class Clock {
   }
 }
 
-/** A simulated OS process, which can be frozen, slow or killed. Only events resume its promises, so these stop too. */
+/**
+ * A simulated OS process, which can be frozen, slow or killed. Its promises continue only when one of its events runs,
+ * so holding back its events stops all of its code.
+ */
 export class Process {
   dead = false
   freeAt = 0

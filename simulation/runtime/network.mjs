@@ -7,7 +7,10 @@ let ids = 0
 export class Network {
   servers = new Map()
   links = new Set()
-  /** Network partitions: until when packets are held back. Keys are `m0` (from all brokers) or `m0-b1` (from one). */
+  /**
+   * Network partitions: the time until which packets are held back. The key `m0` cuts process m0 off from all brokers;
+   * the key `m0-b1` cuts it off from broker 1 only.
+   */
   cuts = new Map()
   /** The share of packets that take much longer. */
   spikeProbability = 0.01

@@ -29,9 +29,10 @@ export interface MetadataListener {
 }
 
 /**
- * The brokers and the leaders of the subscribed partitions, with a connection to each broker for requests that do not wait there.
+ * Knows the brokers and the leaders of the subscribed partitions. Keeps a connection to each broker for requests that
+ * the broker answers at once.
  *
- * Not kafkajs' own broker pool, because that one sleeps up to 30 s between attempts, waits for a frozen broker while others
+ * kafkajs' own broker pool is not used, because it sleeps up to 30 s between attempts, waits for a frozen broker while others
  * would respond, and fails a whole response for one partition without a leader.
  */
 export class Cluster {
@@ -185,7 +186,7 @@ export class Cluster {
       // For an unauthorized topic the old leaders are kept, so that a Fetch reaches them and reports the real error.
       if (topicErrorCode === topicErrors.unauthorized) continue
       const size = partitionMetadata.length
-      // Not a Map: for thousands of partitions, building one takes half as long as decoding the response.
+      // An array is used because, for thousands of partitions, building a Map takes half as long as decoding the response.
       const byId = new Array<PartitionMetadata>(size)
       for (const partition of partitionMetadata) byId[partition.partitionId] = partition
       this.topics.set(topic, byId)

@@ -21,8 +21,8 @@ const minBackoffMs = 50
 const maxBackoffMs = 1000
 
 /**
- * Matched against an error's name, type and code; the first row that matches wins. Not by class: `instanceof` fails with a
- * second copy of kafkajs.
+ * Matched against an error's name, type and code; the first row that matches wins. Errors are not matched by class,
+ * because `instanceof` fails with a second copy of kafkajs.
  */
 const rules: readonly (readonly [RegExp, FailureKind])[] = [
   [
@@ -38,7 +38,7 @@ const rules: readonly (readonly [RegExp, FailureKind])[] = [
   [/REBALANCE_IN_PROGRESS|ILLEGAL_GENERATION|UNKNOWN_MEMBER_ID|INCONSISTENT_GROUP_PROTOCOL/, 'retriable'],
 ]
 
-/** kafkajs reports any failure during SASL as a refusal. Only the message shows that it was the connection. */
+/** kafkajs reports any failure during SASL as a refusal. Only the message shows that the connection has failed. */
 const interruptedAuthentication =
   /authentication failed: (Closed connection|Connection (error|timeout|closed)|Not connected|Request .* timed out|No token)/
 
@@ -91,7 +91,7 @@ export const typeOf = (error: unknown): unknown => (error as KafkaError | null)?
 
 export const isRebalancing = (error: unknown): boolean => typeOf(error) === 'REBALANCE_IN_PROGRESS'
 
-/** The member id is invalid. After ILLEGAL_GENERATION it is still valid, and has to be kept (KAFKA-13419). */
+/** Whether the member id is invalid. After ILLEGAL_GENERATION, in contrast, the id is valid, and has to be kept (KAFKA-13419). */
 export const isUnknownMember = (error: unknown): boolean => typeOf(error) === 'UNKNOWN_MEMBER_ID'
 
 /** The group has gone on without this member. */

@@ -213,6 +213,6 @@ export const byName = <Result>({ responses }: PartitionResults<Result>) =>
     ),
   )
 
-/** The error of one partition in a response, if any. A partition that the response leaves out has a retriable one. */
+/** The error of one partition in a response, if any. A partition that the response omits gets a retriable error. */
 export const errorOf = (result: { error?: unknown } | undefined): unknown =>
   result ? result.error : retriableError('The response leaves the partition out')

@@ -11,7 +11,7 @@ export type Changes = Pick<
 /** The members and topics that a plan was computed for. The leader compares them with those of its next plan. */
 export interface PlannedGroup {
   /**
-   * Each member's topic names, joined. Static members are keyed by instance id, as a restart changes their member id.
+   * Each member's topic names as one string. Static members are keyed by instance id, as a restart changes their member id.
    */
   readonly members: ReadonlyMap<string, string>
   /** How many partitions each topic had. */

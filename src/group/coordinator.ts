@@ -20,17 +20,17 @@ export const probeId = 'sticky-assignor-probe'
 const overdueMs = 1000
 /** How often the coordinator is checked for life while a JoinGroup or SyncGroup waits there. */
 const livenessMs = 3000
-/** The join socket is replaced after this idle time: on a dead one, a JoinGroup would look as if it waited for the group. */
+/** The join socket is replaced after this idle time: a JoinGroup on a dead socket would seem to be waiting for the group. */
 const joinIdleMs = 2000
 
-/** A JoinGroup waits for the whole group, and would block heartbeats and commits on the same connection. */
+/** JoinGroup and SyncGroup wait for the whole group, so they use `join`. Heartbeats and commits use `main`. */
 interface Connections {
   readonly address: Address
   readonly main: Connection
   join: Connection
 }
 
-/** The group's coordinator: finds it, sends requests to it, and holds the ids by which it knows this member. */
+/** The group's coordinator: finds it, sends requests to it, and holds this member's ids and generation. */
 export class Coordinator {
   /** Set by each JoinGroup response, even MEMBER_ID_REQUIRED: the group waits for every id that it has issued. */
   memberId = ''
@@ -182,8 +182,8 @@ export class Coordinator {
       const wasReplaced = used && used !== this.connections?.[on]
       if (!wasReplaced) this.failed(error)
       if (used && !wasReplaced && kindOf(error) === 'unreachable') this.connectionFailed(on)
-      // If the member id has changed since the request, this member's own new JoinGroup has fenced it. That is
-      // harmless.
+      // If the member id has changed since the request, the request was fenced by this member's own newer
+      // JoinGroup. That is harmless.
       if (this.instanceId && isFenced(error)) throw memberId === this.memberId ? this.fenced() : disconnected()
       throw error
     }

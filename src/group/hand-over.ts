@@ -20,7 +20,7 @@ export class HandOver {
   }
 
   /**
-   * Releases the revoked partitions; an eager member revokes all first. They go together once their handlers have returned.
+   * Releases the revoked partitions; an eager member first revokes all. They are released together when their handlers return.
    * After `drainTimeoutMs` a cooperative member releases those that are idle, and keeps the busy ones for a later round.
    */
   async beforeJoin(isCooperative: boolean): Promise<void> {
@@ -34,7 +34,7 @@ export class HandOver {
       const idle = draining.filter(partition => !consumer.isBusy(partition))
       const isLate = now() >= deadline
       if (idle.length === draining.length || (isLate && idle.length > 0)) return this.release(idle)
-      // The other members wait for this one's JoinGroup.
+      // A rebalance is pending and the other members wait, so join now and keep the busy partitions.
       if (isLate && membership.rejoinReason) return
       await membership.changed.wait(isLate ? undefined : deadline - now())
     }
@@ -66,7 +66,7 @@ export class HandOver {
     this.consumer.phasesChanged()
   }
 
-  /** Calls the service's callback for those partitions that it was not yet told are revoked or lost. */
+  /** Calls the user's callback, leaving out the partitions that were already announced as revoked or lost. */
   announceEnd(callback: 'onPartitionsRevoked' | 'onPartitionsLost', all: readonly Partition[]): Promise<void> {
     const partitions = all.filter(({ wasRevoked }) => !wasRevoked)
     for (const partition of partitions) partition.wasRevoked = true

@@ -35,7 +35,7 @@ export class Heartbeats {
       const isMember = membership.isAlive && membership.state !== 'stuck' && generation >= 0
       const retryMs = isMember ? await this.send().catch(error => void listener.refused(error)) : undefined
       if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? this.intervalMs)
-      // Wakes `Membership.catchUpHeartbeat`. The new wait is set up first, because that method may end it at once.
+      // Wakes `Membership.catchUpHeartbeat`. `due` is renewed first, because that method may notify `heartbeatDue` at once.
       if (membership.group.coordinator.lastContact > lastContact) membership.changed.notify()
     }
   }

@@ -95,7 +95,7 @@ export class Leader {
       for (const [topic, racks] of topics) specs[topic] = group.racksMatter ? racks : racks.length
       const request = { strategy, topics: specs, members: group.members }
       const trace = { groupId: this.coordinator.groupId, strategy, members: members.length }
-      // New partitions end the delay: they must not wait, and look the same as those of departed members.
+      // New partitions end the delay: they must not wait, but `planDuringDelay` would take them for a departed member's.
       const now = plannedGroup(group.members, topics)
       const override = mayWait && !(this.last && hasNewPartitions(this.last, now)) ? planDuringDelay : undefined
       let fallback = false
@@ -204,7 +204,7 @@ export class Leader {
       )
   }
 
-  /** Returns the items that the previous call for this `kind` lacked, so that a lasting problem is logged only once. */
+  /** Returns the items that were not passed in the previous call for this `kind`, so a lasting problem is logged only once. */
   private notYetLogged<Each>(kind: string, all: readonly Each[], nameOf: (each: Each) => string): Each[] {
     const names = new Set(all.map(each => `${kind} ${nameOf(each)}`))
     const fresh = all.filter(each => !this.warned.has(`${kind} ${nameOf(each)}`))

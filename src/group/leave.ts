@@ -40,7 +40,7 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
 
   const deadline = now() + memberIdMs
   while (membership.isInRound && !coordinator.memberId && now() < deadline) await coordinator.sleep(25)
-  // A fenced member is no member any more. A static one leaves during a rebalance, or the others would wait for it.
+  // A fenced member is no member any more. During a rebalance even a static member leaves, or the others would wait.
   const wasFenced = isFenced(membership.failure)
   const remains = !wasFenced && !wasRebalancing && wantsToRemain(membership) && (await isGroupStable(membership))
   if (wasFenced || remains) coordinator.memberId = ''

@@ -22,7 +22,7 @@ import { TopicWatch } from './topic-watch'
 const secondRoundMs = 2000
 /** The least time between two rounds, so that slower members get their SyncGroup response before the next round begins. */
 const betweenRoundsMs = 25
-/** The same for a member that rebalances eagerly because of its listeners: stock kafkajs' default `heartbeatInterval`. */
+/** The least time between two rounds if `needsEagerRebalance()` is true. It is stock kafkajs' default `heartbeatInterval`. */
 const betweenEagerRoundsMs = 3000
 /** A failed join is logged at this many consecutive failures, and again whenever their number has doubled. */
 const failuresToLog = 4
@@ -118,8 +118,8 @@ export class Member {
 
   /**
    * Delays the JoinGroup while all handlers fail, for half a session at most, as stock kafkajs does. When the database
-   * of a whole group is down, its crashes and restarts then share one rebalance, and no partition goes to a member
-   * about to crash.
+   * that all handlers use is down, the members' crashes and restarts then share one rebalance, and no partition goes
+   * to a member that is about to crash.
    */
   private async waitWhileFailing(): Promise<void> {
     const { membership, consumer } = this
@@ -129,7 +129,7 @@ export class Member {
       await membership.changed.wait(deadline - now())
   }
 
-  /** Each eager round repeats all uncommitted records, so members that join in quick succession should share one. */
+  /** Each eager round repeats all uncommitted records, so this waits for further members to join in the same round. */
   private async waitBetweenEagerRounds(): Promise<void> {
     const { membership, listener } = this
     const deadline = membership.syncedAt + Math.min(betweenEagerRoundsMs, membership.config.rebalanceTimeout / 3)

@@ -42,7 +42,7 @@ export interface MemberOptions {
   readonly onStop: 'default' | 'leave' | 'remain'
 }
 
-/** What the member needs of whoever consumes its partitions. */
+/** What the member needs from the code that consumes its partitions, which is in `src/records/`. */
 export interface PartitionConsumer {
   /** Called after each round, with the new partitions if any. They may be consumed while their phase is `active`. */
   assigned(partitions: readonly Partition[]): void
@@ -50,7 +50,7 @@ export interface PartitionConsumer {
   phasesChanged(): void
   /** Whether a handler runs for this partition. `Membership.changed` is notified when one returns. */
   isBusy(partition: Partition): boolean
-  /** Commits what is due for these revoked partitions, and waits for all their commits. Never rejects. */
+  /** With `autoCommit`, commits the resolved offsets of these revoked partitions. Waits for all their commits, and never rejects. */
   flush(partitions: readonly Partition[]): Promise<void>
   /** Whether a handler has made no progress for too long. */
   isStuck(): boolean
@@ -58,13 +58,13 @@ export interface PartitionConsumer {
   isFailing(): boolean
 }
 
-/** What happens to the member, for kafkajs' events. */
+/** Is told what happens to the member, so that `src/kafkajs/` can emit kafkajs' events. */
 export interface MemberListener {
-  /** Whether the listeners of these events rely on all partitions being revoked in a rebalance. */
+  /** Whether the application's listeners of kafkajs' events rely on all partitions being revoked in a rebalance. */
   needsEagerRebalance(): boolean
   /** A JoinGroup is about to be sent. */
   joining(reason: string): void
-  /** A round has ended. `assignedTopics` may name some that this member does not subscribe. */
+  /** A round has ended. `assignedTopics` may include topics that this member does not subscribe to. */
   joined(round: Round, assignedTopics: readonly string[]): void
   /** Revoked partitions are about to be released. The release waits for commits that are made in this call. */
   releasing(partitions: readonly Partition[]): void
@@ -85,7 +85,7 @@ export class Membership {
   since = 0
   /** The error that has ended this membership. */
   failure: unknown = null
-  /** Why a JoinGroup has to be sent; null if none has to. Cleared when it is sent. */
+  /** Why a JoinGroup has to be sent; null if no JoinGroup is needed. Cleared when the JoinGroup is sent. */
   rejoinReason: string | null = 'first join'
   /** A JoinGroup or SyncGroup is in flight. Heartbeat errors other than UNKNOWN_MEMBER_ID are ignored meanwhile. */
   isInRound = false
@@ -127,14 +127,14 @@ export class Membership {
   }
 
   /**
-   * Whether handlers may get records. Not without a session, and not once all brokers have been silent for seconds: the member
+   * Whether handlers may get records. False without a session, or once all brokers have been silent for seconds: the member
    * is probably cut off, and the next owner would repeat its work. While only the coordinator is down, handlers go on.
    */
   get mayConsume(): boolean {
     return this.hasSession && now() - this.group.cluster.respondedAt <= this.options.heartbeatIntervalMs + lateMs
   }
 
-  /** True after a handler has blocked the event loop for seconds; and now and then while the coordinator is down. */
+  /** Whether no heartbeat was acknowledged for seconds, because a handler blocked the event loop or the coordinator is down. */
   get isHeartbeatLate(): boolean {
     return (
       Date.now() - Math.max(this.group.coordinator.lastContact, this.missedAt) >
@@ -142,7 +142,7 @@ export class Membership {
     )
   }
 
-  /** Lets a heartbeat through before the next record blocks the event loop again. That takes more than one turn of the loop. */
+  /** Waits up to `catchUpMs` for a late heartbeat to be acknowledged, before the next handler blocks the event loop again. */
   async catchUpHeartbeat(): Promise<void> {
     const deadline = now() + catchUpMs
     while (this.isHeartbeatLate) {

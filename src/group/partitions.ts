@@ -59,7 +59,8 @@ export class Partitions {
   }
 
   /**
-   * Applies an assignment and returns the new partitions. Revokes omitted ones, and restores draining ones it lists.
+   * Applies an assignment and returns the new partitions. Held partitions that the assignment omits are revoked.
+   * Draining partitions that the assignment lists are no longer revoked.
    */
   assign(assignment: readonly TopicPartitions[], generation: number): readonly Partition[] {
     const named = new Set<Partition>()

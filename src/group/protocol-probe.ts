@@ -30,15 +30,16 @@ export class ProtocolProbe {
 
   /**
    * Whether this member may keep its partitions during the next round. It may not while a member with stock kafkajs is in the
-   * group, whose protocol knows no claims. Throws if the coordinator is unavailable.
+   * group, because the stock protocol has no claims. Throws if the coordinator is unavailable.
    */
   async mayKeepPartitions(): Promise<boolean> {
     return this.isCooperative && (this.membership.group.partitions.held.length === 0 || this.allOffer(cooperativeName))
   }
 
   /**
-   * On the leader. A coordinator that reloads the group from its log remembers only the chosen protocol of each member, and would
-   * refuse the stock members of a rollback. A rebalance tells it the other protocols again.
+   * Runs on the leader. A coordinator that reloads the group from its log remembers only the chosen protocol of each member,
+   * and would refuse members that are rolled back to stock kafkajs. In that case this method requests a rebalance, in which
+   * the members send all their protocols again.
    */
   async checkAfterReload(): Promise<void> {
     const { group, lastRound: round } = this.membership
@@ -97,7 +98,7 @@ export class ProtocolProbe {
       )
   }
 
-  /** Throws if the coordinator is unavailable. Removes a probe that the broker has made a member. */
+  /** Throws if the coordinator is unavailable. If the broker has accepted a probe as a member, removes that member. */
   private async isStillMember(): Promise<boolean> {
     const { coordinator } = this.membership.group
     const ids = (await coordinator.describeGroup())?.members.map(({ memberId }) => memberId) ?? []

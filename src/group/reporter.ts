@@ -95,7 +95,7 @@ export class Reporter {
     this.log.error({ event, groupId: this.groupId, ...fields }, message)
   }
 
-  /** `event` names the kind of log line. Each needs a row in docs/operations.md, which a test checks. */
+  /** `event` names the kind of log line. Each kind needs a row in docs/operations.md, which a test checks. */
   warn(event: string, fields: LogFields, message: string): void {
     this.log.warn({ event, groupId: this.groupId, ...fields }, message)
   }

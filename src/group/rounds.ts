@@ -18,7 +18,7 @@ interface Joined extends JoinGroupResponse {
 
 /** A round of a rebalance: JoinGroup, the plan if this member leads, SyncGroup, and the new assignment. */
 export class Rounds {
-  /** On the leader: when `rebalanceDelayMs` ends for the partitions of members that have left. A new leader starts it again. */
+  /** On the leader: when `rebalanceDelayMs` ends for the partitions of members that have left. A new leader restarts the delay. */
   delayEndsAt = Number.POSITIVE_INFINITY
 
   constructor(
@@ -63,10 +63,10 @@ export class Rounds {
 
   private async plan({ groupProtocol, members }: Joined): Promise<GroupPlan> {
     const { group, options, withheld, lastRound } = this.membership
-    // A stock kafkajs member has joined while others still hold partitions. An empty plan makes them release those.
+    // A stock kafkajs member has joined while others still hold partitions. An empty plan makes the holders release them.
     if (groupProtocol === stockName && members.some(holdsPartitions)) return noPlan(members)
     this.delayEndsAt = Math.min(this.delayEndsAt, now() + options.rebalanceDelayMs)
-    // No delay for withheld partitions or in a group with stock members: those are unclaimed although nobody has left.
+    // No delay after a round that withheld partitions, or with stock members: partitions are then unclaimed though nobody left.
     const mayDelay = now() < this.delayEndsAt && withheld === 0 && groupProtocol !== stockName
     return group.leader.plan(strategyOf(groupProtocol), members, lastRound?.leaderId, mayDelay)
   }
@@ -122,7 +122,7 @@ export class Rounds {
     return partitions
   }
 
-  /** Marks partitions that their topic has just gained. A member that started later learns of those from the assignment. */
+  /** Sets `wasAdded` on partitions just added to their topic. The leader lists them too, for members that started later. */
   private markAdded(gained: readonly Partition[], bytes: Buffer): void {
     const added = new Set(
       decodeAddedPartitions(bytes).flatMap(({ topic, partitions }) => partitions.map(id => nameOf(topic, id))),

@@ -68,7 +68,7 @@ export class Subscription {
     }))
   }
 
-  /** A claim beyond the partition count makes Java's leaders throw: the topic was deleted and made anew, smaller. */
+  /** False if the topic was recreated too small to have this partition. Claiming the partition would make Java leaders throw. */
   private exists(topic: string, id: number): boolean {
     const known = this.cluster.partitions(topic)
     return known.length === 0 || id in known

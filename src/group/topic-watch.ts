@@ -8,7 +8,8 @@ const handOverMs = 2000
 
 /**
  * Requests a rebalance when the partitions of a topic are no longer those that the plan was made for. Followers check their own
- * topics too, because the leaders of some clients watch only theirs. A follower acts at its second check, after the leader's chance.
+ * topics too, because in some clients the leader watches only the topics that it subscribes to. A follower waits until a
+ * second check finds a change, so that the leader can act first.
  */
 export class TopicWatch {
   private timer: NodeJS.Timeout | undefined

@@ -3,7 +3,7 @@ import type { DecodedMessage } from './internals'
 
 /**
  * The records of aborted transactions among those of one response. kafkajs' own filter lets some through where transactions
- * overlap: it expects the list in the order of first offsets, and takes one entry for each record at most.
+ * overlap: it expects `transactions` to be sorted by first offset, and takes at most one transaction for each record.
  */
 export function abortedAmong(
   messages: readonly DecodedMessage[],

@@ -9,7 +9,10 @@ export interface AssignerConfig {
   logger: KafkaJSLogger
 }
 
-/** What a factory returns to kafkajs. Neither method throws while the consumer runs: that would end it for good. */
+/**
+ * What a factory returns to kafkajs. Neither method throws while the consumer runs: an error would stop the consumer for
+ * good.
+ */
 export interface Assigner {
   name: string
   version: number

@@ -34,7 +34,7 @@ export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Pro
   return (await connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 }))?.clientId ?? ''
 }
 
-/** Replaces its socket when that has ended. */
+/** A connection that opens a new `Socket` for the next request when the current one is no longer usable. */
 class Reconnecting implements Connection {
   private socket: Socket | undefined
   private isClosed = false
@@ -60,7 +60,7 @@ class Reconnecting implements Connection {
 class Socket {
   private readonly broker: Promise<Broker>
   private connection: KafkaJSConnection | undefined
-  /** `denied`: a partition was refused. The next request gets a new socket, with fresh credentials. */
+  /** `denied`: the broker has refused access to a partition. The next request gets a new socket, with fresh credentials. */
   private state: 'opening' | 'open' | 'denied' | 'closed' = 'opening'
   /** Rejects each request in flight. kafkajs' own `disconnect()` would wait for the responses. */
   private readonly inFlight = new Set<(error: unknown) => void>()
@@ -106,7 +106,8 @@ class Socket {
     clearInterval(this.idleTimer)
     for (const reject of this.inFlight) reject(error)
     const socket = this.connection?.socket
-    // As if the broker had closed it: kafkajs then clears its timers, also that of a pending connect, and logs no error.
+    // Pretend that the broker has closed the socket: kafkajs then clears its timers, including the timeout of a pending
+    // connect, and logs no error.
     socket?.emit?.('end')
     socket?.destroy()
   }

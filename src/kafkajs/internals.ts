@@ -58,7 +58,7 @@ export interface KafkaJSBatch extends Batch {
   messagesWithinOffset: Batch['messages']
 }
 
-/** The formats before Kafka 0.11 have only the offset. */
+/** A record as kafkajs decodes it. In the message formats before Kafka 0.11, the two optional fields are missing. */
 export interface DecodedMessage {
   offset: string
   isControlRecord?: boolean
@@ -74,7 +74,7 @@ export interface Modules {
   protocolErrors: { createErrorFromCode(code: number): Error }
 }
 
-/** kafkajs makes one for each consumer, and passes it to the assigner factories. */
+/** kafkajs makes one cluster object for each consumer, and passes it to the assigner factories. */
 export interface KafkaJSCluster {
   connect(): Promise<void>
   disconnect(): Promise<void>

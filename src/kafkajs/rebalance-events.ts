@@ -8,7 +8,8 @@ import type { Events } from './events'
  * that stock kafkajs does:
  * - No handler runs between the two events. So a member that keeps consuming emits them back to back.
  * - GROUP_JOIN lists every partition whose handler runs. So a revoked partition stays listed until its handler has returned.
- * - A commit at REBALANCING reaches the next owner. So the event comes after that handler, and before the release.
+ * - A commit at REBALANCING reaches the next owner. So REBALANCING is emitted after the handler of a revoked partition has
+ *   returned, and before the partition is released.
  */
 export class RebalanceEvents {
   /** REBALANCING has been emitted, and GROUP_JOIN has not followed yet. */

@@ -44,7 +44,8 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
     },
     retry: attempt => runner.retrier(attempt),
     async decode(topic, fetchOffset, { partition, highWatermark, abortedTransactions, records }) {
-      // kafkajs reads the length of the records first. Prepending it would copy them.
+      // kafkajs reads the length of the records first. `readInt32` is replaced to supply that length, because prepending it
+      // to the buffer would copy the records.
       const decoder = Object.assign(new modules.Decoder(records), { readInt32: () => records.length })
       const messages = await modules.decodeMessages(decoder)
       const batch = new modules.Batch(topic, String(fetchOffset), {
@@ -52,7 +53,8 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
         highWatermark: String(highWatermark),
         messages: [],
       })
-      // Filled here, because the constructor would parse the offset of every record. Only the first few can be too early.
+      // Filled here, because the constructor would parse the offset of every record. Only the first few records can lie
+      // before `fetchOffset`.
       const first = messages.findIndex(({ offset }) => BigInt(offset) >= fetchOffset)
       const withinOffset = first < 0 ? [] : messages.slice(first)
       batch.rawMessages = messages
@@ -80,8 +82,9 @@ function join(batches: readonly KafkaJSBatch[]): Batch {
 }
 
 /**
- * kafkajs keeps `partitionsConsumedConcurrently` only as the number of its workers, and shows these only through a fetcher. So
- * one is started and stopped. It fetches nothing, because its runner is not running.
+ * kafkajs keeps `partitionsConsumedConcurrently` only as the number of its workers, and exposes the workers only through a
+ * fetcher.
+ * So a fetcher is started and stopped here. It fetches nothing, because its runner is not running.
  */
 function concurrencyOf({ fetchManager, consumerGroup }: Runner): number {
   const { getNodeIds } = consumerGroup

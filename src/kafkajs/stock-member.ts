@@ -20,7 +20,8 @@ import type { KafkaJSCluster } from './internals'
 type State = 'out' | 'joining' | 'consuming'
 
 /**
- * A run that is left to kafkajs: it joins, fetches and commits as it would without this package. This observes its group requests,
+ * A run that is left to kafkajs: kafkajs joins, fetches and commits as it would without this package. This class observes
+ * the group requests,
  * so that the member can claim its partitions in the next round, and the service gets its callbacks and reports.
  */
 export class StockMember {
@@ -65,7 +66,7 @@ export class StockMember {
   async assign(members: readonly GroupMember[]): Promise<MemberAssignment[]> {
     const { cluster, coordinator, leader } = this.group
     const { groupProtocol } = this.joined
-    // If members still hold partitions under the stock protocol, plan cooperatively, so that none gets two owners.
+    // If members still hold partitions under the stock protocol, plan cooperatively, so that no partition gets two owners.
     const strategy =
       groupProtocol === stockName && members.some(holdsPartitions) ? 'cooperative-sticky' : strategyOf(groupProtocol)
     // The leader reads the other members' topics on a connection of its own.

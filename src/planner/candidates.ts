@@ -2,8 +2,9 @@ import type { Grid } from './grid'
 import type { Levels } from './levels'
 
 /**
- * By class: the list of candidates that its members choose from. A *candidate* is a topic, limited to its rows of the
- * class's level. Rows without a replica in the class's rack count only if the class has no other rows.
+ * Lists, for each class (see `Grid`), the candidates that its members take partitions from. A *candidate* is the part of a
+ * topic whose rows have the same level as the class (see `findLevels`). Rows without a replica in the class's rack are
+ * included only if the class has no other rows of that level.
  */
 export interface Candidates {
   /** Class c has the candidates start[c] .. start[c + 1] - 1. */

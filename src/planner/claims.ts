@@ -15,7 +15,10 @@ export interface Claims {
    * `several`. Always `nobody` in an eager group.
    */
   readonly holder: Int32Array
-  /** 1 for a partition whose owner must wait for other holders, as it has released it or a holder has a newer claim. */
+  /**
+   * By partition: 1 if even the owner must wait until other members stop holding the partition. That is the case if the
+   * owner has released it, or if a holder that no longer subscribes to the topic has a newer generation than the owner.
+   */
   readonly ownerMustWait: Uint8Array
   /** Maps a partition to an earlier owner that has rejoined, and whose claim lost to that of a newer generation. */
   readonly former: ReadonlyMap<number, number>

@@ -17,23 +17,30 @@ export interface Costs {
 }
 
 export interface InitialCounts {
-  /** By row: the number of partitions left to assign. Negative if members took more than the row has. */
+  /** By row (see `Grid`): the number of partitions left to assign. Negative if members took more than the row has. */
   readonly surplus: Int32Array
-  /** For each member, 1 if its partition count equals its level (see `findLevels`), 0 if it is one less. */
+  /**
+   * For each member, 1 if it gets h partitions, and 0 if it gets h - 1. Here h is the level of the member: the most
+   * partitions that it can get in a balanced plan (see `findLevels` in levels.ts).
+   */
   readonly extra: Uint8Array
-  /** For each row, a subscriber's partition count if the topic is split evenly. It sets the row's initial price. */
+  /**
+   * For each row, a subscriber's partition count if the topic is split evenly. `correctCounts` derives the row's initial
+   * price in `MinCostFlow` from this count.
+   */
   readonly evenShare: Int32Array
 }
 
 /**
  * Computes the starting point for `correctCounts`: each member takes its cheapest partitions as if supply were unlimited. A
- * member of level h takes h - 1. The remainder of a level goes to the members for which one more costs least.
+ * member of level h first takes h - 1 partitions. The partitions that then remain in the rows of that level go, one each,
+ * to the level's members for which one more partition costs least.
  */
 export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs: Costs): Work<InitialCounts> {
   const { cellsOf, start } = grid
   const { at, classOf } = shares
   const surplus = Int32Array.from(cellsOf, (_, r) => start[r + 1]! - start[r]!)
-  /** By level: how many members get the larger count. */
+  /** By level h: how many members get h partitions instead of h - 1. */
   const extras = new Map<number, number>()
   for (let r = 0; r < surplus.length; r++) add(extras, levels.ofRow[r]!, surplus[r]!)
   const evenShare = findEvenShares(grid, levels)

@@ -63,13 +63,16 @@ export class MemberCounts {
     return this.shares.at[m]! - this.grid.first[this.shares.classOf[m]!]!
   }
 
-  /** The height of the partition that a member would take beyond its target. */
+  /** The height that a topic would reach if member m took one more partition than `target`, choosing the cheapest. */
   nextHeight(m: number, target: number): number {
     this.selectMember(m, target)
     return this.findHeight() + 1
   }
 
-  /** Reserves the even share of each topic for a member below its target, so that earlier members avoid taking it. */
+  /**
+   * If member m is below its target, reserves what m lacks of each topic's even share, so that members that call `choose`
+   * before m avoid taking those partitions.
+   */
   reserve(m: number, target: number): void {
     this.selectMember(m, target)
     this.changeReserved(1)
@@ -90,7 +93,7 @@ export class MemberCounts {
     const height = this.findHeight()
     const open = target - this.sumAt(height)
     for (let i = this.from; i < this.to; i++) this.counts[i] = this.countAt(height, i)
-    // Several topics cost this member the same. Prefer those with the most partitions left, so less needs correcting.
+    // Several topics cost the same. Prefer those with the most partitions left, to leave less work for `correctCounts`.
     if (open > 0) this.addFromLargestSurplus(height + 1, open)
     for (let i = this.from; i < this.to; i++) this.give(i, this.counts[i]! - this.own[i]!)
   }
@@ -111,7 +114,10 @@ export class MemberCounts {
     }
   }
 
-  /** The member's count of candidate i at a height. A member above its target only loses; any other only gains. */
+  /**
+   * How many partitions of candidate i the current member gets if its topics are brought to `height`. A member above its
+   * target only gives up partitions, and any other member only takes more.
+   */
   private countAt(height: number, i: number): number {
     const mark = this.candidates.evenShare[i]! + height
     return this.owned > this.target ? Math.max(0, Math.min(mark, this.own[i]!)) : Math.max(mark, this.own[i]!)

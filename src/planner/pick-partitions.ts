@@ -90,7 +90,7 @@ export function restoreFormerOwners(
       const holder = plan[p]!
       const lists = m === undefined || m === holder ? undefined : swappable.get(m)
       if (!lists) continue
-      // If p's owner was to keep it, the owner must get another of its own partitions in return.
+      // If the plan leaves p with its owner, the swap must give that owner another partition that it owned.
       const givers = holder === owner[p] ? [holder] : lists.keys()
       const other = takeFrom(lists, givers, each => plan[each] === m)
       if (other === undefined) continue

@@ -4,9 +4,11 @@ import type { PlanRequest, TopicSpec } from './types'
 import type { Work } from './work'
 
 /**
- * Kafka's RangeAssignor: topic by topic, each subscriber gets a consecutive range, the first ones one partition more.
+ * Kafka's RangeAssignor: topic by topic, each subscriber gets a consecutive range of partitions. If the topic does not
+ * divide evenly, the first subscribers get one partition more.
  * Where racks matter (KIP-881), partitions first go to members of their racks, as far as the ranges' sizes allow;
- * topics of the same subscribers and partition count stay aligned, so that joins work (KAFKA-14891).
+ * topics with the same subscribers and partition count are divided alike, so that applications can join their records by
+ * partition (KAFKA-14891).
  */
 export function* range(group: Group, specs: PlanRequest['topics']): Work<Int32Array> {
   const plan = new Int32Array(group.start.at(-1)!).fill(nobody)
@@ -72,7 +74,7 @@ class TopicRanges {
     const byRack = new Map<string, Iterator<number>>()
     this.subscribers.forEach((m, i) => {
       const rack = this.rackOf[m]!
-      // One cursor per rack is enough, because every partition that it has passed is assigned.
+      // Members of a rack can share one iterator, because every partition that the iterator has passed is assigned.
       if (!byRack.has(rack)) byRack.set(rack, partitionsIn(rack).values())
       this.take(i, byRack.get(rack)!)
     })
@@ -104,7 +106,7 @@ function coPartitioned(topics: readonly TopicRanges[]): Iterable<TopicRanges[]> 
   return groups.values()
 }
 
-/** Gives partition p of all the topics to one and the same member whose rack has a replica of each. */
+/** For each id p, gives partition p of every topic to one member, whose rack has a replica of all those partitions. */
 function* giveAligned(topics: readonly TopicRanges[]): Work<void> {
   // All these topics are assigned identically, so checking the first one for room is enough.
   const first = topics[0]!

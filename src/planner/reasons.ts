@@ -2,7 +2,7 @@ import { type Claims, isWithheld, nobody } from './claims'
 import { append, type Group, topicsByPartition } from './group'
 import { isOffRack, type Racks } from './racks'
 
-/** Longer chains are printed with their middle left out. */
+/** A chain of moves (see `reasonsFor`) that is longer than this is printed with its middle left out. */
 const longestShown = 6
 
 /**

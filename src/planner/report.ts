@@ -76,7 +76,7 @@ export function* reportOn(
 
 const sum = (counts: Int32Array): number => counts.reduce((total, count) => total + count, 0)
 
-/** An upper bound on kept partitions: gives the largest counts to the members that owned the most. */
+/** An upper bound on the number of kept partitions. It assumes that the members that owned most get the largest `counts`. */
 function mostKept(owned: Int32Array, counts: Int32Array): number {
   const ascending = counts.slice().sort()
   return owned

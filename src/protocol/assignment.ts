@@ -31,7 +31,10 @@ export function decodeAddedPartitions(bytes: Uint8Array): readonly TopicPartitio
   return userData.version() === addedMarker ? userData.topicPartitions('partitions') : []
 }
 
-/** Writes an assignment of version 3 in canonical form: equal content gives equal bytes. It has userData only for `added`. */
+/**
+ * Writes an assignment of version 3 in canonical form: equal content gives equal bytes. The userData lists the
+ * `added` partitions (see `decodeAddedPartitions`), and is null if there are none.
+ */
 export function encodeAssignment({
   partitions,
   added = [],

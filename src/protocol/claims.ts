@@ -21,7 +21,7 @@ const nothing: MemberClaims = { owned: [], released: [], generation: null, probl
  * - `sticky`: claims and generation come from userData only. Its members are eager, so the claims are `released`.
  * - Other strategies: claims come from ownedPartitions, with the generation from the subscription or else from
  *   userData. Sticky userData counts as `released` only if ownedPartitions is empty, because franz-go and librdkafka
- *   repeat their owned partitions there. Java's 4 bytes of userData hold no claims.
+ *   repeat their owned partitions there. Java's 4 bytes of userData hold only a generation, and no claims.
  *
  * A malformed subscription claims nothing.
  */

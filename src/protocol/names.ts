@@ -61,7 +61,7 @@ export class NameTable {
     this.lastTopics = { bytes, start, end, topics }
   }
 
-  /** Returns a shared `[partition]`. Unshared, such lists would take half the memory in large groups. */
+  /** Returns a shared `[partition]`. In large groups, unshared one-partition lists would take half the memory. */
   single(partition: number): readonly number[] {
     const known = this.singles.get(partition)
     if (known) return known

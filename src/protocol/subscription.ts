@@ -33,7 +33,7 @@ export function decodeSubscription(bytes: Uint8Array | null | undefined, names =
   return { topics, userData, ownedPartitions, generationId: generationId < 0 ? null : generationId, rackId, problem }
 }
 
-/** Writes a subscription in canonical form, version 3 as Java since 3.4: equal content gives equal bytes. */
+/** Writes a subscription of version 3, as Java does since 3.4. The form is canonical: equal content gives equal bytes. */
 export function encodeSubscription({
   topics,
   userData = null,

@@ -21,7 +21,7 @@ export type ProblemReason = keyof typeof descriptions
 
 /** The first error found while decoding. */
 export interface Problem {
-  /** Name of the field in Kafka's schema, or `userData` with the name inside it: `userData.partitions`. */
+  /** Name of the field in Kafka's schema, or a path such as `userData.partitions` for a field inside userData. */
   readonly field: string
   readonly reason: ProblemReason
   /** Where the malformed field starts, in bytes from the start of what was decoded. */
@@ -38,7 +38,7 @@ export interface Subscription {
   readonly ownedPartitions: readonly TopicPartitions[]
   /** Version 2 and up (KIP-792). Null if absent, negative or malformed. */
   readonly generationId: number | null
-  /** Version 3 and up (KIP-881). As sent: librdkafka writes '' for none. */
+  /** Version 3 and up (KIP-881). The value is not normalised: librdkafka sends '' if it has no rack. */
   readonly rackId: string | null
   readonly problem: Problem | null
 }

@@ -50,7 +50,7 @@ export function decodeCooperativeUserData(bytes: Uint8Array | null | undefined):
   return generationIn(new Reader(bytes, new NameTable()))
 }
 
-/** Writes the userData of cooperative-sticky. Null, before the first assignment, is -1. */
+/** Writes the userData of cooperative-sticky. A null generation (no assignment yet) is written as -1. */
 export function encodeCooperativeUserData(generation: number | null): Uint8Array<ArrayBuffer> {
   const writer = new Writer()
   writer.int32(generation ?? -1)

@@ -4,7 +4,10 @@ import { describeError } from '../errors'
 import { Condition, now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
-/** The coordinator refuses commits between its responses to JoinGroup and SyncGroup. That is short, so the delay does not grow. */
+/**
+ * The coordinator refuses commits between its responses to JoinGroup and SyncGroup. That period is short, so the retry
+ * delay is constant.
+ */
 const duringRebalanceMs = 50
 /** A warning is logged after this many failures in a row, which take about three seconds. */
 const failuresToLog = 6
@@ -28,7 +31,8 @@ interface Pending extends Commit {
 
 /**
  * Sends OffsetCommit requests, and retries them while the partition is this member's. Each partition has one commit in
- * flight at most, and only the latest behind it, so offsets are sent in order. Partitions do not wait for each other.
+ * flight at most, and only its latest commit waits behind that one, so offsets are sent in order. Partitions do not wait
+ * for each other.
  */
 export class CommitQueue {
   /** The last attempt has failed or is late. Handlers do not wait for auto commits meanwhile. */

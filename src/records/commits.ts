@@ -4,7 +4,7 @@ import { now } from '../timing'
 import { CommitQueue, offsetOf } from './commit-queue'
 import type { PartitionState, RunState } from './state'
 
-/** The longest that an auto commit holds up its partition. It goes on in the background then. */
+/** The longest that an auto commit holds up its partition. After this time the commit goes on in the background. */
 const maxWaitMs = 500
 /** Offsets are committed at this interval even if no batch ends, as when long batches share one worker. */
 const overdueMs = 1500
@@ -12,8 +12,8 @@ const overdueMs = 1500
 /** Decides what is committed, and when: automatically by the options of `run()`, or because the service asks. */
 export class Commits {
   /**
-   * True once a handler has returned before the service committed its records, in a partition that has a commit. Null until a
-   * handler has returned, and with `autoCommit`.
+   * True once a handler has returned before the service committed its records, in a partition with a committed offset.
+   * Null until a handler has returned, and always null with `autoCommit`.
    */
   areDeferred: boolean | null = null
   private readonly queue: CommitQueue
@@ -31,7 +31,10 @@ export class Commits {
     this.dirty.add(state)
   }
 
-  /** `areDeferred`, or nothing is known yet and the first handler call may begin at any moment. */
+  /**
+   * Equals `areDeferred` once that is known. Before, true if no handler runs and some partition may have a committed
+   * offset.
+   */
   get mayBeDeferred(): boolean {
     const { partitions, turns } = this.run
     const mayHaveCommit = ({ committed, lookup }: PartitionState) => committed >= 0n || lookup === 'committed'
@@ -73,8 +76,8 @@ export class Commits {
   }
 
   /**
-   * With `autoCommit`, commits the resolved offsets. Unless urgent, they wait for the OffsetCommit in flight and go
-   * together.
+   * With `autoCommit`, commits the resolved offsets. Unless `isUrgent`, they wait for the OffsetCommit in flight and are
+   * then sent in one request.
    */
   autoCommit(isUrgent = false): void {
     if (this.run.service.autoCommit) this.lastCommitAt = now()
@@ -164,7 +167,7 @@ export class Commits {
     const name = nameOf(topic, entry.partition)
     const state = partitions.get(name)
     const turn = turns.get(name)
-    // The handler has outlasted its ownership: other members may have committed more meanwhile.
+    // The partition was lost while its handler ran: other members may have committed later offsets meanwhile.
     if (turn && turn.state !== state) throw service.rebalanceError()
     if (!state && membership.group.subscription.topics.includes(topic))
       return membership.group.reporter.warnOnce(

@@ -26,7 +26,7 @@ export interface Obstacle {
 
 /**
  * The consume loop of one `run()`: positions → fetcher → a fetch buffer for each partition → workers → handler → commits.
- * Whatever happens calls `wake()`, and `update()` lets each stage start what it can.
+ * Every event calls `wake()`, and `update()` lets each stage start what it can.
  * In this folder "the service" is the user's application: its handlers and options.
  */
 export class ConsumeLoop implements PartitionConsumer {

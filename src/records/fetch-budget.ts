@@ -7,7 +7,7 @@ const fullShare = 0.8
  * Which partitions of one broker may be fetched now, and how much. Their buffers hold twice `maxBytes` at most, plus one batch for
  * each worker.
  *
- * @param candidates those of `states` that nothing but memory keeps from being fetched
+ * @param candidates the partitions among `states` that are ready to be fetched if the memory limit allows
  * @param expectedBytes what the requests in flight will bring
  */
 export function fetchBudget(

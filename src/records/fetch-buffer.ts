@@ -20,8 +20,8 @@ export interface OpenBatch {
 }
 
 /**
- * The records of one partition that are fetched and not yet handled. They stay encoded until they are next, so that the memory
- * they take is what `maxBytes` counts.
+ * The records of one partition that are fetched and not yet handled. They stay encoded until a handler is about to get them,
+ * so that the memory they take is what `maxBytes` counts.
  */
 export class FetchBuffer {
   /** Whether the broker had more records than it sent. Null before the first response. */
@@ -63,7 +63,7 @@ export class FetchBuffer {
     this.fetchOffset = fetched.nextOffset > this.fetchOffset ? fetched.nextOffset : this.fetchOffset + 1n
   }
 
-  /** Decodes the next records while a handler works on others. A failure shows when they are taken. */
+  /** Decodes the next records while a handler works on others. A decoding error is thrown later, by `take()`. */
   decodeAhead(): void {
     if (this.waiting[0]) this.decode(this.waiting[0]).catch(() => {})
   }

@@ -4,7 +4,7 @@ import type { PartitionState, RunState } from './state'
 /**
  * When FETCH_START and FETCH are emitted for one broker. Not simply with each request, because services rely on two things that
  * stock kafkajs does:
- * - two FETCH_START without an END_BATCH_PROCESS between them mean that all is read. So a Fetch ahead may go unannounced;
+ * - two FETCH_START without an END_BATCH_PROCESS between them mean that all is read. So prefetching may emit no event;
  * - the events come every `maxWaitTimeInMs` even with nothing to fetch. Liveness probes listen to them.
  */
 export class FetchEvents {

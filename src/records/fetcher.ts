@@ -9,7 +9,10 @@ import type { PartitionState, RunState } from './state'
 
 /** While all workers are busy, partitions without a backlog are fetched at this interval, and so in larger batches. */
 const lingerMs = 100
-/** Bounds of a short poll's `maxWaitTime`. It is reset by a response with records, and doubled by an empty one. */
+/**
+ * Bounds of the `maxWaitTime` of `shortPoll()`. A response with records resets the wait to `minMs`; an empty response
+ * doubles it.
+ */
 const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch is overdue by this long, metadata are refreshed: its broker may be frozen and no longer the leader. */
 const overdueMs = 500
@@ -123,7 +126,8 @@ class BrokerFetcher {
     const starting = running.filter(({ lookup, retryAt }) => lookup && retryAt === 0)
     const { fetchable, maxBytes, isFull } = fetchBudget(this.run, states, wanted, this.expectedBytes)
     if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
-    // The partitions of a Fetch reach `minBytes` together. One whose offset comes a round trip later would wait alone.
+    // The partitions of a Fetch reach `minBytes` together. So wait for the lookup of a start offset: otherwise that
+    // partition would be fetched later, and have to reach `minBytes` alone.
     if (minBytes > 1 && starting.some(({ lookup }) => lookup === 'earliest')) return null
     const isStarting = starting.length > 0
     // Stock kafkajs fetches all partitions at once, so it would reach `minBytes` with a backlog that this Fetch leaves out.
@@ -140,7 +144,8 @@ class BrokerFetcher {
   private longPoll({ wanted, fetchable, isStarting, size }: Demand): void {
     const { main, second } = this
     const { maxWaitTime, minBytes } = this.run.service.fetch
-    // Idle partitions are taken over from the short poll. If both responses bring the same records, the later one is dropped.
+    // Partitions without a backlog are included even if a short poll is fetching them. If both responses bring the same
+    // records, the later one is dropped.
     const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
     if (!this.isNeeded(due)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
@@ -159,7 +164,8 @@ class BrokerFetcher {
     // A service that sets `minBytes` prefers large batches, so its partitions without a backlog wait for the next long poll.
     const due = lacking.filter(({ buffer }) => minBytes <= 1 || buffer.mayHaveBacklog)
     if (due.length < lacking.length) this.leftOutAt ??= now()
-    // A poll of idle partitions would block the connection for a backlog that is about to need it. They can share its Fetch.
+    // Polling only idle partitions would block this connection just before a partition with a backlog needs it. So the idle
+    // partitions wait briefly, to be fetched together with that partition.
     const wouldDelayBacklog =
       !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
       wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)

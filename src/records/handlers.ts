@@ -141,8 +141,8 @@ export class HandlerTurn implements Turn {
   }
 
   /**
-   * A revocation interrupts a handler that resolves offsets. Any other would lose all its work, so it is interrupted only
-   * by an eager rebalance, in which the whole group waits for it.
+   * A revocation interrupts a handler that resolves offsets. A handler that has resolved none would lose all its work,
+   * so it is interrupted only by an eager rebalance, in which the whole group waits for it.
    */
   private shouldInterrupt(): boolean {
     const { partition, position } = this.state

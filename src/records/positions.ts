@@ -131,7 +131,8 @@ export class Positions {
   private checkRange(state: PartitionState, start: bigint, end: bigint, highWatermark: bigint): void {
     const { buffer, partition } = state
     const offset = buffer.fetchOffset
-    // No reset if the offset is valid after all, or while fetched records wait. The next Fetch leads here again.
+    // No reset if the offset is valid after all, or while fetched records wait. If the next Fetch fails too, this check is
+    // repeated.
     if ((offset >= start && offset <= highWatermark) || !buffer.isEmpty) {
       this.retries.requestFailed(state, retriableError(`Offset ${offset} is out of range`))
       return

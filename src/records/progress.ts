@@ -16,7 +16,8 @@ export class Progress {
   isStuck(): boolean {
     const { options, config } = this.run.membership
     if (Math.min(this.longestSilenceMs, now() - this.run.stoppedAt) > config.sessionTimeout) return true
-    // A long job looks like a hang, and would be repeated for ever. So the default spares the jobs that stock kafkajs survives.
+    // A long job looks like a hang, and would be repeated for ever. So unless the service has set `maxPollIntervalMs`, the
+    // member leaves only if stock kafkajs would have lost its membership too.
     return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
   }
 
@@ -61,5 +62,5 @@ export class Progress {
   }
 }
 
-/** The time since a handler's last progress, in ms. One that waits for its commit is not to blame. */
+/** The time since a handler's last progress, in ms. It is 0 while the handler waits for a commit. */
 const silenceOf = ({ progressAt, pendingCommits }: Turn): number => (pendingCommits > 0 ? 0 : now() - progressAt)

@@ -14,7 +14,7 @@ interface Streak {
    * outages, all retries but the first wait until these brokers have sent records, for `maxWaitTimeInMs` at most.
    */
   awaited: { readonly brokers: readonly number[]; readonly since: number }
-  /** Set by a rebalance: the next error starts a new count. */
+  /** Set by a rebalance: the next error counts retries from zero again. */
   isForgiven: boolean
   /** The retrier has given up, and the consumer is about to crash. */
   isOver: boolean

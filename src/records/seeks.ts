@@ -37,7 +37,7 @@ export class Seeks {
     return this.pending.size > 0 && this.pending.has(name)
   }
 
-  /** The partition has gone. Its seek must not apply when it comes back, after other members have read on. */
+  /** The partition has gone. Its pending seek must not apply if the partition returns after other members have read on. */
   drop({ name }: PartitionState): void {
     this.pending.delete(name)
   }

@@ -48,7 +48,7 @@ export interface Batch {
   highWatermark: string
   /** Without control records and records of aborted transactions. */
   messages: { offset: string }[]
-  /** These two count control records and aborted ones too. Null if compaction has left no record. */
+  /** Both offsets include control records and aborted records. `firstOffset()` is null if compaction has left no record. */
   firstOffset(): string | null
   lastOffset(): string
 }

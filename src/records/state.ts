@@ -5,7 +5,10 @@ import { now } from '../timing'
 import { FetchBuffer } from './fetch-buffer'
 import type { Service } from './service'
 
-/** How far one partition is consumed, during one ownership. Normally committed ≤ position ≤ `buffer.fetchOffset`. */
+/**
+ * How far a partition is consumed since it was last assigned to this member. Normally committed ≤ position ≤
+ * `buffer.fetchOffset`.
+ */
 export class PartitionState {
   readonly topic: string
   readonly name: string
@@ -13,7 +16,9 @@ export class PartitionState {
   position = -1n
   /** The group's committed offset as far as this member knows; -1 if there is none. */
   committed = -1n
-  /** Where a partition without a committed offset began. Nothing counts as uncommitted until the position leaves it. */
+  /**
+   * Where a partition without a committed offset began. Nothing counts as uncommitted while `position` equals this offset.
+   */
   initial = -1n
   /**
    * The offset that a service with its own offset store would have saved: the one after the last handled record, or the
@@ -33,9 +38,15 @@ export class PartitionState {
   retryAt = 0
   /** True while the next batch waits for the auto commit of the last one, so that a crash repeats one batch at most. */
   awaitsCommit = false
-  /** `eachBatch` left part of its last batch unresolved. Records fetched ahead would be dropped again. */
+  /**
+   * `eachBatch` left part of its last batch unresolved. The partition is then not fetched ahead, because those records
+   * would be dropped.
+   */
   resolvesInPart = false
-  /** The sequence number of the partition's last `Turn`; 0 if it had none. The lowest gets the next free worker. */
+  /**
+   * The sequence number of the partition's last `Turn`; 0 if it had none. The partition with the lowest number gets the
+   * next free worker.
+   */
   lastTurn = 0
   /** How many END_BATCH_PROCESS events were emitted for this partition. */
   batchesEnded = 0
@@ -75,7 +86,10 @@ export interface Turn {
 export class RunState {
   /** The partitions that this member holds, keyed by `topic-partition`. */
   readonly partitions = new Map<string, PartitionState>()
-  /** The running handlers. Keyed by partition name, because one may outlast its `PartitionState`. Written by `Workers`. */
+  /**
+   * The running handlers. Keyed by partition name, because a handler may outlast its `PartitionState`. Written by
+   * `Workers`.
+   */
   readonly turns = new Map<string, Turn>()
   /** When each broker last sent records, by its id. Written by `Fetcher`. */
   readonly receivedAt = new Map<number, number>()

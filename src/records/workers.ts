@@ -6,7 +6,10 @@ import type { Retries } from './retries'
 import type { Seeks } from './seeks'
 import type { PartitionState, RunState } from './state'
 
-/** Gives partitions with records to `partitionsConsumedConcurrently` workers: one worker a partition, the least recently served first. */
+/**
+ * Gives partitions with records to `partitionsConsumedConcurrently` workers. A partition has one worker at most, and the
+ * least recently served partition goes first.
+ */
 export class Workers {
   /** The partitions that wait for a worker, in their order. */
   private waiting: PartitionState[] = []

@@ -12,7 +12,7 @@ interface PlanTrace {
 interface StateChange {
   readonly groupId: string
   readonly clientId: string
-  /** `member`, or a partition as `topic-partition`. */
+  /** What changed state: the string `member` for the member itself, or `topic-partition` for a partition. */
   readonly what: string
   readonly state: string
 }

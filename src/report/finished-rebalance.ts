@@ -36,7 +36,7 @@ export class RebalanceTotals {
   /** Since when partitions have waited for a new member (`rebalanceDelayMs`); 0 if none do. */
   private waitingSince = 0
 
-  /** Records a round. Returns the totals if this member led it and nothing is withheld any more, else null. */
+  /** Records a round. Returns the rebalance's totals if this member led the round and withheld nothing, else null. */
   add(
     { plan, reason }: Pick<RebalanceReport, 'plan' | 'reason'>,
     { stableAt, sessionMs }: GroupTiming,

@@ -189,7 +189,7 @@ class PrometheusMetrics implements RebalanceMetrics {
     this.metrics.storms.inc(labels, 1)
   }
 
-  /** Initialises all counters. Prometheus sees no increase in a series that starts at 1, so alerts would miss it. */
+  /** Initialises all counters. If a series starts at 1, Prometheus sees no increase and alerts miss the first event. */
   private startAtZero(labels: Labels): void {
     const { revoked, lost, storms, moved, kept, withheld, minimum, followUps } = this.metrics
     for (const counter of [revoked, lost, storms, moved, kept, withheld, minimum, followUps]) counter.inc(labels, 0)

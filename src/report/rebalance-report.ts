@@ -68,7 +68,7 @@ export interface FinishedRebalance {
    * cleanly. Null if nothing moved or this leader cannot tell.
    */
   readonly noReaderMs: number | null
-  /** Like `noReaderMs`, assuming that a member was killed and its session had to time out. The leader cannot know. */
+  /** Like `noReaderMs`, but assuming that a member was killed and timed out. The leader cannot tell which case applies. */
   readonly noReaderMsIfKilled: number | null
   /** Rejected claims of all rounds. A later round may no longer see a claim that an earlier one rejected. */
   readonly rejectedClaims: readonly RejectedClaims[]

@@ -19,7 +19,7 @@ interface Storm {
   readonly partition: string
   readonly moves: number
   readonly windowMs: number
-  /** The likely cause from what this member knows. */
+  /** The likely cause of the storm, as far as this member can tell from its own reports. */
   readonly cause: string
 }
 

@@ -44,7 +44,7 @@ export function integerFlag(flag: string, unit: string, value: string, min: numb
   throw invalidFlag(flag, `${unit} from ${min} to ${max}`, value)
 }
 
-/** Writes, and waits until the stream has taken it. Rejects with a CommandError whose cause is the stream's error. */
+/** Writes `text` and waits until the stream has taken it. On failure, rejects with a CommandError caused by the error. */
 export function write(stream: NodeJS.WritableStream, text: string): Promise<void> {
   const failed = (cause: Error) =>
     new CommandError('STICKY_ERR_FILE', `cannot write the output: ${cause.message}`, { cause })

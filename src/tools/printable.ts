@@ -9,7 +9,7 @@ export function printable(name: string): string {
 /** Formats JSON, escaping the same characters as `printable`. */
 export function printableJson(value: unknown): string {
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
-  // Line feeds are JSON's own indentation; inside strings it has escaped them already.
+  // Keep line feeds: JSON.stringify has escaped those inside strings, so the remaining ones only lay out the JSON.
   return JSON.stringify(value, null, 2).replace(unprintable, text =>
     text === '\n' ? text : Array.from({ length: text.length }, (_, i) => escaped(text[i]!)).join(''),
   )

@@ -42,9 +42,9 @@ export async function runProgram(args: readonly string[], io: Io): Promise<numbe
       io.stderr.write(`${name}: ${printable(error.message)}\n`)
       return error instanceof CommandError ? 1 : 2
     }
-    // node:util's parseArgs throws errors with such codes for unknown and incomplete flags.
+    // node:util's parseArgs throws errors whose code starts with ERR_PARSE_ARGS_ for unknown and incomplete flags.
     if (!(error instanceof UsageError) && !codeOf(error).startsWith('ERR_PARSE_ARGS_')) throw error
-    // The whole help of a command would scroll the message out of sight.
+    // Show only a command's usage paragraph, because its whole help would scroll the error message out of sight.
     const usage = command ? `${command.help.split('\n\n')[0]}\n\n--help lists all options.\n` : help
     io.stderr.write(`${(error as Error).message}\n\n${usage}`)
     return 2

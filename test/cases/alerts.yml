@@ -1,4 +1,4 @@
-# `promtool test rules test/cases/alerts.yml`: groups that an alert is for, beside one that is well.
+# `promtool test rules test/cases/alerts.yml`: tests the alerts on groups that should trigger them and on a healthy group.
 rule_files: [../../examples/monitoring/prometheus/alerts.yml]
 tests:
   - interval: 1m

@@ -99,7 +99,7 @@ describe('every entry point', () => {
   })
 
   test.each([
-    // attw checks the other resolutions.
+    // The tool "are the types wrong" (attw) checks the other module resolutions in a test below.
     { module: 'NodeNext', moduleResolution: 'NodeNext', type: 'module' },
     // Node10 resolution ignores "exports". It is the CommonJS default before TypeScript 6, and common in NestJS.
     { module: 'CommonJS', moduleResolution: 'Node10', type: 'commonjs', ignoreDeprecations: '6.0' },
@@ -113,7 +113,7 @@ describe('every entry point', () => {
       join(project, 'use.ts'),
       `${imports.join('')}export const names: string[][] = [${names.join(', ')}]\n`,
     )
-    // kafkajs' own types need Node's, so a project that uses them has them.
+    // kafkajs' own types need @types/node, so every project that uses kafkajs' types has that package.
     const typeRoots = [join(root, 'node_modules/@types')]
     const compilerOptions = { ...resolution, target: 'ES2022', strict: true, noEmit: true, types: [], typeRoots }
     writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['use.ts'] }))

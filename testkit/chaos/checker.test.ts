@@ -18,7 +18,7 @@ const assigned = (owner: string, at: number, memberIds = ['a1', 'b1']): LogEntry
 })
 const sessionOfALost = (at: number) => assigned('b', at, ['b1'])
 
-// In every case records 0 and 1 are acknowledged, and a has handled and committed record 0 by second 2.
+// In every case records 0 and 1 are acknowledged, and member `a` has handled and committed record 0 by second 2.
 test.each<[string, (Handling | LogEntry)[], string[]]>([
   ['a clean hand-over', [assigned('b', 3), handles('b', 1, 4), commit(2, 5)], []],
   ['work during a revocation', [assigned('nobody', 3), handles('a', 1, 4), commit(2, 5), assigned('b', 6)], []],

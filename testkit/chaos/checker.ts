@@ -1,4 +1,4 @@
-/** Checks the history of a consumer group against what any Kafka consumer should guarantee. It fits any client. */
+/** Checks the history of a consumer group against what any Kafka consumer should guarantee, whichever client it uses. */
 import { type Handling, partitionKey, type RecordAt, recordKey } from '../ledger'
 import type { Commit, LogEntry } from './offsets-log'
 
@@ -63,7 +63,7 @@ export function check({ acknowledged, handlings, log }: History): Violation[] {
   return [...lost, ...others].sort((a, b) => a.at - b.at)
 }
 
-/** Who owned one partition when, and who owned it at each of its commits. */
+/** Reads from the log which member owned the partition at what time, and which member owned it at each commit. */
 function replay(log: LogEntry[], partition: string): { ownerships: Ownership[]; commits: OwnedCommit[] } {
   const ownerships: Ownership[] = []
   const commits: OwnedCommit[] = []
@@ -89,7 +89,7 @@ function replay(log: LogEntry[], partition: string): { ownerships: Ownership[]; 
 const endOf = (call: Handling): number => call.end ?? call.start
 const describe = (call: Handling): string => `${recordKey(call)} by ${call.member}`
 
-/** The last ownership that the call's member had got when the call started. */
+/** Returns the latest ownership that the member making this handler call had received by the start of the call. */
 const ownershipOf = (call: Handling, ownerships: Ownership[]): Ownership | undefined =>
   ownerships.findLast(({ member, from }) => member === call.member && from - clockToleranceMs <= call.start)
 
@@ -110,7 +110,10 @@ function* checkOwners(calls: Handling[], ownerships: Ownership[]): Iterable<Viol
   }
 }
 
-/** The log does not say who sent a commit. A commit counts as foreign if the owner has not handled its last record. */
+/**
+ * The log does not say who sent a commit. A commit that advances the offset counts as another member's (`foreignCommit`)
+ * if the partition's owner had not handled the record just before the committed offset.
+ */
 function* checkCommits(commits: OwnedCommit[], finishedByRecord: Map<string, Handling[]>): Iterable<Violation> {
   let previous = 0
   for (const commit of commits) {

@@ -8,7 +8,7 @@ import { type Link, routesOf } from './link'
 
 const { routedSockets } = require('../routed-sockets.cjs')
 
-/** Both groups read this topic. It grows, and is never deleted. */
+/** Both consumer groups (this package's and stock kafkajs') read this topic. It gains partitions, and is never deleted. */
 export const mainTopic = 'chaos'
 
 /** Options of the Kafka that a chaos run needs. */
@@ -25,12 +25,12 @@ export const clusterOptions = {
 export class Cluster {
   /** Partition counts of the topics that exist. */
   readonly topics = new Map([[mainTopic, 12], ...[1, 2, 3].map(i => [`temporary-${i}`, 1] as const)])
-  /** Has only the producer's records. Each group notes its handler calls in a ledger of its own. */
+  /** This ledger holds only the produced records. Each group notes its handler calls in a ledger of its own. */
   readonly ledger = new Ledger()
   readonly producer: SteadyProducer
   private readonly client: KafkaConfig
 
-  /** @param links are for the producer and the admin client. */
+  /** @param links are the TCP proxies (link.ts) through which the producer and the admin client reach the brokers. */
   constructor(
     readonly kafka: RunningKafka,
     private readonly links: Link[],
@@ -78,7 +78,10 @@ export class Cluster {
     return this.kafka.nodes[epochs.indexOf(Math.max(...epochs))]!
   }
 
-  /** Freezes the node during `wait`. The producer is cut off from it: a stalled producer would hide consumer stalls. */
+  /**
+   * Freezes the node while `wait` runs. The producer's link to that node is cut meanwhile, because a stalled producer would
+   * hide stalls of the consumers.
+   */
   async whileFrozen(node: KafkaNode, wait: () => Promise<void>): Promise<void> {
     const link = this.links[node.id - 1]!
     link.cut()

@@ -32,7 +32,7 @@ export interface FaultContext {
   cluster: Cluster
   services: Service[]
   random: Random
-  /** When the round ends. A fault is cut short then. */
+  /** The time at which the current round of faults ends (see run.ts). A fault that is still active then is cut short. */
   end: number
   announce(fault: string): void
 }
@@ -44,14 +44,14 @@ const duration = ({ random, end }: FaultContext): number =>
 /** The Java member has no event loop, and cannot be routed through a link. */
 const nodePods = podNames.filter(name => name !== 'java')
 
-/** Does the same to the pod of that name in each group. */
+/** Applies `action` to the pod called `name` in each consumer group. Pods are defined in service.ts. */
 async function inEachGroup({ services }: FaultContext, name: PodName, action: (pod: Pod) => Promise<unknown>) {
   await Promise.all(services.map(({ pods }) => action(pods.find(pod => pod.name === name)!)))
 }
 
 async function member(context: FaultContext): Promise<void> {
   const { random, services, announce } = context
-  // Dead pods are restarted between member faults, so that a restart never overlaps with such a fault.
+  // Dead pods are restarted between member faults, so that a restart never overlaps with a member fault.
   await Promise.all(services.map(service => service.restartDeadPods()))
   const kind = random.pick(['stop', 'kill', 'freeze', 'block'])
   const name = random.pick(kind === 'block' ? nodePods : podNames)
@@ -118,7 +118,7 @@ async function broker(context: FaultContext): Promise<void> {
   await cluster.inSync()
 }
 
-/** Lasts until the end of the round, so that a long run does not end with hundreds of partitions. */
+/** Grows or deletes one topic, then waits out the round, so that a long run does not end with hundreds of partitions. */
 async function topic({ random, cluster, end, announce }: FaultContext): Promise<void> {
   await sleep(random.between(0, Math.max(0, end - now() - topicChangeMs)))
   const temporary = [...cluster.topics.keys()].find(name => name !== mainTopic)

@@ -28,7 +28,7 @@ export function figureTable(result: ChaosResult): string {
 
 type Figures = Record<string, string | number>
 
-/** The figures of one group, by the title of their table in docs/faults.md. */
+/** Returns the figures of one group, keyed by the title of the table in docs/faults.md that shows them. */
 export function figures({ longFreezes }: ChaosResult, group: GroupResult): Record<string, Figures> {
   const { service, history, violations, recoveries } = group
   const records = history.acknowledged

@@ -25,7 +25,7 @@ interface Generation {
 
 export type LogEntry = Commit | Generation
 
-/** The topic must have one partition. Its active segment is never compacted, and lasts for hours of chaos. */
+/** __consumer_offsets must have one partition. Its active segment is never compacted, and holds hours of a chaos run. */
 export async function readOffsetsLog({ brokers, credentials }: KafkaAddress, groupId: string): Promise<LogEntry[]> {
   const kafka = new Kafka({ brokers, ...credentials, connectionTimeout: 10_000, logLevel: logLevel.NOTHING })
   const consumer = kafka.consumer({ groupId: `reader-of-${groupId}`, maxWaitTimeInMs: 100 })

@@ -14,7 +14,7 @@ import { Service, sessionTimeout } from './service'
 const roundMs = 60_000
 /** How soon after a round a group has to be stable and balanced. */
 export const stableLimitMs = sessionTimeout + 10_000
-/** A group that has not recovered so long after a round counts as stuck. */
+/** A group that has not recovered within this time after a round of faults counts as stuck. */
 const recoveryTimeoutMs = 120_000
 
 export interface ChaosOptions {
@@ -33,7 +33,7 @@ export interface ChaosOptions {
 interface Recovery {
   /** From the end of the last fault until the group was stable and balanced, and stayed so. */
   stableMs: number
-  /** The same, until it had also handled its backlog. Both are Infinity if that was not seen. */
+  /** Like `stableMs`, but until the group had also handled its backlog. Either time is Infinity if it was never reached. */
   caughtUpMs: number
   /** What was still wrong when the wait for the group timed out. */
   stuck: string | undefined
@@ -50,11 +50,11 @@ export interface ChaosResult {
   start: number
   faults: { at: number; text: string }[]
   longFreezes: { from: number; to: number }[]
-  /** Ours, then stock. */
+  /** The group that uses this package comes first, followed by the stock kafkajs group if the run has one. */
   groups: GroupResult[]
 }
 
-/** @param kafka has `clusterOptions`, and has not seen a chaos run yet. */
+/** @param kafka must have been started with `clusterOptions`, and must not have been used for an earlier chaos run. */
 export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Promise<ChaosResult> {
   const { seed, minutes, only, onEvent } = options
   const cluster = new Cluster(kafka, await openLinks(kafka.brokers), options.rate)

@@ -12,7 +12,10 @@ const rebalanceTimeout = 30_000
 /** Time between SIGTERM and SIGKILL. */
 const gracePeriodMs = 15_000
 
-/** In the stock group `static` and `java` are plain `eachMessage` consumers: kafkajs supports neither in its groups. */
+/**
+ * How each pod consumes. In the stock group, the pods `static` and `java` are plain `eachMessage` consumers, because stock
+ * kafkajs supports neither static members nor Java members in its groups.
+ */
 const workloads = {
   message: { concurrency: 3 },
   batch: { mode: 'eachBatch', run: { eachBatchAutoResolve: false } },
@@ -75,12 +78,12 @@ export class Service {
     this.ledger = new Ledger(cluster.ledger.acked)
   }
 
-  /** The stock group is spared deleted topics, so that its figures are about the other faults. */
+  /** The group's topics. The stock group reads no topic that may be deleted, so that its figures reflect the other faults. */
   get topics(): string[] {
     return this.groupId === 'stock' ? [mainTopic] : [...this.cluster.topics.keys()]
   }
 
-  /** The acknowledged records of those topics. */
+  /** The acknowledged records of the topics that this group reads. */
   get acknowledged() {
     const { topics } = this
     return [...this.ledger.acked.values()].filter(({ topic }) => topics.includes(topic))

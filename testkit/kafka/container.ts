@@ -7,7 +7,7 @@ import { freePort } from './ports'
 import { commonProperties, kraftProperties } from './properties'
 import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
 
-// The watchdog cleans up instead of testcontainers' reaper, whose image cannot be pulled everywhere.
+// The watchdog (../watchdog.ts) cleans up instead of testcontainers' reaper, whose image cannot be pulled everywhere.
 process.env.TESTCONTAINERS_RYUK_DISABLED ??= 'true'
 
 const readyText = 'Kafka Server started'
@@ -16,7 +16,7 @@ const readyText = 'Kafka Server started'
 export async function docker() {
   const { dockerode } = (await getContainerRuntimeClient()).container
   if (!process.env.DOCKER_HOST) return dockerode
-  // testcontainers falls back to the default socket, but DOCKER_HOST means that engine and no other.
+  // testcontainers falls back to the default socket, but if DOCKER_HOST is set, only the engine that it names may be used.
   const { socketPath, host } = dockerode.modem as { socketPath?: string; host?: string }
   const wanted = new URL(process.env.DOCKER_HOST)
   if (wanted.protocol === 'unix:' ? socketPath === wanted.pathname : host === wanted.hostname) return dockerode
@@ -95,7 +95,7 @@ async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | '
   return {
     log,
     stop: () => container.stop({ t: 120 }),
-    // Signals, because the engine's own pause can fail while a process of the container is busy.
+    // Pausing uses signals, because the engine's own pause command can fail while a process of the container is busy.
     pause: () => container.kill({ signal: 'SIGSTOP' }),
     resume: () => container.kill({ signal: 'SIGCONT' }),
     async kill() {
@@ -108,7 +108,7 @@ async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | '
     async start() {
       await container.start()
       const since = Date.parse((await container.inspect()).State.StartedAt) / 1000
-      // One stream, because polling the whole log takes CPU from the starting broker.
+      // The log is followed as one stream, because polling the whole log takes CPU from the starting broker.
       const stream = await container.logs({ stdout: true, stderr: true, follow: true, since })
       let text = ''
       for await (const chunk of stream) {

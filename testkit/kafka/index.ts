@@ -23,10 +23,13 @@ export async function startKafka(options: KafkaOptions = {}, choice?: Choice): P
   return kafka
 }
 
-/** A new cluster creates __consumer_offsets on first use. On a busy machine that outlasts a stock consumer's retries. */
+/**
+ * Waits until groups have a coordinator. A new cluster creates __consumer_offsets on first use, and on a busy machine
+ * that takes longer than a stock consumer keeps retrying.
+ */
 async function coordinatorReady(brokers: string[]): Promise<void> {
   const admin = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { retries: 0 } }).admin()
-  // Enough group ids to reach most partitions of that topic.
+  // These are enough group ids to reach most partitions of __consumer_offsets.
   const groupIds = Array.from({ length: 10 }, (_, i) => `nobody-${i}`)
   await until('that groups have a coordinator', async () => {
     await admin.connect()

@@ -1,6 +1,6 @@
 import type { KafkaOptions } from './types'
 
-/** Broker properties that a process and a container share. */
+/** Broker properties that apply whether Kafka runs as a process or in a container. */
 export function commonProperties(
   id: number,
   { nodes = 1, racks, brokerSessionMs = 9000, properties }: KafkaOptions,

@@ -21,7 +21,7 @@ serve(({ brokers, clientId, groupId, topics }) => {
     rebalanceTimeout: 20_000,
     heartbeatInterval: 500,
     maxWaitTime: 250,
-    // The client awaits this before it joins, so the handler ends before its partition can move.
+    // The client awaits `protocolsMetadata` before it joins, so the record handler ends before its partition can move.
     async protocolsMetadata() {
       rebalancing = true
       await Promise.race([handling, sleep(3000)])

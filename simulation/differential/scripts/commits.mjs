@@ -16,7 +16,10 @@ const commitsWith = argument => ({
   expect: { committed: [2] },
 })
 
-/** A commit waits at the broker behind a slow heartbeat. If its connection were replaced, the next commit would overtake it. */
+/**
+ * A commit waits at the broker behind a slow heartbeat.
+ * If the member replaced that connection, the next commit would overtake the waiting commit.
+ */
 const commitsInOrder = meanwhile => ({
   async run(sim) {
     const service = await sim.start({}, { ...quick, sessionTimeout: 10_000 })
@@ -53,7 +56,7 @@ const commitsLate = meanwhile => ({
   expect: { committed: 8 },
 })
 
-/** An eachBatch resolves its records and then writes them. `disturb` comes during the write, and then a kill. */
+/** An eachBatch resolves its records, then writes them. `disturb` runs during the write; then the process is killed. */
 const isKilledInWrite = disturb => ({
   cluster: { partitions: 2 },
   async run(sim) {

@@ -207,7 +207,7 @@ export default {
     cluster: { brokers: 3 },
     async run(sim) {
       const service = await sim.start({}, quick)
-      // Each call asks a random broker, so these connect to all.
+      // Each describeGroup() call asks a random broker, so 20 calls open connections to all brokers.
       for (const _ of range(20)) await service.consumer.describeGroup()
       // STOP is emitted just before the connections are closed.
       service.on('STOP', () => outcome(service.consumer.describeGroup()))

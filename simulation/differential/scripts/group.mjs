@@ -187,7 +187,8 @@ export default {
     cluster: { partitions: 4, brokers: 2 },
     async run(sim) {
       let [ms, stillActive] = [0, 0]
-      // Try every millisecond, so that one disconnect() hits a connecting Fetch. The last 20 join a group with a member.
+      // Each attempt disconnects a millisecond later, so that one disconnect() comes while a Fetch is connecting.
+      // In the last 20 attempts, the group already has another member.
       for (const i of range(60)) {
         if (i === 40) await sim.start({}, quick)
         const service = sim.service()

@@ -39,7 +39,7 @@ const crashes = (error, times, retry) => ({
   },
 })
 
-/** On three brokers, each partition gets a record every four seconds. The handler of the first fails for 18 s. */
+/** On three brokers, each partition gets a record every four seconds. The first partition's handler fails for 18 s. */
 const outlastsOutage = partitions => ({
   cluster: { brokers: 3, partitions },
   async run(sim) {

@@ -50,7 +50,10 @@ const discardsBufferAt = event => service => {
   return { eachBatch, autoCommit: false }
 }
 
-/** A sink with committed offsets that has not flushed yet. `disturb(sim, start)` adds records and members. */
+/**
+ * A service buffers records of partitions that have committed offsets, and has not written its buffer yet.
+ * `disturb(sim, start)` adds records and members.
+ */
 const discardsEarly = disturb => ({
   cluster: { partitions: 4 },
   async run(sim) {

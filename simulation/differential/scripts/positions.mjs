@@ -3,7 +3,7 @@ import { at, quick, range, sleep, topic } from '../helpers.mjs'
 
 const latest = { ...quick, fromBeginning: false }
 
-/** Of three records the first is committed; a fourth comes after the seek. */
+/** The partition has three records, and the first is committed. A fourth record arrives after the seek. */
 const seeksTo = (offset, fromBeginning, autoCommit) => ({
   async run(sim) {
     sim.fill(3)
@@ -51,7 +51,10 @@ const seeksAtJoin = ({ queryMs, handlerMs, records }) => ({
   expect: { stored: Array(4).fill(records), duplicates: 0 },
 })
 
-/** The topic grows from 2 to 6 partitions, and each gets two records before any member knows. Old records are not to be read. */
+/**
+ * The topic grows from 2 to 6 partitions, and each partition gets two records before any member notices the growth.
+ * Records from before the members started must not be read.
+ */
 const grows = afterwards => ({
   row: 'no skipped records',
   cluster: { partitions: 2 },

@@ -2,7 +2,8 @@ import type { KafkaJSConnection } from '../internals'
 
 /**
  * kafkajs' bug: after its first response each connection checks a thousand times a second for requests that wait to be sent. That
- * costs CPU in every idle service, and Node 24 warns of the negative delay. Here it checks only while some wait.
+ * costs CPU in every idle service, and Node 24 warns of the negative delay. Here a connection checks only while requests
+ * are waiting.
  */
 export function stopIdlePolling({ requestQueue }: KafkaJSConnection): void {
   const schedule = requestQueue.scheduleCheckPendingRequests.bind(requestQueue)

@@ -7,9 +7,9 @@ const sizeBytes = 4
 /**
  * kafkajs' bug: a connection that reconnects keeps state of its previous socket.
  * - The bytes of a response that was cut off stay, and no later response is understood.
- * - Each caller that finds it closed opens a socket, and their responses mix.
+ * - Each caller that finds the connection closed opens a socket, and the responses of these sockets mix.
  * - Each attempt to end a dead socket adds a listener, until Node warns.
- * - A socket that opens after its timeout makes it count as open, and the next request ends the consumer.
+ * - A socket that opens after its timeout makes the connection count as open, and the next request ends the consumer.
  */
 export function resetOnReconnect(connection: KafkaJSConnection): void {
   const connect = connection.connect.bind(connection)

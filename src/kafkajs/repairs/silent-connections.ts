@@ -8,7 +8,10 @@ const silenceMs = 5000
  * (offsets.commit.timeout.ms), because a commit from a closed connection is still stored and may overwrite a newer one.
  */
 const commitMs = 6000
-/** How long a longer timeout lasts. Its cause may have been a single pause, and a dead connection would go unnoticed for long. */
+/**
+ * How long a slow broker keeps its longer timeout (`LearnedTimeouts`). The broker may have paused only once, and a longer
+ * timeout delays noticing a dead connection.
+ */
 const rememberMs = 30_000
 
 /** The longer timeouts that a slow broker gets, by the API that was slow. The longest applies to all its requests. */

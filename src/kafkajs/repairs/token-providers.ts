@@ -19,7 +19,7 @@ export function retryTokenProviders(connection: KafkaJSConnection): void {
       },
     }),
   }
-  // Reads reach the service's object, in which it may renew a password. Writes, which kafkajs makes, stay here.
+  // Reads fall back to the service's `sasl` object, where the service may renew a password. kafkajs' writes go to `own`.
   connection.sasl = new Proxy(own, { get: (_, key) => Reflect.get(key in own ? own : sasl, key) })
 }
 

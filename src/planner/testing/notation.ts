@@ -65,7 +65,7 @@ function readMember(text: string, all: readonly string[]): PlanMember {
   }
 }
 
-/** `t-3`, or `t-3..5` for several; the partition may be negative. */
+/** Parses a claim: `t-3` is partition 3 of topic t, and `t-3..5` is partitions 3 to 5. The id may be negative. */
 export function readClaim(text: string): TopicPartitions {
   const [, topic = '', first = '', last = first] = /^(.*?)-(-?\d+)(?:\.\.(\d+))?$/.exec(text) ?? []
   const count = Number(last) - Number(first) + 1

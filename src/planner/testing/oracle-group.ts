@@ -10,7 +10,10 @@ export interface Partition {
   readonly owner: Member | null
   /** The members that may still be consuming this partition. */
   readonly holders: readonly Member[]
-  /** Whether the owner must wait for a holder: it released the partition, or an unsubscribed holder got it later. */
+  /**
+   * Whether the partition is withheld even from its owner. That happens if the owner has released the partition while
+   * another member holds it, or if a holder that no longer subscribes to the topic has a newer generation than the owner.
+   */
   readonly ownerMustWait: boolean
   /** The replicas' racks. An empty name stands for an unknown rack. */
   readonly racks: ReadonlySet<string>
@@ -27,7 +30,7 @@ export interface OracleGroup {
   readonly members: readonly Member[]
   /** The partitions of subscribed topics, ascending by topic and id. */
   readonly partitions: readonly Partition[]
-  /** Whether racks decide anything (KIP-881). */
+  /** Whether racks affect the plan: some member's rack holds a replica, and partitions differ in their racks (KIP-881). */
   readonly racksMatter: boolean
   /** The number of valid claims rejected because of their generation. */
   readonly outdatedClaims: number

@@ -137,7 +137,10 @@ function sumOfSquares(numbers: Iterable<number>): number {
   return sum
 }
 
-/** Negative if `a` is better. For equal sums the least sum of squares is the lexicographically best vector of loads. */
+/**
+ * Negative if `a` is better. Balance is compared by the sum of squared loads: both plans assign the same partitions, and
+ * the plan with the least possible sum also has the most even loads.
+ */
 export function compareScores(a: Score, b: Score): number {
   return (
     sumOfSquares(a.loads) - sumOfSquares(b.loads) ||

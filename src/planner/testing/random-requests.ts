@@ -25,7 +25,8 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
   })
   const member = fc.record({
     change: fc.constantFrom('none', 'none', 'none', 'none', 'joins', 'leaves', 'resubscribes'),
-    // The member subscribes to the topics whose number is below the group's `density`: to all of them at 4.
+    // One random number per topic. The member subscribes to a topic if that number is below the group's `density`, so a
+    // density of 4 selects all topics.
     interests: listOf(fc.nat(3), maxTopics),
     isIdle: fc.nat(19).map(n => n === 19),
     rackId: fc.constantFrom(null, 'r0', 'r1', 'r2', 'elsewhere', ''),
@@ -39,7 +40,8 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
     density: fc.constantFrom(4, 4, 1, 2, 3),
     hasRacks: fc.boolean(),
     hasStrays: fc.boolean(),
-    // The previous assignment: random, or if null, the planner's own for the group before it changed.
+    // Picks a random previous owner for each partition. If null, the previous assignment is instead the planner's result
+    // for the group before it changed.
     owners: fc.option(listOf(fc.nat(maxMembers), maxTopics * maxPartitions), { freq: 2 }),
   })
 
@@ -71,7 +73,7 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
   })
 }
 
-/** A member's partitions if `owners` picks a subscriber, or nobody, for each partition. */
+/** The partitions that `member` claims. For each partition, a number in `owners` selects one subscriber, or nobody. */
 function randomClaims({ topics, members }: PlanRequest, member: PlanMember, owners: readonly number[]) {
   let next = 0
   return Object.entries(topics).map(([topic, spec]) => {

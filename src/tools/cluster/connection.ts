@@ -64,7 +64,7 @@ export class GroupConnection {
     } catch (error) {
       const failure = clusterError(error, groupId, settings)
       if (failure.code !== 'STICKY_ERR_UNREACHABLE' || settings.brokers.length === 1) throw failure
-      // Only bootstrapping fails this way. After it, connection errors are retried until the timeout.
+      // Only bootstrap() fails with STICKY_ERR_UNREACHABLE. Later connection errors are retried until the timeout.
       throw new CommandError(failure.code, `none of the brokers can be reached; the last one tried: ${failure.message}`)
     }
     const { lastFailure } = coordinator
@@ -92,7 +92,7 @@ export class GroupConnection {
   }
 }
 
-/** Obtains the internal Cluster object of kafkajs, which it passes only to a consumer's assigners. */
+/** Obtains the internal Cluster object of kafkajs. kafkajs passes that object only to a consumer's assigners. */
 function clusterOf({ brokers, ssl, sasl, timeoutMs }: ClusterSettings, groupId: string): KafkaJSCluster {
   const { Kafka, logLevel, PartitionAssigners } = loadKafkajs()
   const kafka = new Kafka({

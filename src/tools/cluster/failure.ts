@@ -3,7 +3,7 @@ import { CommandError } from '../command'
 interface Failure extends Error {
   /** The name of Kafka's error code. */
   readonly type?: string
-  /** A system or OpenSSL error code, or the number of Kafka's. */
+  /** A system or OpenSSL error code, or Kafka's numeric error code. */
   readonly code?: string | number
   /** The `host:port` of a failed connection. */
   readonly broker?: string

@@ -28,7 +28,7 @@ export interface LiveGroup {
   readonly groupId: string
   /** In any state but `Stable` or `Empty` the group is rebalancing, and brokers omit subscriptions and assignments. */
   readonly state: string
-  /** Name of the protocol that the members agreed on, ours or not; empty while there is none. */
+  /** The protocol that the members agreed on, which may be another assignor's. Empty until they have agreed. */
   readonly protocol: string
   /** Ascending by id. */
   readonly members: readonly LiveMember[]
@@ -43,7 +43,7 @@ export interface LiveGroup {
 export interface LiveMember {
   readonly memberId: string
   readonly clientId: string
-  /** `group.instance.id` of a static member (KIP-345), as far as it can be known. */
+  /** `group.instance.id` of a static member (KIP-345), inferred from the member id by `instanceIdOf`. */
   readonly instanceId: string | null
   /** The client's address as the broker reports it, such as `/10.0.0.1`. */
   readonly host: string
@@ -79,7 +79,7 @@ export function readGroup(
   return connection.run(async () => readDetails(connection, await describeWhenStable(connection, end), extraTopics), ms)
 }
 
-/** The number of DescribeGroups attempts, about a second's worth, before the state `Dead` is accepted. */
+/** How often DescribeGroups is tried before the state `Dead` is believed. These attempts take about a second. */
 const minAttemptsIfDead = 5
 
 async function describeWhenStable({ cluster, coordinator }: GroupConnection, end: number): Promise<GroupDescription> {
@@ -233,7 +233,7 @@ const topicsOf = ({ subscription, assignment }: LiveMember): string[] => [
 /** Caps an inferred partition count, because a faulty group leader can assign any partition id. */
 const maxPartitionCount = 200_000
 
-/** The least partition count that the assignments allow. */
+/** The smallest partition count with which every assigned partition of the topic would exist. */
 function impliedPartitionCount(topic: string, members: readonly LiveMember[]): number {
   const lists = members.flatMap(({ assignment }) => assignment.partitions.filter(each => each.topic === topic))
   const highestId = lists.reduce((highest, { partitions }) => Math.max(highest, partitions.at(-1)!), -1)

@@ -12,7 +12,7 @@ export interface Comparison {
 }
 
 export interface ComparedStep {
-  /** 0 is the start. */
+  /** The number of the step. Step 0 is the start of the scenario. */
   readonly step: number
   readonly what: string
   readonly consumers: number
@@ -22,7 +22,7 @@ export interface ComparedStep {
 
 interface Result extends Cost {
   readonly strategy: Strategy
-  /** Partitions of each consumer, most first. */
+  /** The number of partitions that each consumer has, in descending order. */
   readonly counts: readonly number[]
   /** Consumers without partitions. */
   readonly idle: readonly string[]

@@ -28,7 +28,7 @@ function titleOf({ step, what, consumers, partitions }: ComparedStep): string {
   return `${step === 0 ? 'Start' : `Step ${step}`}: ${what === '' ? '' : `${what}; `}${size}`
 }
 
-/** A header with these column names, then the fields of those names for each record. */
+/** Builds the rows of a table: a header with the column names, then one row of values for each record. */
 function rowsOf<Column extends string>(columns: Column[], records: readonly Record<Column, unknown>[]): Rows {
   return [columns, ...records.map(record => columns.map(column => String(record[column])))]
 }

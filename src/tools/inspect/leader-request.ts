@@ -35,7 +35,7 @@ export function joinedRequest(group: LiveGroup, strategy: Strategy) {
   }
 }
 
-/** Estimates the generation, which DescribeGroups omits: one above the highest in any member's subscription. */
+/** Estimates the generation, which DescribeGroups omits: the highest generation in any subscription, plus one. */
 function nextGeneration(members: readonly LiveMember[]): number | null {
   const generations = members.flatMap(({ subscription: { generationId }, claims: { generation } }) =>
     [generationId, generation].filter(each => each !== null),

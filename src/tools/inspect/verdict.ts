@@ -12,7 +12,7 @@ export interface Verdict {
   readonly best: { readonly min: number; readonly max: number }
   /** Partitions that have to move, or to be assigned, for the best balance. */
   readonly movesToBest: number
-  /** Everything is assigned once, to a subscriber, and no other assignment is better balanced. */
+  /** True if every partition is assigned to exactly one subscriber, and no other assignment is better balanced. */
   readonly optimum: boolean
   readonly unassigned: PartitionsByTopic
   /** Partitions assigned to more than one member. */

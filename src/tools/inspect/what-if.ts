@@ -126,7 +126,7 @@ function resize(topics: Map<string, TopicSpec>, topic: string, count: number): s
   return `topic ${topic} ${how} ${counted(count, 'partition')}`
 }
 
-/** The most common subscription. Ties go by topic name. */
+/** The most common subscription. In a tie, the subscription whose topic names sort first is chosen. */
 function commonTopics({ members }: PlanRequest): readonly string[] {
   const counts = new Map<string, number>()
   for (const member of members) {

@@ -4,6 +4,7 @@ import { type KafkaGroup, mismatches, NOBODY } from './group'
 /**
  * Kafka's algorithm for equal subscriptions. Members keep owned partitions up to their quota. The rest is assigned
  * round-robin, first to members below the lower quota, then to members that may have one more.
+ * The lower quota is the number of partitions per member rounded down, and the higher quota is that number rounded up.
  */
 export function assignConstrained(group: KafkaGroup): Int32Array {
   const round = new ConstrainedRound(group)
@@ -21,7 +22,7 @@ class ConstrainedRound {
   /** How many members get the higher quota, and how many have it by now. */
   private readonly highWanted: number
   private highCount = 0
-  /** Members below the lower quota, and those at it that may get one more; both ascending after keep(). */
+  /** Members below the lower quota, and members at that quota that may get one more partition. keep() sorts both lists. */
   private belowQuota: number[] = []
   private atQuota: number[] = []
 
@@ -54,7 +55,10 @@ class ConstrainedRound {
     this.atQuota.sort((a, b) => a - b)
   }
 
-  /** What each member owns and may keep, by partition id and then topic, so that topics are given up evenly (KAFKA-16277). */
+  /**
+   * Lists the partitions that each member owns and may keep. Each list is sorted by partition id and then by topic, so
+   * that a member above its quota gives up partitions evenly across topics (KAFKA-16277).
+   */
   private ownedInKeepingOrder(): number[][] {
     const { group } = this
     const topicOf = topicsByPartition(group)
@@ -71,7 +75,10 @@ class ConstrainedRound {
     return [...this.owners.keys()].filter(p => this.owners[p] === NOBODY)
   }
 
-  /** Gives partitions to members of their racks, those with the fewest such members first; returns what is left over. */
+  /**
+   * Gives each partition to a member in the rack of one of its replicas, starting with the partitions that have the
+   * fewest members in their racks. Returns the partitions that are still unassigned.
+   */
   assignByRack(rest: readonly number[]): number[] {
     const racks = this.group.racks!
     const membersIn = new Map<string, number>()

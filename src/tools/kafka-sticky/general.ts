@@ -87,7 +87,7 @@ class GeneralState {
     return this.subscribersOf(p).size >= 2
   }
 
-  /** Members that have all they can and share no topic with anybody take no part in balancing. */
+  /** Excludes from balancing the members that hold every partition of their topics and share no topic with others. */
   setFixedMembersAside(): void {
     const sharing = new Set(this.holder.filter((_, p) => this.isShared(p)))
     this.active = this.active.filter(m => this.sizes[m]! < this.maxSizes[m]! || sharing.has(m))
@@ -97,7 +97,7 @@ class GeneralState {
   perform(partitions: readonly number[]): boolean {
     let modifiedEver = false
     let modified: boolean
-    // A substituted move may take from another member than the overloaded one, so passes can cycle without progress.
+    // `movements.substitute` may pick a partition of a member other than the overloaded one, so this loop could cycle.
     const seen = new Set<string>()
     do {
       seen.add(this.holder.join())
@@ -147,7 +147,7 @@ class GeneralState {
     return least
   }
 
-  /** Whether no partition is held by a member with at least two more than another that could take it. */
+  /** True if no partition could move to a subscriber that has at least two partitions fewer than the current holder. */
   private isBalanced(): boolean {
     return (this.balanced ??= this.findNoMove())
   }

@@ -14,7 +14,7 @@ interface KafkaMember {
   readonly generation: number
 }
 
-/** A group as Kafka's own assignor sees it, numbered as the planner does. */
+/** A group as Kafka's own assignor sees it, with topics and partitions numbered as in planner/group.ts. */
 export interface KafkaGroup extends Pick<Group, 'topics' | 'start'> {
   readonly members: readonly KafkaMember[]
   /** Member indexes in the iteration order of Java's HashMap. */
@@ -112,7 +112,7 @@ function resolveClaims(members: readonly KafkaMember[], order: readonly number[]
   return { owned, contested }
 }
 
-/** Whether the member would fetch across racks: it is in a rack, and no replica of the partition is. */
+/** Whether the member would fetch across racks: the member has a rack, and partition p has no replica there. */
 export function mismatches({ members, racks }: KafkaGroup, m: number, p: number): boolean {
   const { rack } = members[m]!
   return rack !== '' && racks !== null && !racks[p]!.includes(rack)

@@ -36,15 +36,15 @@ export function fewestMoves(request: PlanRequest, { report }: Plan): number {
 
 /**
  * Reproduces Java's StickyAssignor (3.9 and 4.3) exactly, including its dependence on hash codes and its bugs:
- * - A member can get a partition of a topic it does not subscribe to, if it comes first with an empty subscription or
- *   claimed the partition in an older generation.
+ * - A member can get a partition of a topic it does not subscribe to. This happens if the member has an empty
+ *   subscription and is first in Java's HashMap order, or if it claimed the partition in an older generation.
  * - A tied claim stays contested even if a newer claim follows.
  *
  * Assumes that subscriptions carry a generation, as Java's do since 3.4. For older clients Kafka accepts the last
  * claim.
  *
- * Two cases that throw in Java do not here: claims on nonexistent partitions are dropped, and a previous owner excluded
- * from balancing gets nothing back. Balancing also ends when an assignment repeats.
+ * Java throws in two cases that this code handles: claims on nonexistent partitions are dropped, and a previous owner
+ * excluded from balancing gets nothing back. This code also stops balancing when an assignment repeats.
  */
 function* kafkaSticky(planned: Group, request: PlanRequest): Work<Int32Array> {
   if (planned.members.length === 0) return new Int32Array(0)

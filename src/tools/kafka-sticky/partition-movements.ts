@@ -16,7 +16,7 @@ export class PartitionMovements {
     private readonly topicOf: Int32Array,
   ) {}
 
-  /** The partition to move to `to` in place of `p`. */
+  /** Chooses the partition to move to member `to`: one whose move undoes an earlier opposite move, or else `p` itself. */
   substitute(p: number, holder: number, to: number): number {
     const back = this.byPair.get(this.pairKey(p, to, this.origins.get(p) ?? holder))
     if (!back) return p

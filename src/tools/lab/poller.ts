@@ -19,7 +19,7 @@ export interface PollResponse {
   readonly nextInMs: number
 }
 
-/** The timeout for a snapshot. A rebalancing group gets half of it to settle, and is then shown as it is. */
+/** The timeout for a snapshot. If a rebalance has not ended after half of this time, the group is shown as it is. */
 const SNAPSHOT_TIMEOUT_MS = 4_000
 
 /** Reads a group on demand, at most once per interval, however many pages are polling. */

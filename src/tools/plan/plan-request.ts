@@ -14,7 +14,7 @@ export interface PlanAnswer extends Omit<PlanReport, 'members' | 'partitions' | 
   readonly minimumMoves: number
   /** By member id: the partitions assigned in this round. Every member has an entry. */
   readonly assignment: Record<string, PartitionsByTopic>
-  /** By member id: partitions that it gets once others revoke them (`cooperative-sticky`). No empty entries. */
+  /** By member id: partitions that the member gets once others revoke them (`cooperative-sticky`). No empty entries. */
   readonly withheld: Record<string, PartitionsByTopic>
   /** By member id: partitions that it owned and does not keep. No empty entries. */
   readonly revoked: Record<string, PartitionsByTopic>

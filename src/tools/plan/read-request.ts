@@ -17,7 +17,7 @@ export interface DryRunRequest {
   readonly metadataProblems: readonly MetadataProblem[]
 }
 
-/** More than any real cluster has. The limit keeps a mistyped count from exhausting memory. */
+/** This limit is above the partition count of any real cluster. It keeps a mistyped count from exhausting memory. */
 export const maxPartitions = 10_000_000
 
 /**

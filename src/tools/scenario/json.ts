@@ -109,7 +109,7 @@ function readOwned(value: unknown, topics: readonly Topic[], consumers: readonly
 
 const verbs = ['leave', 'crash', 'delete', 'topics', 'subscribe', 'restart', 'join'] as const
 
-/** Reads the actions that precede one rebalance, in the order of `verbs` or, if the step is a list, in its order. */
+/** Reads the actions that precede one rebalance, in the order of `verbs`. A step given as a list keeps its order. */
 function readStep(value: unknown, field: string): Step {
   if (Array.isArray(value)) return value.flatMap((part, i) => readStep(part, `${field}[${i}]`))
   const fields = readFields(value, field, verbs)

@@ -29,7 +29,7 @@ export type Action =
   /** A crashed consumer rejoins as a new member that owns nothing. */
   | { readonly do: 'restart'; readonly id: string }
   | { readonly do: 'subscribe'; readonly id: string; readonly topics: readonly string[] | null }
-  /** A new topic, or more partitions for one that exists. */
+  /** Creates a topic, or adds partitions to an existing topic. */
   | { readonly do: 'topic'; readonly topic: Topic }
   | { readonly do: 'delete'; readonly topic: string }
 

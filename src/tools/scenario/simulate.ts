@@ -1,4 +1,4 @@
-/** Runs a scenario with several strategies. Each continues from its own last assignment, as a live group would. */
+/** Runs a scenario with several strategies. Each strategy continues from its own last assignment, as a live group would. */
 
 import type { Plan, TopicPartitions } from '../../planner/types'
 import { type PartitionsByTopic, sizeOf } from '../../report/topics'
@@ -55,7 +55,7 @@ export function simulate(scenario: Scenario, strategies: readonly Strategy[]): S
   return { scenario, groups, outcomes: new Map(strategies.map(strategy => [strategy, run(strategy)])) }
 }
 
-/** The initial assignment, which counts no moves. */
+/** Computes the outcome of the scenario's start. The initial assignment does not count as moves. */
 function begin(strategy: Strategy, group: Group, owned: Ownership | undefined): Outcome {
   const nothing = { strategy, before: new Map(), moved: 0, minimum: 0, stopped: 0 }
   if (!owned) {
