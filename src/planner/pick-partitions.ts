@@ -75,7 +75,7 @@ export function restoreFormerOwners(
   for (let r = 0; r + 1 < start.length; r++) {
     const row = partitions.subarray(start[r], start[r + 1])
     if (!row.some(p => former.has(p))) continue
-    /** By member, then by previous owner: assigned partitions that the member never had, which it can swap away. */
+    /** `swappable.get(m).get(o)`: partitions that move from owner `o` to member `m`. `m` never had them, so it can swap them away. */
     const swappable = new Map<number, Map<number, number[]>>()
     const note = (p: number) => {
       const m = plan[p]!
