@@ -126,12 +126,17 @@ export class Membership {
     return Date.now() - this.group.coordinator.lastContact <= this.config.sessionTimeout
   }
 
+  /** False if no broker has responded to any request for a heartbeat interval plus `lateMs`. */
+  get isClusterResponding(): boolean {
+    return now() - this.group.cluster.respondedAt <= this.options.heartbeatIntervalMs + lateMs
+  }
+
   /**
    * Whether handlers may get records. False without a session, or once all brokers have been silent for seconds: the member
    * is probably cut off, and the next owner would repeat its work. While only the coordinator is down, handlers go on.
    */
   get mayConsume(): boolean {
-    return this.hasSession && now() - this.group.cluster.respondedAt <= this.options.heartbeatIntervalMs + lateMs
+    return this.hasSession && this.isClusterResponding
   }
 
   /** Whether no heartbeat was acknowledged for seconds, because a handler blocked the event loop or the coordinator is down. */
