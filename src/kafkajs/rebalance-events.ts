@@ -31,17 +31,17 @@ export class RebalanceEvents {
   }
 
   /**
-   * Whether the member has to give up all its partitions in a rebalance, as stock kafkajs does. Stock delivers uncommitted
-   * records again then, so a listener may discard them. A service that seeks, or has `onPartitionsRevoked`, does not rely on that.
+   * Whether the member has to give up all its partitions in a rebalance, as stock kafkajs does. Stock then delivers uncommitted
+   * records again, so a listener may discard buffered ones. On a partition that is kept, those records would be lost.
    */
   needsEagerRebalance(): boolean {
-    const { commits, seeks } = this.loop
-    if (!this.mayDiscardRecords || !commits.mayBeDeferred || seeks.wereUsed) return false
+    const { commits } = this.loop
+    if (!this.mayDiscardRecords || !commits.mayBeDeferred || !this.loop.mayRelyOnRedelivery) return false
     if (commits.areDeferred)
       this.membership.group.reporter.warnOnce(
         'eager-for-listeners',
         {},
-        'This service commits records after their handler has returned, and has a REBALANCING or GROUP_JOIN listener, which might discard them. So all its partitions pause in a rebalance, and go back to their committed offset. To keep them running, flush in onPartitionsRevoked, and discard nothing in those listeners',
+        'This service leaves records uncommitted when their handler returns, and has a REBALANCING or GROUP_JOIN listener, which might discard them. So all its partitions pause in a rebalance, and go back to their committed offset. To keep them running, flush in onPartitionsRevoked, and discard nothing in those listeners',
       )
     return true
   }
@@ -93,7 +93,7 @@ export class RebalanceEvents {
     return !this.autoCommit && hasListeners && !this.membership.group.reporter.hasCallback('onPartitionsRevoked')
   }
 
-  /** Warns a service that `needsEagerRebalance` does not cover, because it seeks or has never committed. */
+  /** Warns a service that `needsEagerRebalance` does not cover, because it has no committed offset to go back to. */
   private warnOfKeptRecords(): void {
     if (!this.mayDiscardRecords || this.loop.commits.uncommitted().topics.length === 0) return
     this.membership.group.reporter.warnOnce(

@@ -12,13 +12,18 @@ const overdueMs = 1500
 /** Decides what is committed, and when: automatically by the options of `run()`, or because the service asks. */
 export class Commits {
   /**
-   * True once a handler has returned before the service committed its records, in a partition with a committed offset.
+   * Whether the service defers its commits: true once a handler has returned before the service committed its records.
    * Null until a handler has returned, and always null with `autoCommit`.
    */
   areDeferred: boolean | null = null
   private readonly queue: CommitQueue
   /** Partitions whose position has changed since it was last sent. An auto commit covers only these. */
   private readonly dirty = new Set<PartitionState>()
+  /**
+   * Partitions for which the service has committed an offset below their position. As in stock kafkajs, the auto commit after the
+   * next batch of any partition overwrites that offset, but a stop does not: the service may want to rewind the group.
+   */
+  private readonly lowered = new Set<PartitionState>()
   private lastCommitAt = now()
 
   constructor(private readonly run: RunState) {
@@ -32,19 +37,15 @@ export class Commits {
   }
 
   /**
-   * Equals `areDeferred` once that is known. Before, true if no handler runs and some partition may have a committed
-   * offset.
+   * `areDeferred`, or a guess while that is unknown. The guess is true, because records that arrive during a rebalance might be
+   * buffered. It is false while the first handler runs, because an eager rebalance would make the group wait for that handler.
    */
   get mayBeDeferred(): boolean {
-    const { partitions, turns } = this.run
-    const mayHaveCommit = ({ committed, lookup }: PartitionState) => committed >= 0n || lookup === 'committed'
-    return this.areDeferred ?? (turns.size === 0 && [...partitions.values()].some(mayHaveCommit))
+    return this.areDeferred ?? this.run.turns.size === 0
   }
 
   handlerReturned(state: PartitionState): void {
-    if (this.run.service.autoCommit) return
-    const sent = this.sentOffset(state)
-    this.areDeferred ||= state.committed >= 0n && state.stored > sent
+    if (!this.run.service.autoCommit) this.areDeferred ||= state.stored > this.sentOffset(state)
   }
 
   /** A seek or a reset has set the position. Stock kafkajs commits that at once, too. */
@@ -81,7 +82,7 @@ export class Commits {
    */
   autoCommit(isUrgent = false): void {
     if (this.run.service.autoCommit) this.lastCommitAt = now()
-    this.commitResolved([...this.dirty], isUrgent)
+    this.commitResolved([...this.dirty, ...this.lowered], isUrgent)
   }
 
   /**
@@ -97,6 +98,7 @@ export class Commits {
     if (!this.run.service.autoCommit) return
     for (const state of states) {
       this.dirty.delete(state)
+      this.lowered.delete(state)
       if (state.position !== this.sentOffset(state)) this.addPosition(state)
     }
     if (isUrgent || this.queue.isIdle) this.queue.send()
@@ -138,6 +140,7 @@ export class Commits {
   /** Called when the member no longer owns the partition. Its queued commit fails. */
   drop(state: PartitionState): void {
     this.dirty.delete(state)
+    this.lowered.delete(state)
     this.queue.send()
     this.queue.changed.notify()
   }
@@ -176,7 +179,10 @@ export class Commits {
         `A commit for partition ${entry.partition} of ${topic} was left out: this member has released it, so its records may be handled again. To avoid that, let onPartitionsRevoked commit, and wait there for writes that are under way`,
       )
     if (turn) turn.pendingCommits++
-    if (state && offset >= state.position) this.dirty.delete(state)
+    if (state && offset >= state.position) {
+      this.dirty.delete(state)
+      this.lowered.delete(state)
+    } else if (state) this.lowered.add(state)
     const error = await new Promise(resolve => this.queue.add({ topic, name, entry: { ...entry }, state }, resolve))
     if (turn) {
       turn.pendingCommits--

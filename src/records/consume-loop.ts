@@ -133,6 +133,18 @@ export class ConsumeLoop implements PartitionConsumer {
     return this.retries.isFailing
   }
 
+  /**
+   * Whether the service can count on stock kafkajs to deliver its uncommitted records again after a rebalance. Without a
+   * committed offset that needs `fromBeginning`. And a service that seeks but never commits stores its offsets elsewhere.
+   */
+  get mayRelyOnRedelivery(): boolean {
+    const { partitions, service } = this.run
+    return [...partitions.values()].some(
+      ({ committed, lookup, topic }) =>
+        committed >= 0n || lookup === 'committed' || (service.fromBeginning(topic) && !this.seeks.wereUsed),
+    )
+  }
+
   /** When a handler last finished a record; 0 if none has. */
   get handledAt(): number {
     return this.run.handledAt

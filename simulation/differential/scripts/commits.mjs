@@ -92,12 +92,14 @@ export default {
     setTimeout(() => service.sent('JoinGroup').at(-1).link.reset(true), 2500)
   }),
 
-  'a service that may discard its buffer at GROUP_JOIN is warned': {
+  'a service that seeks, has never committed and may discard its buffer is warned': {
     row: 'rebalance',
     cluster: { partitions: 4 },
     async run(sim) {
       const services = await Promise.all([false, true].map(autoCommit => sim.start({ autoCommit }, quick)))
       await sleep(5000)
+      for (const { consumer, assigned } of services) consumer.seek(at(0, assigned[0]))
+      await sleep(1000)
       sim.fill(3)
       await sleep(2000)
       await sim.start({}, quick)
@@ -268,6 +270,42 @@ export default {
       return { ms: await sim.time(consumer.disconnect()) }
     },
     expect: { ms: below(10_000) },
+  },
+
+  'a stop takes no time when the brokers have been down for a while': {
+    async run(sim) {
+      const { consumer } = await sim.start()
+      sim.cluster.kill(sim.cluster.brokers[0])
+      await sleep(15_000)
+      return { ms: await sim.time(consumer.disconnect()) }
+    },
+    expect: { ms: below(100) },
+  },
+
+  'a late manual commit beside autoCommit is overwritten when another partition commits': {
+    cluster: { partitions: 2 },
+    async run(sim) {
+      sim.send(0, 5)
+      const { consumer } = await sim.start()
+      await sleep(1000)
+      await consumer.commitOffsets([at(4)])
+      sim.send(1)
+      await sleep(1000)
+      return { committed: sim.committed }
+    },
+    expect: { committed: [5, 1] },
+  },
+
+  'a stop keeps a lower manual commit': {
+    async run(sim) {
+      sim.send(0, 5)
+      const { consumer } = await sim.start()
+      await sleep(1000)
+      await consumer.commitOffsets([at(1)])
+      await consumer.disconnect()
+      return { committed: sim.committed }
+    },
+    expect: { committed: [1] },
   },
 
   'autoCommitThreshold commits after exactly that many records': {

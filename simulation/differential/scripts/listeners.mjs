@@ -51,13 +51,13 @@ const discardsBufferAt = event => service => {
 }
 
 /**
- * A service buffers records of partitions that have committed offsets, and has not written its buffer yet.
- * `disturb(sim, start)` adds records and members.
+ * A service buffers records, has not written its buffer yet, and discards it at REBALANCING. `disturb(sim, start)` adds records
+ * and members. The partitions have committed offsets, unless `isNewGroup`.
  */
-const discardsEarly = disturb => ({
+const discardsEarly = (disturb, { isNewGroup = false } = {}) => ({
   cluster: { partitions: 4 },
   async run(sim) {
-    for (const id of range(4)) sim.commit(id, 0)
+    if (!isNewGroup) for (const id of range(4)) sim.commit(id, 0)
     const buffers = new Map()
     const start = () => {
       const service = sim.service().on('REBALANCING', () => buffers.set(service, []))
@@ -111,6 +111,22 @@ export default {
   'a sink that discards its buffer during its first batch loses nothing': discardsEarly(async (sim, start) => {
     sim.send(0, 500)
     await start()
+    await sleep(7000)
+    await start()
+  }),
+  'a sink in a new group loses nothing before its first commit': discardsEarly(
+    async (sim, start) => {
+      sim.fill(50)
+      await start()
+      await sleep(7000)
+      await start()
+    },
+    { isNewGroup: true },
+  ),
+  'a sink that has once called seek() loses nothing': discardsEarly(async (sim, start) => {
+    sim.fill(50)
+    const { consumer } = await start()
+    consumer.seek(at(0))
     await sleep(7000)
     await start()
   }),
