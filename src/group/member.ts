@@ -63,13 +63,12 @@ export class Member {
   /** Joins the group. Resolves when the first partitions are assigned, none are to be expected soon, or the member has ended. */
   async start(): Promise<void> {
     const { membership } = this
-    const { group, options, changed } = membership
+    const { group, options } = membership
     group.coordinator.open(options.instanceId())
     membership.enter('joining')
     this.loops = Promise.all([this.joinWhenNeeded(), this.heartbeats.run()])
-    while (membership.isActive && !membership.lastRound) await changed.wait()
-    const deadline = now() + secondRoundMs
-    while (membership.isActive && this.expectsPartitions && now() < deadline) await changed.wait(deadline - now())
+    await this.waitWhile(() => !membership.lastRound)
+    await this.waitWhile(() => this.expectsPartitions, now() + secondRoundMs)
     await group.reporter.callbacksDone()
   }
 
@@ -121,25 +120,22 @@ export class Member {
    * that all handlers use is down, the members' crashes and restarts then share one rebalance, and no partition goes
    * to a member that is about to crash.
    */
-  private async waitWhileFailing(): Promise<void> {
-    const { membership, consumer } = this
-    const { sessionTimeout, rebalanceTimeout } = membership.config
-    const deadline = now() + Math.min(sessionTimeout, rebalanceTimeout) / 2
-    while (membership.isActive && consumer.isFailing() && now() < deadline)
-      await membership.changed.wait(deadline - now())
+  private waitWhileFailing(): Promise<void> {
+    const { sessionTimeout, rebalanceTimeout } = this.membership.config
+    return this.waitWhile(() => this.consumer.isFailing(), now() + Math.min(sessionTimeout, rebalanceTimeout) / 2)
   }
 
   /** Each eager round repeats all uncommitted records, so this waits for further members to join in the same round. */
-  private async waitBetweenEagerRounds(): Promise<void> {
+  private waitBetweenEagerRounds(): Promise<void> {
     const { membership, listener } = this
     const deadline = membership.syncedAt + Math.min(betweenEagerRoundsMs, membership.config.rebalanceTimeout / 3)
-    while (
-      membership.isActive &&
-      membership.group.partitions.held.length > 0 &&
-      listener.needsEagerRebalance() &&
-      now() < deadline
-    )
-      await membership.changed.wait(deadline - now())
+    return this.waitWhile(() => membership.group.partitions.held.length > 0 && listener.needsEagerRebalance(), deadline)
+  }
+
+  /** Waits while `isTrue()`, but not beyond `deadline`, and only as long as the member takes part in rebalances. */
+  private async waitWhile(isTrue: () => boolean, deadline = Number.POSITIVE_INFINITY): Promise<void> {
+    const { membership } = this
+    while (membership.isActive && isTrue() && now() < deadline) await membership.changed.wait(deadline - now())
   }
 
   /** Handles a failed round: backs off and requests another join. Rethrows an error that must not be retried. */

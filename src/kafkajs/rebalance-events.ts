@@ -26,8 +26,9 @@ export class RebalanceEvents {
 
   /** Emits the first GROUP_JOIN of a run, which has no REBALANCING before it. */
   started(): void {
-    this.listed = new Set(this.inUse)
-    this.events.groupJoin(this.membership.lastRound!, this.inUse)
+    const { inUse } = this
+    this.listed = new Set(inUse)
+    this.events.groupJoin(this.membership.lastRound!, inUse)
   }
 
   /**
