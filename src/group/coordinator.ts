@@ -127,15 +127,12 @@ export class Coordinator {
     this.lastContact = Math.max(this.lastContact, sentAt)
   }
 
-  /**
-   * Sends LeaveGroup, and retries it while `mayRetry()` is true. Forgets the member id first, so that a JoinGroup that is sent
-   * meanwhile gets a new id, which the late LeaveGroup cannot remove.
-   */
-  async leaveGroup(mayRetry?: () => boolean): Promise<void> {
+  /** Drops the member id at once: a slow LeaveGroup must not end a membership that begins meanwhile. */
+  async leaveGroup(): Promise<void> {
     const { groupId, memberId } = this
     this.memberId = ''
     try {
-      await this.sendWithRetries(broker => broker.leaveGroup({ groupId, memberId }), mayRetry)
+      await this.sendWithRetries(broker => broker.leaveGroup({ groupId, memberId }))
       // The response to an earlier JoinGroup may have brought the id back.
       if (this.memberId === memberId) this.memberId = ''
     } catch (error) {
@@ -148,16 +145,13 @@ export class Coordinator {
     return (await this.send(broker => broker.describeGroups({ groupIds: [this.groupId] }))).groups[0]
   }
 
-  /** Retries transient failures until `close()` is called or `mayRetry()` is false. */
-  async sendWithRetries<Response>(
-    request: (broker: Broker) => Promise<Response>,
-    mayRetry = () => true,
-  ): Promise<Response> {
+  /** Retries transient failures until `close()`. */
+  async sendWithRetries<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
     for (let failures = 1; ; failures++) {
       try {
         return await this.send(request)
       } catch (error) {
-        if (!isTransient(error) || this.isClosed || !mayRetry()) throw error
+        if (!isTransient(error) || this.isClosed) throw error
         await this.sleep(backoffMs(failures))
       }
     }

@@ -50,10 +50,8 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
   if (membership.lastRound) reporter.left(held.length, remains)
 }
 
-/** Never rejects. If no broker has responded for seconds, LeaveGroup is tried only once, so that it does not delay a stop. */
-export async function sendLeaveGroup(membership: Membership): Promise<void> {
-  const request = membership.group.coordinator.leaveGroup(() => membership.isClusterResponding)
-  await within(request, timeoutMs).catch(() => {})
+export async function sendLeaveGroup({ group }: Membership): Promise<void> {
+  await within(group.coordinator.leaveGroup(), timeoutMs).catch(() => {})
 }
 
 /** Whether the member stays in the group until its session ends (KIP-345, KIP-1092). */

@@ -22,8 +22,6 @@ import { TopicWatch } from './topic-watch'
 const secondRoundMs = 2000
 /** The least time between two rounds, so that slower members get their SyncGroup response before the next round begins. */
 const betweenRoundsMs = 25
-/** The least time between two rounds if `needsEagerRebalance()` is true. It is stock kafkajs' default `heartbeatInterval`. */
-const betweenEagerRoundsMs = 3000
 /** A failed join is logged at this many consecutive failures, and again whenever their number has doubled. */
 const failuresToLog = 4
 
@@ -128,8 +126,9 @@ export class Member {
   /** Each eager round repeats all uncommitted records, so this waits for further members to join in the same round. */
   private waitBetweenEagerRounds(): Promise<void> {
     const { membership, listener } = this
-    const deadline = membership.syncedAt + Math.min(betweenEagerRoundsMs, membership.config.rebalanceTimeout / 3)
-    return this.waitWhile(() => membership.group.partitions.held.length > 0 && listener.needsEagerRebalance(), deadline)
+    const deadline =
+      membership.syncedAt + Math.min(listener.betweenRebalancesMs(), membership.config.rebalanceTimeout / 3)
+    return this.waitWhile(() => membership.group.partitions.held.length > 0, deadline)
   }
 
   /** Waits while `isTrue()`, but not beyond `deadline`, and only as long as the member takes part in rebalances. */

@@ -62,6 +62,8 @@ export interface PartitionConsumer {
 export interface MemberListener {
   /** Whether the application's listeners of kafkajs' events rely on all partitions being revoked in a rebalance. */
   needsEagerRebalance(): boolean
+  /** The least time from one rebalance to the next, in ms. It is 0 unless each rebalance repeats uncommitted records. */
+  betweenRebalancesMs(): number
   /** A JoinGroup is about to be sent. */
   joining(reason: string): void
   /** A round has ended. `assignedTopics` may include topics that this member does not subscribe to. */
@@ -126,17 +128,12 @@ export class Membership {
     return Date.now() - this.group.coordinator.lastContact <= this.config.sessionTimeout
   }
 
-  /** False if no broker has responded to any request for a heartbeat interval plus `lateMs`. */
-  get isClusterResponding(): boolean {
-    return now() - this.group.cluster.respondedAt <= this.options.heartbeatIntervalMs + lateMs
-  }
-
   /**
    * Whether handlers may get records. False without a session, or once all brokers have been silent for seconds: the member
    * is probably cut off, and the next owner would repeat its work. While only the coordinator is down, handlers go on.
    */
   get mayConsume(): boolean {
-    return this.hasSession && this.isClusterResponding
+    return this.hasSession && now() - this.group.cluster.respondedAt <= this.options.heartbeatIntervalMs + lateMs
   }
 
   /** Whether no heartbeat was acknowledged for seconds, because a handler blocked the event loop or the coordinator is down. */

@@ -37,7 +37,8 @@ export class RebalanceEvents {
    */
   needsEagerRebalance(): boolean {
     const { commits } = this.loop
-    if (!this.mayDiscardRecords || !commits.mayBeDeferred || !this.loop.mayRelyOnRedelivery) return false
+    // Until the first handler has returned it is unknown (null) whether the service buffers records, so it is protected too.
+    if (!this.mayDiscardRecords || commits.areDeferred === false || !this.loop.mayRelyOnRedelivery) return false
     if (commits.areDeferred)
       this.membership.group.reporter.warnOnce(
         'eager-for-listeners',

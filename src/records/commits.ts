@@ -19,11 +19,6 @@ export class Commits {
   private readonly queue: CommitQueue
   /** Partitions whose position has changed since it was last sent. An auto commit covers only these. */
   private readonly dirty = new Set<PartitionState>()
-  /**
-   * Partitions for which the service has committed an offset below their position. As in stock kafkajs, the auto commit after the
-   * next batch of any partition overwrites that offset, but a stop does not: the service may want to rewind the group.
-   */
-  private readonly lowered = new Set<PartitionState>()
   private lastCommitAt = now()
 
   constructor(private readonly run: RunState) {
@@ -34,14 +29,6 @@ export class Commits {
   resolve(state: PartitionState, position: bigint): void {
     state.position = position
     this.dirty.add(state)
-  }
-
-  /**
-   * `areDeferred`, or a guess while that is unknown. The guess is true, because records that arrive during a rebalance might be
-   * buffered. It is false while the first handler runs, because an eager rebalance would make the group wait for that handler.
-   */
-  get mayBeDeferred(): boolean {
-    return this.areDeferred ?? this.run.turns.size === 0
   }
 
   handlerReturned(state: PartitionState): void {
@@ -82,7 +69,7 @@ export class Commits {
    */
   autoCommit(isUrgent = false): void {
     if (this.run.service.autoCommit) this.lastCommitAt = now()
-    this.commitResolved([...this.dirty, ...this.lowered], isUrgent)
+    this.commitResolved([...this.dirty], isUrgent)
   }
 
   /**
@@ -98,7 +85,6 @@ export class Commits {
     if (!this.run.service.autoCommit) return
     for (const state of states) {
       this.dirty.delete(state)
-      this.lowered.delete(state)
       if (state.position !== this.sentOffset(state)) this.addPosition(state)
     }
     if (isUrgent || this.queue.isIdle) this.queue.send()
@@ -140,7 +126,6 @@ export class Commits {
   /** Called when the member no longer owns the partition. Its queued commit fails. */
   drop(state: PartitionState): void {
     this.dirty.delete(state)
-    this.lowered.delete(state)
     this.queue.send()
     this.queue.changed.notify()
   }
@@ -179,10 +164,7 @@ export class Commits {
         `A commit for partition ${entry.partition} of ${topic} was left out: this member has released it, so its records may be handled again. To avoid that, let onPartitionsRevoked commit, and wait there for writes that are under way`,
       )
     if (turn) turn.pendingCommits++
-    if (state && offset >= state.position) {
-      this.dirty.delete(state)
-      this.lowered.delete(state)
-    } else if (state) this.lowered.add(state)
+    if (state && offset >= state.position) this.dirty.delete(state)
     const error = await new Promise(resolve => this.queue.add({ topic, name, entry: { ...entry }, state }, resolve))
     if (turn) {
       turn.pendingCommits--

@@ -103,6 +103,7 @@ export class ConsumeLoop implements PartitionConsumer {
       this.run.partitions.set(partition.name, new PartitionState(partition, service))
     }
     this.commits.roundEnded()
+    this.seeks.roundEnded()
     this.retries.forgiveAll()
     for (const event of ['commit-dropped', 'commit-failed']) membership.group.reporter.forget(event)
   }

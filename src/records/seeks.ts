@@ -17,6 +17,10 @@ export class Seeks {
   /** Whether the service has called `seek()` during this run. */
   wereUsed = false
   private readonly pending = new Map<string, bigint>()
+  /** The offset of the last seek that each partition has carried out. */
+  private readonly applied = new WeakMap<PartitionState, bigint>()
+  /** Seeks that a release since the last round has undone, by partition name: see `drop`. */
+  private readonly undone = new Map<string, bigint>()
   /** When each partition was last revoked but still held at a GROUP_JOIN. */
   private readonly revokedAtJoin = new Map<string, number>()
 
@@ -37,9 +41,24 @@ export class Seeks {
     return this.pending.size > 0 && this.pending.has(name)
   }
 
-  /** The partition has gone. Its pending seek must not apply if the partition returns after other members have read on. */
-  drop({ name }: PartitionState): void {
+  /**
+   * Called when the member has released or lost a partition. Its pending seek is dropped, because other members may read on.
+   * A seek to before the committed offset that has delivered no record yet is remembered until the round ends. Otherwise
+   * an eager rebalance, which restarts the partition at its committed offset, would cancel that replay.
+   */
+  drop(state: PartitionState): void {
+    const { name, position, committed } = state
     this.pending.delete(name)
+    if (this.applied.get(state) === position && position < committed) this.undone.set(name, position)
+  }
+
+  /** Repeats the remembered seeks of partitions that this member has got back, unless it lost its membership meanwhile. */
+  roundEnded(): void {
+    const { partitions, membership } = this.run
+    for (const [name, offset] of this.undone)
+      if (partitions.has(name) && !this.pending.has(name) && !membership.lastRound?.afterLoss)
+        this.pending.set(name, offset)
+    this.undone.clear()
   }
 
   update(): void {
@@ -54,6 +73,7 @@ export class Seeks {
       if (offset < 0n) state.lookup = this.lookupFor(state, offset)
       else {
         state.lookup = null
+        this.applied.set(state, offset)
         this.commits.moved(state)
       }
     }

@@ -1,6 +1,6 @@
 // Automatic, manual and transactional commits.
 import { errors } from '../../kafka/protocol.mjs'
-import { at, atLeast, below, forever, outcome, quick, sleep } from '../helpers.mjs'
+import { at, atLeast, atMost, below, forever, outcome, quick, sleep, topic } from '../helpers.mjs'
 
 const commitsWith = argument => ({
   async run(sim) {
@@ -272,40 +272,39 @@ export default {
     expect: { ms: below(10_000) },
   },
 
-  'a stop takes no time when the brokers have been down for a while': {
+  'a member that stops just before an outage ends still leaves the group': {
+    cluster: { partitions: 4 },
     async run(sim) {
-      const { consumer } = await sim.start()
+      const [{ consumer }] = await Promise.all([sim.start(), sim.start()])
+      await sleep(7300)
       sim.cluster.kill(sim.cluster.brokers[0])
-      await sleep(15_000)
-      return { ms: await sim.time(consumer.disconnect()) }
+      setTimeout(() => sim.cluster.start(1), 6000)
+      await sleep(5500)
+      await consumer.disconnect()
+      await sleep(1000)
+      sim.fill(1)
+      return { ms: await sim.until(() => sim.handled.length === 4) }
     },
-    expect: { ms: below(100) },
+    expect: { ms: atMost(1, 1000) },
   },
 
-  'a late manual commit beside autoCommit is overwritten when another partition commits': {
+  'a manual commit that rewinds a paused partition survives auto commits and a stop': {
     cluster: { partitions: 2 },
     async run(sim) {
-      sim.send(0, 5)
-      const { consumer } = await sim.start()
+      sim.send(0, 10)
+      sim.commit(0, 10)
+      const service = sim.service(quick)
+      const { consumer } = await service
+        .on('GROUP_JOIN', () => service.consumer.pause([{ topic, partitions: [0] }]))
+        .start()
       await sleep(1000)
-      await consumer.commitOffsets([at(4)])
+      await consumer.commitOffsets([at(2)])
       sim.send(1)
-      await sleep(1000)
-      return { committed: sim.committed }
-    },
-    expect: { committed: [5, 1] },
-  },
-
-  'a stop keeps a lower manual commit': {
-    async run(sim) {
-      sim.send(0, 5)
-      const { consumer } = await sim.start()
-      await sleep(1000)
-      await consumer.commitOffsets([at(1)])
+      await sleep(2000)
       await consumer.disconnect()
       return { committed: sim.committed }
     },
-    expect: { committed: [1] },
+    expect: { committed: [2, 1] },
   },
 
   'autoCommitThreshold commits after exactly that many records': {

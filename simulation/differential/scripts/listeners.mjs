@@ -1,5 +1,5 @@
 // Listeners of REBALANCING and GROUP_JOIN that rely on when stock kafkajs emits these events.
-import { at, atMost, range, sleep, topic } from '../helpers.mjs'
+import { at, atMost, quick, range, sleep, topic } from '../helpers.mjs'
 
 /** Under traffic, three members join one after another. `setUp(service)` adds listeners and returns the options of `run()`. */
 const rebalances = (setUp, assignor) => ({
@@ -130,12 +130,17 @@ export default {
     await sleep(7000)
     await start()
   }),
-  'a sink whose first records come during a round loses nothing': discardsEarly(async (sim, start) => {
-    const [first] = [await start(), await start()]
-    await sleep(10_000)
-    first.onRequest = api => api === 'JoinGroup' && sim.sent === 0 && sim.fill(1)
-    await start()
-  }),
+  'a sink whose first records come during a round loses nothing': {
+    ...discardsEarly(async (sim, start) => {
+      const [first] = [await start(), await start()]
+      await sleep(10_000)
+      first.onRequest = api => api === 'JoinGroup' && sim.sent === 0 && sim.fill(1)
+      await start()
+    }),
+    // The package's first JoinGroup is its protocol probe, which it sends while it still consumes. So unlike stock it may
+    // handle each of the four records both before and after the rebalance.
+    expect: { lost: 0, duplicates: atMost(1, 4) },
+  },
   'a sink repeats few more records than with stock when pods join in quick succession': discardsEarly(
     async (sim, start) => {
       sim.fill(100)
@@ -145,6 +150,35 @@ export default {
       }
     },
   ),
+
+  'pods that commit manually and have listeners start as fast as with stock': {
+    cluster: { partitions: 6 },
+    async run(sim) {
+      const start = () => sim.time(sim.start({ autoCommit: false }, quick))
+      await start()
+      return { ms: (await start()) + (await start()) }
+    },
+    expect: { ms: atMost(1, 500) },
+  },
+
+  'a seek that replays a paused partition survives an eager rebalance': {
+    async run(sim) {
+      sim.send(0, 100)
+      sim.commit(0, 100)
+      const start = () => sim.start({ autoCommit: false })
+      const services = [await start(), await start()]
+      await sleep(6200)
+      const [owner, other] = services.sort((a, b) => b.assigned.length - a.assigned.length)
+      owner.consumer.pause([{ topic }])
+      owner.consumer.seek(at(20))
+      await other.consumer.disconnect()
+      await sleep(8000)
+      owner.consumer.resume([{ topic }])
+      await sleep(15_000)
+      return { handled: sim.handled.length }
+    },
+    expect: { handled: 80 },
+  },
 
   'a late seek of a GROUP_JOIN listener does not rewind a revoked partition when it comes back': {
     cluster: { partitions: 4 },
