@@ -87,19 +87,16 @@ async function jest(projects, { workers = 2, without } = {}) {
   totals.passed += report.numPassedTests
   totals.failed += report.numFailedTests
   totals.skipped += report.numPendingTests + report.numTodoTests
-  let named = 0
+  const failuresBefore = failures.length
   for (const { name, message, assertionResults } of report.testResults) {
     // A file that does not even load has no tests to count.
-    if (message && assertionResults.length === 0) {
-      named++
-      fail(name, 'cannot be run')
-    }
+    if (message && assertionResults.length === 0) fail(name, 'cannot be run')
     for (const { status, fullName } of assertionResults) {
-      if (status === 'failed') named = failures.push(`${project}: ${fullName}`)
+      if (status === 'failed') failures.push(`${project}: ${fullName}`)
       if (status === 'pending' || status === 'todo') skips.push(`${project}: ${fullName}`)
     }
   }
-  if (status !== 0 && named === 0) fail(project, `exit status ${status}`)
+  if (status !== 0 && failures.length === failuresBefore) fail(project, `exit status ${status}`)
 }
 
 function begin(name) {
