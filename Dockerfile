@@ -1,5 +1,5 @@
-# The programs of examples/orders, with what they need at run time. This only copies files, so run `npm ci && npm run build` first.
-# What may be copied is listed in .dockerignore.
+# An image with the programs of examples/orders and the packages that they need. Nothing is installed or compiled here, so run
+# `npm ci && npm run build` first. .dockerignore lists the files that are copied.
 ARG NODE_IMAGE=node:20-bookworm-slim
 FROM ${NODE_IMAGE}
 WORKDIR /app

@@ -1,4 +1,4 @@
-# A Kafka, its topic, a producer, and consumers that scale: see examples/README.md for a walk through it.
+# Runs a Kafka broker, a producer, and any number of consumers that use this package. examples/README.md has a walkthrough.
 #   npm ci && npm run build && docker compose up -d --build --scale consumer=3
 # Needs Compose v2, or docker-compose 1.29.
 services:
@@ -22,12 +22,13 @@ services:
       KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: "1"
       KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: "1"
       KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
-      # For a demo: no wait for more members before the first rebalance, and a quick return after a kill.
+      # These three settings make the demo react sooner: a new group's first rebalance does not wait for more members, and a
+      # killed broker can register again after 3 s.
       KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: "0"
       KAFKA_BROKER_SESSION_TIMEOUT_MS: "3000"
       KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: "500"
       KAFKA_HEAP_OPTS: -Xms64m -Xmx256m
-      # The default buffer would take half of this heap.
+      # The log cleaner's buffer is 8 MB, because its default of 128 MB would take half of the heap.
       KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: "8388608"
     healthcheck:
       test: ["CMD-SHELL", "bash -c '</dev/tcp/localhost/19092'"]
@@ -37,8 +38,8 @@ services:
 
   topics:
     image: localhost/kafkajs-sticky-assignor-orders
-    # Only this service builds the image. If several did, Compose v2 would see a changed image at the next `up`, and
-    # recreate the consumers.
+    # `topics`, `producer` and `consumer` share one image, and only `topics` builds it. If several services built it, Compose
+    # v2 would see a changed image at the next `up`, and would recreate the consumers.
     build:
       context: .
       args:
@@ -47,7 +48,7 @@ services:
     environment: &environment
       BROKERS: kafka:19092
       PARTITIONS: "12"
-      # cooperative-sticky, sticky, range, roundrobin, or kafkajs for its own round robin
+      # The consumers' assignor: cooperative-sticky, sticky, range, roundrobin, or `kafkajs` for stock kafkajs' round robin.
       ASSIGNOR: ${ASSIGNOR:-cooperative-sticky}
       LOG_LEVEL: ${LOG_LEVEL:-info}
     depends_on:
@@ -67,7 +68,7 @@ services:
     image: localhost/kafkajs-sticky-assignor-orders
     command: examples/orders/consumer.js
     init: true
-    # The time after SIGTERM in which to finish the handlers, commit, and leave the group.
+    # How long a consumer has after SIGTERM to finish its handlers, commit and leave the group, before Docker kills it.
     stop_grace_period: 10s
     environment:
       <<: *environment

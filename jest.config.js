@@ -12,21 +12,22 @@ const common = { testEnvironment: 'node', transform, moduleFileExtensions: ['ts'
 module.exports = {
   testSequencer: '<rootDir>/scripts/lib/longest-first.cjs',
   projects: [
-    // Tests that need no broker and take seconds.
+    // Unit tests, which need no broker and take seconds.
     {
       ...common,
       displayName: 'unit',
       roots: ['<rootDir>/src', '<rootDir>/test', '<rootDir>/testkit', '<rootDir>/lab/model'],
       testMatch: ['**/*.test.ts'],
       testPathIgnorePatterns: ['/test/packaging/'],
-      // Looking up a global is slow in jest's sandbox, and the planner's and fast-check's inner loops use these.
+      // Looking up a global is slow in jest's sandbox. The inner loops of the planner and of fast-check use these globals, so
+      // jest is told to pass them to each module as local variables.
       sandboxInjectedGlobals: ['Array', 'JSON', 'Map', 'Math', 'Number', 'Object', 'Set'],
     },
-    // The tarball as its users get it.
+    // Tests of the tarball that `npm pack` makes, installed into an empty project.
     { ...common, displayName: 'packaging', roots: ['<rootDir>/test/packaging'], testMatch: ['**/*.test.ts'] },
-    // The lab's pages in a real Chromium; skipped if Chromium is missing.
+    // Tests of the `lab` command's web pages in a real Chromium. They are skipped if Chromium is missing.
     { ...common, displayName: 'e2e', roots: ['<rootDir>/lab/e2e'], testMatch: ['**/*.test.ts'] },
-    // A real broker and real consumer processes.
+    // Tests with a real Kafka broker, and with consumers in separate processes.
     {
       ...common,
       displayName: 'integration',

@@ -1,5 +1,6 @@
 'use strict'
-// Liveness and readiness of a consumer over HTTP: /live and /ready. BROKERS=host:port HEALTH_PORT=8080 node examples/health.js
+// Serves a consumer's liveness and readiness probes over HTTP, at /live and /ready.
+// Run it with: BROKERS=host:port HEALTH_PORT=8080 node examples/health.js
 const { createServer } = require('node:http')
 const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')

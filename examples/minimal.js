@@ -1,5 +1,6 @@
 'use strict'
-// The shortest use: one line more than a plain kafkajs consumer. BROKERS=host:port node examples/minimal.js
+// The smallest example: a plain kafkajs consumer with this package's assignor in `partitionAssigners`.
+// Run it with: BROKERS=host:port node examples/minimal.js
 const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
@@ -14,7 +15,7 @@ async function main() {
   })
 }
 
-// Leave the group: the others take over at once instead of after the session timeout.
+// Disconnecting leaves the group, so the other members take the partitions over at once instead of after the session timeout.
 for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => consumer.disconnect())
 
 main().catch(error => {

@@ -25,7 +25,8 @@ async function save(topic, partition, row) {
   await rename(`${file}.new`, file)
 }
 
-// Called with new partitions only, after their previous owner has finished. Fetching starts when this returns.
+// Seeks each newly assigned partition to the offset in the store. The package calls this after the partition's previous owner
+// has finished with it, and fetches the partition only after this function has returned.
 async function onPartitionsAssigned({ partitions }) {
   for (const [topic, ids] of Object.entries(partitions))
     for (const partition of ids) consumer.seek({ topic, partition, offset: (await load(topic, partition)).offset })

@@ -1,5 +1,6 @@
 'use strict'
-// Everything in one pino stream: the lines of the assignor, and kafkajs' own. BROKERS=host:port node examples/pino.js
+// Writes the log lines of this package and those of kafkajs to one pino logger.
+// Run it with: BROKERS=host:port node examples/pino.js
 const { Kafka } = require('kafkajs')
 const pino = require('pino')
 const { createPinoLogCreator, cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')

@@ -1,7 +1,7 @@
 'use strict'
-// Members of one group that read different topics: TOPICS=orders,payments node examples/several-topics.js
-// Each topic is shared among those who read it, whoever leads the group. kafkajs' round robin would give partitions to
-// members that do not read them, and those would be consumed by nobody.
+// Shows a group whose members subscribe to different topics. This package assigns each topic only to its subscribers. Stock
+// kafkajs' round robin would also give partitions to members that do not subscribe, and nobody would read those.
+// Run it with: TOPICS=orders,payments node examples/several-topics.js
 const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 

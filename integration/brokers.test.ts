@@ -1,6 +1,7 @@
 /**
- * Three brokers in three racks: rack-aware assignment (KIP-881), fetching from the nearest replica (KIP-392), and a
- * minute of `npm run chaos`. RANDOM_SEED chooses other faults; FULL=1 makes the chaos last ten minutes.
+ * Tests on a cluster of three brokers in three racks: rack-aware assignment (KIP-881), fetching from the nearest replica
+ * (KIP-392), and one minute of random faults as in `npm run chaos`. The environment variable RANDOM_SEED selects other
+ * faults, and FULL=1 extends the faults to ten minutes.
  */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { clusterOptions } from '../testkit/chaos/cluster'
@@ -34,7 +35,8 @@ const inRack = (rackId: string, topics: string[]) => ({
   assigners: [{ name: 'cooperative-sticky', options: { rackId } }],
 })
 
-// An assignment that ignores racks could happen to pass one of these two cases, but not both.
+// The two cases put the same members into different racks. An assignor that ignores racks could pass one
+// case by luck, but not both.
 test.each([
   ['local', racks],
   ['rotated', [...racks.slice(1), racks[0]!]],
@@ -51,7 +53,8 @@ test.each([
     'abc'[memberRacks.indexOf(racks[node - 1]!)],
   ])
   expect(Object.fromEntries(owners)).toEqual(Object.fromEntries(expected))
-  // kafkajs' admin looks at all topics, and fails while one has a partition without a leader.
+  // Delete the topic, because its partitions have a single replica and would lose their leader when a later test kills a
+  // broker. kafkajs' admin client fails as long as any topic has a partition without a leader.
   await group.deleteTopic(topic)
 })
 
@@ -75,13 +78,13 @@ test('records are read from the nearest replica, before and after a join', async
 })
 
 test('members, links, brokers and topics fail at random: the group breaks no rule, and recovers', async () => {
-  // The first minute of this seed has every kind of member and broker fault, and most kinds of link fault.
+  // Seed 55 is the default because its first minute has every kind of member and broker fault, and most kinds of network fault.
   const seed = Number(process.env.RANDOM_SEED ?? 55)
   const result = await runChaos(kafka, { seed, minutes: process.env.FULL ? 10 : 1, withStock: false, onEvent: say })
   say(`timeline in ${await saveEvidence(kafka, seed, result)}\n${figureTable(result)}`)
   const ours = result.groups[0]!
   expect(problems(ours).slice(0, 10)).toEqual([])
-  // An empty history would also break no rule, so check that the run had records and commits.
+  // A run in which nothing was produced or committed would break no rule either, so check that both have happened.
   expect(ours.history.acknowledged.length).toBeGreaterThan(0)
   expect(ours.history.log.some(({ type }) => type === 'commit')).toBe(true)
 }, 1_800_000)

@@ -9,7 +9,7 @@ import { temporaryDirectory } from '../testkit/watchdog'
 
 const topic = 'bundled'
 
-/** Runs two members and prints the records that they handle. Disconnects them when its input closes. */
+/** The source of the service to bundle. It runs two consumers, prints each handled record, and disconnects when stdin closes. */
 const program = `
   const { Kafka, logLevel } = require('kafkajs')
   const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
@@ -43,7 +43,7 @@ test('a service that is bundled with kafkajs handles each record once, and exits
   await group.producer.stop()
   await until('that all records are handled', () => lines().length >= group.ledger.produced)
   child.stdin!.end()
-  // The package must not keep a process alive whose consumers have disconnected.
+  // The service never calls process.exit() on this path, so it exits only if the package has left no timer or socket open.
   expect(await exited).toBe(0)
   const handled = lines().map(line => `${topic}-${line.slice(2)}`)
   expect(handled.sort()).toEqual([...group.ledger.acked.keys()].sort())

@@ -1,4 +1,4 @@
-/** The image of the project's Dockerfile, run as consumers that are killed, added and stopped. */
+/** Builds the project's Dockerfile, runs consumers as containers of that image, and kills, adds and stops some of them. */
 import { expect, test } from '@jest/globals'
 import { GenericContainer } from 'testcontainers'
 import { movedBetween, type Owners, stableOwners } from '../testkit/broker-view'

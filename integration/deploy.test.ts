@@ -8,7 +8,10 @@ const stock = 'kafkajs-roundrobin'
 const stockProtocol = 'RoundRobinAssigner'
 const ours = 'cooperative-sticky'
 
-/** Replaces the members one by one; returns the group's protocol after each step. */
+/**
+ * Does a rolling deploy: replaces the members one by one (a1 by a2 if `version` is 2, and so on). Returns the name of the
+ * assignment protocol that the group uses after each replacement.
+ */
 async function deploy(group: Group, version: number, assigner: (name: string) => AssignerChoice): Promise<string[]> {
   const protocols: string[] = []
   for (const name of ['a', 'b', 'c']) {
@@ -24,11 +27,13 @@ test('a group changes from stock to cooperative, to static members, and back to 
   await group.add('a1', 'b1', 'c1')
   await group.settled()
   expect(await deploy(group, 2, () => ours)).toEqual([stockProtocol, stockProtocol, ours])
-  // As docs/operations.md says: before a rollback, static members have to leave the group when they stop.
+  // `onStop: 'leave'` makes a static member leave the group when it stops. That is needed before the rollback to
+  // stock kafkajs below, because otherwise each stopped member would stay in the group until its session expires
+  // (see docs/operations.md).
   const staticMember = (groupInstanceId: string) => ({ name: ours, options: { groupInstanceId, onStop: 'leave' } })
   expect(await deploy(group, 3, staticMember)).toEqual([ours, ours, ours])
   expect(await deploy(group, 4, () => stock)).toEqual([stockProtocol, stockProtocol, stockProtocol])
   await group.everyRecordOnce()
-  // A crash after which kafkajs restarts the consumer is allowed.
+  // No consumer may have crashed for good (`dead`). A crash after which kafkajs restarts the consumer is allowed.
   expect([...group.members.values()].filter(({ dead }) => dead)).toEqual([])
 })

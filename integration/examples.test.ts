@@ -1,4 +1,4 @@
-/** The programs of `examples/`, as a reader would run them. */
+/** Runs the programs of `examples/` against a real broker, and checks what they print. */
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

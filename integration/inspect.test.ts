@@ -65,7 +65,8 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
   expectPredicted(group, leaving, joined, left)
 
   const growing = (await inspect(group, '--partitions', `${orders}=15`)).whatIf!
-  // Drain the traffic, so that it does not count as lag below.
+  // Stop the producer and wait until all records are handled, so that `expectLag` below counts only the
+  // records that it produces.
   await group.nothingLost()
   await group.grow(orders, 15)
   expectPredicted(group, growing, left, await group.settled())
@@ -93,7 +94,10 @@ const sorted = (assignment: Record<string, number[]>) =>
 
 const withoutPlanMs = ({ answer: { planMs, ...answer }, ...rest }: WhatIf) => ({ answer, ...rest })
 
-/** Checks the prediction of `inspect`. Members are matched by id, except the new one, whose id `inspect` could not know. */
+/**
+ * Checks that the group has changed from `before` to `after` exactly as `inspect` had predicted. A predicted member with an
+ * unknown member id stands for the member `newcomer`, which had no id yet when the prediction was made.
+ */
 function expectPredicted(group: Group, { members, answer }: WhatIf, before: Settled, after: Settled): void {
   for (const predicted of members) {
     const member = group.running.find(({ memberId }) => memberId === predicted.memberId) ?? group.member('newcomer')
@@ -118,7 +122,7 @@ test('an unreachable broker or unknown group gives one error line and exit statu
   expect(await inspected('127.0.0.1:1')).toEqual(
     failed(/^inspect: broker 127\.0\.0\.1:1 cannot be reached: connection refused\n$/),
   )
-  // An unreachable bootstrap broker does no harm if another one responds.
+  // The first bootstrap broker is unreachable, so `inspect` has to use the second, and gets as far as looking for the group.
   expect(await inspected(`127.0.0.1:1,${sharedKafka.brokers}`)).toEqual(
     failed(/^inspect: no group "nobody\\u001b\[31m"; the cluster shows .*\n$/),
   )

@@ -1,4 +1,4 @@
-/** Groups of this package's consumers and Kafka's Java consumers, with either kind as the leader. */
+/** Tests groups that mix this package's consumers with Kafka's Java consumers. Both kinds of consumer take a turn as the leader. */
 import { beforeAll, describe, expect, test } from '@jest/globals'
 import { planRequest } from '../src/planner-entry'
 import type { Group } from '../testkit/group'
@@ -24,7 +24,7 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
   beforeAll(javaMember)
 
   test.each<[string, Kind, Kind]>([
-    // Unit tests cover the eager protocol with bytes recorded from Java (test/cases).
+    // The cases of the eager `sticky` strategy run only with FULL=1, because unit tests cover it with bytes recorded from Java.
     ...(process.env.FULL ? eager : []),
     ['cooperative-sticky', 'ours', 'java'],
     ['cooperative-sticky', 'java', 'ours'],
@@ -64,7 +64,7 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     },
   )
 
-  test('in a group with another protocol, ours logs one line and joins as soon as it can', async () => {
+  test('a member whose protocol the group refuses logs one line, and joins once it can', async () => {
     const group = await startGroup({ topics: { foreign: 4 }, assigners: ['range'] })
     const foreign = await add(group, 'java', 'java')
     await group.settled()
@@ -77,7 +77,7 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     await group.everyRecordOnce()
   })
 
-  test('a group that the broker assigns (KIP-848): ours gives up what a Java member gets, and takes it back', async () => {
+  test('in a KIP-848 group, our member revokes the partitions that a Java member gets, and regains them', async () => {
     const observe = ['onPartitionsRevoked', 'onPartitionsLost']
     const assigners = [{ name: 'cooperative-sticky', observe }]
     const group = await startGroup({ topics: { 'kip-848': 6 }, assigners })
@@ -86,8 +86,9 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     const newcomer = await add(group, 'java', 'java', { properties: { 'group.protocol': 'consumer' } })
     await group.balanced()
     expect(ours.leader).toBeFalsy()
-    // Half of the six partitions are revoked. More would mean that the broker had counted our protocol probe
-    // (src/group/protocol-probe.ts) as a third member.
+    // Our member must have revoked exactly three of the six partitions. It also sends an extra JoinGroup request to find out
+    // the group's protocols (src/group/protocol-probe.ts). Had the broker counted that request as a third member, more than
+    // three partitions would have been revoked.
     const taken = ours.callbacks.flatMap(({ callback, partitions }) => partitionKeys(partitions).map(() => callback))
     expect(taken).toEqual(Array(3).fill('onPartitionsRevoked'))
     expect(await runCommand(['inspect', ...groupFlags(group)])).toMatchObject({
@@ -95,7 +96,8 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
       stderr: expect.stringContaining('KIP-848'),
     })
     await newcomer.kill()
-    // Once no member uses the KIP-848 protocol, the broker turns the group back into a classic one, which a member leads.
+    // The killed Java member was the only one on the KIP-848 protocol, where the broker assigns partitions. Without it the
+    // broker returns the group to the classic protocol, so our member has to become the leader.
     expect((await group.settled()).leader.name).toBe('ours')
     await group.everyRecordOnce()
   })

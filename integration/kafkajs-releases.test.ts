@@ -4,7 +4,10 @@ import { root } from '../testkit/root'
 import { sharedAdmin, sharedKafka } from '../testkit/shared-kafka'
 import { createTopics } from '../testkit/topics'
 
-/** Handles two partitions concurrently, then pauses, seeks and commits. Prints what happened. */
+/**
+ * The source of a program that uses this package with the kafkajs release installed at `path`. It handles two partitions
+ * concurrently, pauses, seeks and commits, and prints what it has observed as JSON.
+ */
 const program = `
   const [path, brokers, topic, missingMethod] = JSON.parse(process.argv[1])
   const { Kafka, CompressionTypes, logLevel } = require(path)
@@ -17,7 +20,8 @@ const program = `
     const [admin, producer] = [kafka.admin(), kafka.producer({ allowAutoTopicCreation: false })]
     await admin.connect()
     await producer.connect()
-    // One partition a request: a retry for one that is not ready yet would write to the other again.
+    // Each Produce request writes one partition. If one request wrote both, a retry for one would write
+    // the other's records twice.
     for (const partitions of [[0, 0, 0], [1]])
       await producer.send({ topic, messages: partitions.map(partition => ({ partition, value: 'x' })), compression: CompressionTypes.GZIP })
 
@@ -64,11 +68,11 @@ const expected = { failed: [], warnings: [], handled: [['0', '2'], ['0']], pause
 
 const versions = ['2.2.0', ...(process.env.FULL ? ['2.2.1', '2.2.2', '2.2.3'] : []), '2.2.4']
 
-test.each(versions)('kafkajs %s is as assumed', async version => {
+test.each(versions)('kafkajs %s has the internals that the package relies on', async version => {
   expect(await consumeWith(version)).toEqual(expected)
 })
 
-test('a kafkajs that lacks a method runs by itself, and one warning names the method', async () => {
+test('if kafkajs lacks an internal method, its own consume loop runs, and one warning names the method', async () => {
   expect(await consumeWith('2.2.4', 'commitOffsets')).toEqual({
     ...expected,
     warnings: ['eager-instead runner.commitOffsets'],

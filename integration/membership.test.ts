@@ -1,4 +1,4 @@
-/** Members join, are killed, freeze for longer than their session timeout, and shut down. */
+/** Checks how many partitions move when members join, are killed, freeze for longer than their session timeout, and shut down. */
 import { expect, test } from '@jest/globals'
 import { startGroup } from '../testkit/shared-kafka'
 

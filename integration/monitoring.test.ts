@@ -1,5 +1,6 @@
 /**
- * A real Prometheus scrapes a live group. Its metrics must match the log lines, and the dashboard's queries must work.
+ * A real Prometheus scrapes a live consumer group. The scraped metrics must match the consumers' log lines, and every query
+ * of the example Grafana dashboard must return data.
  */
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -35,11 +36,14 @@ async function addConsumer(name: string, groupSize: number) {
   return { name, address: `127.0.0.1:${port}`, lines }
 }
 
-/** Scrapes the targets (host:port) every second. Returns a function that gives the first value of a query. */
+/**
+ * Starts a Prometheus that scrapes the targets (host:port) every second. Returns a function that runs a PromQL query and
+ * resolves to the first value of the result.
+ */
 async function startPrometheus(targets: string[]) {
   const cwd = temporaryDirectory('prometheus')
   const job = { job_name: 'consumers', scrape_interval: '1s', static_configs: [{ targets }] }
-  // JSON is valid YAML.
+  // Prometheus expects YAML. The configuration can be written with JSON.stringify, because JSON is valid YAML.
   writeFileSync(join(cwd, 'config.yml'), JSON.stringify({ scrape_configs: [job] }))
   const address = `127.0.0.1:${await freePort()}`
   const flags = ['--config.file=config.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`]
@@ -56,7 +60,8 @@ function metricsFromLog(lines: readonly LogRecord[]): Record<string, number> {
   const assignments = lines.filter(({ event }) => event === 'assignment')
   const sum = (records: readonly LogRecord[], field: string) =>
     records.reduce((total, record) => total + Number(record[field] ?? 0), 0)
-  // The metrics count a group's first assignment as moves, and the log does not.
+  // The metrics count the partitions of a group's first assignment as moved, while the log line says `moved: 0, kept: 0`. So
+  // `first` counts those partitions, to be added to the moves in the log.
   const first = sum(
     rebalances.filter(({ moved, kept }) => moved === 0 && kept === 0),
     'partitions',
@@ -102,7 +107,7 @@ testWithPrometheus('metrics match the log, and every dashboard query has data (n
 })
 
 testWithPrometheus('the alerts fire as expected, and the configuration is valid (needs Prometheus)', async () => {
-  // promtool exits with a non-zero status if a check fails.
+  // No assertion is needed: promtool exits with a non-zero status if a check fails, and `run` then rejects.
   await run(`${bin}/promtool`, ['test', 'rules', 'test/cases/alerts.yml'], { cwd: root })
   await run(`${bin}/promtool`, ['check', 'config', 'examples/monitoring/prometheus/prometheus.yml'], { cwd: root })
 })

@@ -1,4 +1,7 @@
-/** OpenTelemetry's instrumentation wraps `kafka.consumer`, `run` and the handlers. It must work beside our own hook. */
+/**
+ * OpenTelemetry's kafkajs instrumentation wraps `kafka.consumer`, `run` and the handlers, and this package replaces the
+ * consume loop that calls those handlers. These tests check that the records are still traced.
+ */
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { SpanStatusCode } from '@opentelemetry/api'
@@ -25,7 +28,7 @@ test.each(['eachMessage', 'eachBatch'] as const)(
     await group.everyRecordOnce()
 
     for (const { name, logs, events } of [a, b]) {
-      // Stock kafkajs logs this warning at each rebalance too.
+      // No warning or error may be logged, except "The group is rebalancing", which stock kafkajs logs at each rebalance too.
       const unusual = logs.filter(({ message }) => message !== 'The group is rebalancing, re-joining')
       expect(unusual.filter(({ level }) => level === 'WARN' || level === 'ERROR')).toEqual([])
       const spans = () => events.map(({ payload }) => payload).filter(span => span.name === `process ${topic}`)
@@ -35,11 +38,12 @@ test.each(['eachMessage', 'eachBatch'] as const)(
         handledBy(name).every(key => tracedRecords().includes(key)),
       )
       if (mode === 'eachMessage') expect(tracedRecords().sort()).toEqual(handledBy(name).sort())
-      // As in stock kafkajs, the heartbeat() of an eachBatch rejects if a rebalance takes its partition just then.
+      // No span may have failed, with one exception: as in stock kafkajs, `heartbeat()` inside `eachBatch` rejects if a
+      // rebalance revokes the batch's partition at that moment.
       const isInterrupted = (error: unknown) => mode === 'eachBatch' && /The group is rebalancing/.test(String(error))
       const failed = events.filter(({ payload }) => payload.status === SpanStatusCode.ERROR)
       expect(failed.filter(({ payload }) => !isInterrupted(payload.error))).toEqual([])
-      // The instrumentation reads the cluster id from kafkajs' internals.
+      // The instrumentation reads the cluster id from kafkajs' internals, so this checks that the package leaves those intact.
       expect(spans()[0]!['messaging.kafka.cluster.id']).toEqual(expect.any(String))
     }
   },

@@ -1,18 +1,18 @@
-/** Members and `inspect` against a broker that requires TLS, SASL, ACLs and frequent reauthentication. */
+/** Tests consumers and the `inspect` command against a broker that requires TLS, SASL, ACLs and frequent reauthentication. */
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import type { Report } from '../src/tools/inspect/report'
 import { Group } from '../testkit/group'
 import { groupFlags, runCommand } from '../testkit/inspect'
 import type { RunningKafka } from '../testkit/kafka'
-import { keytoolMissing, lifetimeMs, passwords, startSecuredKafka } from '../testkit/secured'
+import { keytoolMissing, passwords, saslSessionMs, startSecuredKafka } from '../testkit/secured'
 import { until } from '../testkit/wait'
 
 type User = keyof typeof passwords
 
 const properties = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-  // The controller's listener does not authenticate, so its clients are ANONYMOUS.
+  // The broker connects to the controller without authenticating, as the user ANONYMOUS, so that user needs all permissions.
   'super.users': 'User:admin;User:ANONYMOUS',
 }
 
@@ -38,7 +38,7 @@ secured(`TLS, SASL and ACLs${keytoolMissing ? ' (no keytool to make a certificat
     await kafka?.remove()
   })
 
-  /** Creates the ACLs and waits until the broker knows them. */
+  /** Creates ACLs that allow `user` to DESCRIBE the resources, and waits until the broker has applied them. */
   async function allowToDescribe(user: User, ...resources: ['GROUP' | 'TOPIC', string][]): Promise<void> {
     const acl = resources.map(([type, resourceName]) => ({
       resourceType: AclResourceTypes[type],
@@ -54,7 +54,7 @@ secured(`TLS, SASL and ACLs${keytoolMissing ? ' (no keytool to make a certificat
     await until('that the ACLs are known', async () => (await admin.describeAcls(acl[0]!)).resources.length > 0)
   }
 
-  /** Passes the credentials in environment variables. */
+  /** Runs `inspect` with the credentials of `user` in environment variables. `changes` overrides some of those variables. */
   const inspectAs = (user: User, changes: NodeJS.ProcessEnv = {}, ...flags: string[]) =>
     runCommand(['inspect', ...groupFlags(group), ...flags], {
       KAFKA_SSL_CA: kafka.ca,
@@ -117,7 +117,7 @@ secured(`TLS, SASL and ACLs${keytoolMissing ? ' (no keytool to make a certificat
   test('a member stays in its generation while its connections authenticate again', async () => {
     const a = group.member('a')
     const { at } = a.joins.at(-1)!
-    await until('a heartbeat after the SASL session has expired', () => a.events.at(-1)!.at > at + lifetimeMs + 4000)
+    await until('a heartbeat after the SASL session has expired', () => a.events.at(-1)!.at > at + saslSessionMs + 4000)
     const generations = a.events.filter(beat => beat.at > at).map(({ payload }) => payload.groupGenerationId)
     expect(new Set(generations).size).toBe(1)
     const [b] = await group.add('b')

@@ -1,4 +1,4 @@
-/** Static membership (KIP-345), where it depends on the real broker or on the Java client. */
+/** Tests the parts of static membership (KIP-345) that need a real broker or the Java client. simulation/ tests the rest. */
 import { expect, test } from '@jest/globals'
 import { groupFlags, runCommand } from '../testkit/inspect'
 import { javaMember, javaMissing } from '../testkit/java-member'
@@ -7,7 +7,7 @@ import { until } from '../testkit/wait'
 
 const withInstanceId = (groupInstanceId: string) => ({
   assigners: [{ name: 'cooperative-sticky', options: { groupInstanceId } }],
-  // The session of a stopped member must not expire while a test starts the next process.
+  // The session timeout is five minutes, so that a stopped member's session cannot expire while a test starts its replacement.
   consumer: { sessionTimeout: 300_000 },
 })
 
@@ -40,7 +40,7 @@ test('the command leave removes a stopped member, and fails for an unknown insta
 })
 
 const withJava = javaMissing ? test.skip : test
-withJava('a restart is not noticed by a static member of the Java client', async () => {
+withJava('our static member restarts without making a Java member rejoin', async () => {
   const group = await startGroup({ topics: { beside: 6 } })
   const ours = await group.addWith('ours', withInstanceId('pod-0'))
   const java = await group.addWith('java', { properties: { 'group.instance.id': 'pod-1' } }, await javaMember())
@@ -49,7 +49,7 @@ withJava('a restart is not noticed by a static member of the Java client', async
   const had = ours.assignment
   await ours.kill()
   const again = await group.addWith('again', withInstanceId('pod-0'))
-  await until('that it has its partitions', () => again.joins.at(-1))
+  await until('that the restarted member has its partitions', () => again.joins.at(-1))
   expect(again.assignment).toEqual(had)
   expect(java.joins).toHaveLength(joins)
 })

@@ -1,4 +1,4 @@
-/** Topics that grow, are deleted, or contain aborted transactions. */
+/** Tests groups whose topics gain partitions, are deleted, or contain aborted transactions. */
 import { expect, test } from '@jest/globals'
 import { transactions } from '../scripts/versions/scenarios'
 import { startGroup } from '../testkit/shared-kafka'
@@ -18,7 +18,7 @@ test.each(['sticky', 'cooperative-sticky'])('%s: one topic grows, the other is d
   await group.deleteTopic(deleted)
   const isGone = () => members.every(({ assignment }) => !assignment[deleted]?.length)
   await until('that nobody is assigned the topic', isGone, { explain: () => group.describe() })
-  // kafkajs' subscribe() itself refuses a topic that does not exist, so a new member has to leave it out.
+  // The new member subscribes only to the remaining topic, because kafkajs' subscribe() rejects a topic that does not exist.
   await group.addWith('c', { topics: [grows] })
   const { owners } = await group.settled()
   const shares = group.running.map(({ name }) => [...owners.values()].filter(owner => owner === name).length)

@@ -1,5 +1,6 @@
 'use strict'
-// Preloaded into the members of opentelemetry.test.ts. Instruments kafkajs, and reports each finished span as an event.
+// opentelemetry.test.ts loads this file into its consumer processes with `node --require`. The file turns on OpenTelemetry's
+// kafkajs instrumentation, and sends each finished span to the test, which finds it in `Member.events`.
 const { KafkaJsInstrumentation } = require('@opentelemetry/instrumentation-kafkajs')
 const { NodeTracerProvider } = require('@opentelemetry/sdk-trace-node')
 const { report } = require('../testkit/member-process.cjs')

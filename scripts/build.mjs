@@ -6,11 +6,11 @@ import { root, run } from './lib/run.mjs'
 
 const dist = join(root, 'dist')
 
-// Start empty, so that the output of a deleted source file is never packed.
+// Delete dist first, so that the compiled output of a source file that no longer exists is never published.
 rmSync(dist, { recursive: true, force: true })
 const status = await run(process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'])
 if (status !== 0) {
-  // `ensureBuild` would take a partial output for a finished build.
+  // Delete what the failed compilation has written. Otherwise `ensureBuild` (lib/run.mjs) would take dist for up to date.
   rmSync(dist, { recursive: true, force: true })
   process.exit(status)
 }

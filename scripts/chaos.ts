@@ -1,4 +1,4 @@
-/** npm run chaos: see docs/faults.md. */
+/** `npm run chaos`: makes members, network links and brokers fail at random, and checks the groups. See docs/faults.md. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ import { startSecuredKafka } from '../testkit/secured'
 const kinds = [...Object.keys(faults), 'long-freeze']
 const usage = `usage: npm run chaos -- [--minutes 20] [--seed 1] [--rate 40] [--secure] [--only ${kinds.join('|')}] [--write]`
 
-/** @returns the exit status: 1 if the group with this package has broken a rule. */
+/** @returns the exit status: 1 if the group that uses this package has broken a rule of docs/faults.md, 2 for wrong arguments. */
 export async function main(args: string[]): Promise<number> {
   const { values } = parseArgs({
     args,
@@ -46,7 +46,8 @@ export async function main(args: string[]): Promise<number> {
   ]
   const runName = flags.filter(Boolean).join(' ')
   console.log(`npm run chaos -- ${runName}`)
-  // A restarted broker must soon lead its partitions again, or most faults would hit brokers that lead nothing.
+  // Make Kafka give a restarted broker the leadership of its partitions back within 5 s instead of 5 minutes. Otherwise most
+  // faults would hit brokers that lead no partition, and would not affect the consumers.
   const properties = { ...clusterOptions.properties, 'leader.imbalance.check.interval.seconds': '5' }
   const kafka = await (values.secure ? startSecuredKafka : startKafka)({ ...clusterOptions, properties })
   try {
@@ -61,12 +62,12 @@ export async function main(args: string[]): Promise<number> {
     return found.length > 0 ? 1 : 0
   } finally {
     await kafka.remove()
-    // A kafkajs client whose connections were broken can leave a timer behind, which would keep this process alive.
+    // A kafkajs client whose connections were broken can leave a timer behind that keeps this process alive, so force the exit.
     setTimeout(() => process.exit(), 1000).unref()
   }
 }
 
-/** Adds a row to each table of docs/faults.md, in place of an earlier row of the same run. */
+/** Adds this run's figures as a row to each table of docs/faults.md. An earlier row with the same flags (`runName`) is replaced. */
 function writeRun(runName: string, setting: string, result: ChaosResult): void {
   const file = join(root, 'docs/faults.md')
   const [text, ...oldTables] = readFileSync(file, 'utf8').split(/^(?=### )/m)

@@ -1,6 +1,7 @@
 // Feeds random and damaged bytes to every decoder of the built package:
 //   node scripts/fuzz-protocol.mjs [--count=1000000] [--seed=N]
-// Fails if a decoder throws or needs more than 64 MB of heap. src/protocol/random-bytes.test.ts checks the results.
+// Fails if a decoder throws or needs more than 64 MB of heap. What the decoders return is not checked here, but in
+// src/protocol/random-bytes.test.ts.
 
 import { parseArgs } from 'node:util'
 import { isMainThread, Worker } from 'node:worker_threads'
@@ -14,13 +15,15 @@ const { int, chance, pick } = createRandom(Number(options.seed))
 
 if (isMainThread) {
   console.log(`seed ${options.seed}, ${options.count} inputs for each decoder`)
-  // V8 ends the worker if it exceeds these limits, also by a single large allocation.
+  // The fuzzing runs in a worker thread with a heap of 64 MB. If a decoder allocates more, V8 ends the
+  // worker and the run fails.
   const resourceLimits = { maxYoungGenerationSizeMb: 24, maxOldGenerationSizeMb: 40 }
   new Worker(new URL(import.meta.url), { resourceLimits, argv: [`--count=${options.count}`, `--seed=${options.seed}`] })
 } else fuzz(validSamples())
 
 function fuzz(samples) {
-  // Retain as much as the leader of a large group does: the decoded members of one round, and their name table.
+  // Keep the results of 1,000 inputs and their shared `NameTable` (a cache of topic names) in memory at a time, as the leader
+  // of a group of 1,000 members would. The heap limit then also catches decoded results that are too large.
   let round
   for (let i = 0; i < Number(options.count); i++) {
     if (i % 1000 === 0) round = { names: new protocol.NameTable(), members: [] }
@@ -46,7 +49,10 @@ function decodeInEveryWay(bytes, names) {
   ]
 }
 
-/** Up to 256 bytes; small numbers are frequent, so that counts and lengths are often plausible. */
+/**
+ * Returns up to 256 random bytes. Half of the inputs consist mostly of the values 0 to 2, so that their count and length
+ * fields are often plausible and a decoder gets past the first field.
+ */
 function randomBytes() {
   const prefersSmall = chance(0.5)
   return new Uint8Array(int(0, 256)).map(() => (prefersSmall && chance(0.75) ? int(0, 2) : int(0, 255)))
@@ -70,7 +76,8 @@ function validSamples() {
   const subscriptions = [null, new Uint8Array(0), cooperative, sticky].flatMap(userData => {
     const ownedPartitions = userData === sticky ? [] : partitions
     const bytes = protocol.encodeSubscription({ ...fields, userData, ownedPartitions })
-    // Later versions only append fields, so the same bytes are valid under an earlier version number.
+    // Make a sample of each subscription version by overwriting the version number in byte 1. The samples stay valid, because
+    // later versions only append fields.
     return [0, 1, 2, 3].map(version => bytes.with(1, version))
   })
   const stickyOfKafkaPython = Uint8Array.from([0, 1, ...sticky])

@@ -1,5 +1,6 @@
-// node scripts/main.mjs PROGRAM.ts …: installs what is missing, builds, and calls the program's `main(argv)`, which
-// returns the exit status. No SIGINT handler is needed: the test kit's watchdog removes whatever the program started.
+// `node scripts/main.mjs PROGRAM.ts ARGS…` installs missing npm packages, builds the package, and calls the program's
+// exported `main(args)`, which returns the exit status. No SIGINT handler is needed, because testkit/watchdog.ts removes the
+// brokers and processes that the program has started.
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { ensureBuild, ensurePackages, root } from './lib/run.mjs'
@@ -8,7 +9,8 @@ const [program, ...args] = process.argv.slice(2)
 await ensurePackages()
 await ensureBuild()
 
-// Node 20 cannot run TypeScript, so the program is bundled. esbuild is imported here, after the packages are installed.
+// Node 20 cannot run TypeScript, so esbuild compiles the program into one JavaScript file. esbuild is imported dynamically,
+// because on a fresh clone it is installed only by `ensurePackages()` above.
 const { build } = await import('esbuild')
 const outfile = join(root, '.cache/scripts', `${program.replaceAll('/', '-')}.cjs`)
 await build({

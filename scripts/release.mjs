@@ -1,6 +1,6 @@
-// `node scripts/release.mjs https://HOST/OWNER/NAME` writes the repository URL into package.json and makes the README's
-// links absolute, so that they work on npm. Without a URL it checks that this was done; npm runs that before
-// publishing.
+// `node scripts/release.mjs https://HOST/OWNER/NAME` writes the repository URL into package.json and makes the README's links
+// absolute, so that they work on npmjs.com. Without a URL, the script only checks that both files were prepared in this way.
+// `npm publish` runs that check first (`prepublishOnly`).
 import { readFileSync, writeFileSync } from 'node:fs'
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'))
@@ -8,7 +8,7 @@ const readme = readFileSync('README.md', 'utf8')
 /** Matches the links and images, in Markdown or HTML, that point to a file of the project. */
 const relative = /(!?\[[^\]]*\]\(|(?:src|srcset|href)=")(?![a-z]+:|#)([^)"]+)/g
 
-/** The README's paragraph that the first release removes. */
+/** Matches the README's paragraph "Not released yet", which must not appear in a published package. */
 const unreleased = /^Not released yet.*\n\n/m
 
 const [address] = process.argv.slice(2)

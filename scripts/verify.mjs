@@ -1,5 +1,5 @@
-// npm run verify: sets up what the tests need and runs them. `--full` adds the long tests that CONTRIBUTING.md lists.
-// In the final counts, a step that is not a jest run is one test.
+// `npm run verify` sets up what the tests need and runs them. `--full` adds the long tests that CONTRIBUTING.md lists. In the
+// totals that are printed at the end, each step that does not use jest (such as the lint) counts as one test.
 import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ensurePackages, root, run, seconds } from './lib/run.mjs'
@@ -10,7 +10,7 @@ const results = join(root, 'build/verify')
 const totals = { passed: 0, failed: 0, skipped: 0 }
 const failures = []
 const skips = []
-/** Name and duration of each step. */
+/** One `[name, duration in ms]` pair for each finished step, for the summary at the end. */
 const times = []
 
 const [major] = process.versions.node.split('.')
@@ -21,7 +21,7 @@ if (Number(major) < 20) {
 if (process.argv.includes('--full')) process.env.FULL = '1'
 console.log(`verify on node ${process.versions.node}, ${process.platform} ${process.arch}`)
 await timed('packages', ensurePackages)
-// Download in the background while the steps that need no browser or Kafka run.
+// setUp() downloads a browser and Kafka. It is not awaited yet, so that the steps that need neither can run meanwhile.
 const ready = setUp()
 rmSync(results, { recursive: true, force: true })
 mkdirSync(results, { recursive: true })
@@ -29,7 +29,7 @@ mkdirSync(results, { recursive: true })
 await step('build', ['scripts/build.mjs'], { essential: true })
 await step('page', ['lab/build.mjs'], { essential: true })
 await step('lint', ['node_modules/@biomejs/biome/bin/biome', 'check'])
-// These checks are single-threaded, so run them in parallel.
+// Each of these three checks uses only one core, so they run in parallel.
 await Promise.all([
   step('types', ['node_modules/typescript/bin/tsc', '--noEmit'], { buffered: true }),
   step('types of the page', ['node_modules/typescript/bin/tsc', '-p', 'lab'], { buffered: true }),
@@ -39,15 +39,17 @@ await Promise.all([
 await jest(['packaging', 'unit'])
 await step('fuzz', ['scripts/fuzz-protocol.mjs', `--count=${process.env.FULL ? 1_000_000 : 50_000}`])
 await step('simulated brokers', ['--test', 'simulation/kafka/group.test.mjs', 'simulation/kafka/log.test.mjs'])
-// The simulation runs on a virtual clock, so it can use the time in which the tests below wait for browser and brokers.
+// The simulation runs in the background at low CPU priority, while the tests below mostly wait for a browser or brokers.
+// Being slowed down cannot change its results, because it runs on a virtual clock.
 const background = { buffered: true, whenIdle: true }
 const simulated = step('simulation', ['simulation/simulate.mjs', '--suite'], background).then(() =>
   step('mutation test', ['simulation/mutation-test.mjs'], background),
 )
 await timed('waiting for browser and Kafka', () => ready)
-// The unit tests already cover every preset of the lab page, so only `--full` opens each preset in the browser.
+// presets.test.ts opens every predefined scenario of the lab's web page in the browser. Only `--full` runs that file, because
+// unit tests cover the same scenarios.
 await jest(['e2e'], { without: '/presets.test' })
-// These tests mostly wait for timeouts, so three files and the demo can share two cores.
+// The integration tests mostly wait for Kafka's timeouts, so three test files and the demo can run at once even on two cores.
 await Promise.all([
   jest(['integration'], { workers: 3, without: '/long/' }),
   step('demo', ['scripts/main.mjs', 'scripts/demo/main.ts'], { buffered: true }),
@@ -70,14 +72,17 @@ async function step(name, args, { essential = false, ...options } = {}) {
   if (status !== 0 && essential) finish()
 }
 
-/** Runs jest projects and adds up their report. `without` matches files that only `--full` runs. */
+/**
+ * Runs the named projects of jest.config.js, and adds their test counts to `totals`. Test files whose path matches `without`
+ * are left out, unless `--full` was given.
+ */
 async function jest(projects, { workers = 2, without } = {}) {
   const project = projects.join(' and ')
   const start = begin(project)
   const file = join(results, `${projects[0]}.json`)
   const status = await run(process.execPath, [
     ...['node_modules/jest/bin/jest.js', '--selectProjects', ...projects, '--json', `--outputFile=${file}`],
-    // On two cores jest would take one file at a time.
+    // The worker count is explicit, because on a machine with two cores jest's default is a single worker.
     `--maxWorkers=${workers}`,
     ...(without && !process.env.FULL ? ['--testPathIgnorePatterns', without] : []),
   ])
@@ -89,7 +94,7 @@ async function jest(projects, { workers = 2, without } = {}) {
   totals.skipped += report.numPendingTests + report.numTodoTests
   const failuresBefore = failures.length
   for (const { name, message, assertionResults } of report.testResults) {
-    // A file that does not even load has no tests to count.
+    // A test file that fails to load has an error message but no test results, so the file itself counts as one failure.
     if (message && assertionResults.length === 0) fail(name, 'cannot be run')
     for (const { status, fullName } of assertionResults) {
       if (status === 'failed') failures.push(`${project}: ${fullName}`)

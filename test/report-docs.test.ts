@@ -8,14 +8,14 @@ import { prometheusMetrics } from '../src/report/prometheus'
 
 const page = (name: string) => readFileSync(join(__dirname, '../docs', name), 'utf8')
 
-/** Names in a column of the table under a heading. */
+/** Finds the Markdown table under `heading` in `text`, and returns the names in backticks in column `index` (from 0). */
 function column(text: string, heading: string, index: number): string[] {
   const section = text.split(`## ${heading}`)[1]!.split('\n## ')[0]!
   const rows = section.split('\n').filter(line => line.startsWith('| `'))
   return rows.flatMap(row => [...row.split(' | ')[index]!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!))
 }
 
-/** Returns a test group in which one member has joined and one has left. */
+/** Returns a fake group that has produced the reports and log lines of three rebalances: `a` starts, `b` joins, `b` leaves. */
 function observe(): ReportedGroup {
   const group = new ReportedGroup('sticky')
   group.round(['a'], { orders: 4 })

@@ -1,10 +1,13 @@
-/** Who owns which partition. The checks throw while their condition is false, so they can be polled with `until`. */
+/**
+ * Reads from the broker which member of a group owns which partition. The async functions throw while the group is not in the
+ * expected state, so a test can wait for that state by passing them to `until` (wait.ts), which retries on errors.
+ */
 import { ok } from 'node:assert/strict'
 import { type Admin, AssignerProtocol, Kafka, logLevel } from 'kafkajs'
 import type { KafkaAddress } from './kafka/types'
 import { type Assignment, partitionKeys } from './ledger'
 
-/** Maps "topic-partition" to the name of its owner. */
+/** Maps a partition, written like "orders-3", to the name of the member that owns the partition. */
 export type Owners = Map<string, string>
 
 export function adminOf({ brokers, credentials }: KafkaAddress): Admin {
@@ -12,7 +15,7 @@ export function adminOf({ brokers, credentials }: KafkaAddress): Admin {
   return new Kafka({ brokers, ...credentials, logLevel: logLevel.NOTHING, requestTimeout: 60_000, retry }).admin()
 }
 
-/** Returns the members, named by client id. Throws unless the broker reports a stable group of this size. */
+/** Returns the group's members; `name` is the client id. Throws unless the group is Stable and has `size` members. */
 export async function stableMembers(admin: Admin, groupId: string, size: number) {
   const { state, members } = (await admin.describeGroups([groupId])).groups[0]!
   if (state !== 'Stable' || members.length !== size)
@@ -24,7 +27,7 @@ export async function stableMembers(admin: Admin, groupId: string, size: number)
   }))
 }
 
-/** Throws unless every partition of the topics has exactly one owner. */
+/** Returns the owner of each partition. Throws unless `members` have every partition of `topics` assigned exactly once. */
 export async function completeOwnership(
   admin: Admin,
   topics: string[],
@@ -41,7 +44,7 @@ export async function completeOwnership(
   return owners
 }
 
-/** Throws unless the group is stable with `size` members, which own all partitions of the topics. */
+/** Returns the owner of each partition. Throws unless the group is Stable with `size` members and fully assigned. */
 export async function stableOwners(admin: Admin, groupId: string, size: number, topics: string[]): Promise<Owners> {
   return completeOwnership(admin, topics, await stableMembers(admin, groupId, size))
 }
@@ -50,10 +53,14 @@ export function movedBetween(before: Owners, after: Owners): string[] {
   return [...after.keys()].filter(key => before.get(key) !== after.get(key))
 }
 
-/** The fewest moves that balance these members, if they all subscribe to the same topics. */
+/**
+ * Returns the fewest partitions that have to change their owner to get from `before` to a balanced assignment over `members`.
+ * Assumes that all members subscribe to the same topics.
+ */
 export function fewestMoves(before: Owners, members: string[]): number {
   const owned = members.map(name => [...before.values()].filter(owner => owner === name).length).sort((a, b) => b - a)
-  // Each member keeps up to its even share. The larger shares go to the members that own the most.
+  // A member can keep as many partitions as it gets in a balanced assignment. Where the count does not divide evenly (7
+  // partitions over 3 members: 3, 2, 2), the larger shares go to the members that own the most now.
   const share = (rank: number) => Math.ceil((before.size - rank) / members.length)
   return before.size - owned.reduce((kept, count, rank) => kept + Math.min(count, share(rank)), 0)
 }

@@ -1,4 +1,4 @@
-/** Downloads and builds that are kept in the project's `.cache/`. */
+/** Keeps downloaded and compiled files in the project's `.cache/` folder, so that later test runs can reuse them. */
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
@@ -10,7 +10,10 @@ import { removeOnExit } from './watchdog'
 
 export const run = promisify(execFile)
 
-/** `build` fills a staging directory that is then renamed, so neither Ctrl-C nor a parallel run leaves a partial one. */
+/**
+ * Returns the directory `.cache/NAME`, and calls `build` to fill it if it does not exist yet. `build` writes into a staging
+ * directory that is renamed when complete, so neither Ctrl-C nor a parallel run leaves a half-filled cache entry.
+ */
 export async function cached(name: string, build: (staging: string) => Promise<unknown>): Promise<string> {
   const directory = join(root, '.cache', name)
   if (existsSync(directory)) return directory
@@ -33,7 +36,10 @@ export function contentHash(files: string[]): string {
   return hash.digest('hex').slice(0, 12)
 }
 
-/** Installs an npm package and returns its folder. The package `node` contains that version of Node as `bin/node`. */
+/**
+ * Installs an npm package into the cache and returns the package's folder. This also provides other versions of Node: the npm
+ * package `node` contains the executable as `bin/node`.
+ */
 export async function installed(name: string, version: string, env: NodeJS.ProcessEnv = {}): Promise<string> {
   const folder = await cached(`packages/${name.replace('/', '-')}-${version}`, staging => {
     const quiet = ['--no-save', '--no-audit', '--no-fund', '--loglevel=error']

@@ -2,7 +2,10 @@ import { startKafka } from './kafka'
 import { chooseKafka, containers, describeChoice } from './kafka/choose'
 import { say } from './wait'
 
-/** KIP-848 groups take their timeouts from the broker. With the defaults a test would wait for a minute. */
+/**
+ * Groups that use Kafka's new consumer protocol (KIP-848) take their timeouts from these broker properties. They are
+ * shortened, because with the defaults a test would wait 45 seconds for a killed member's session to expire.
+ */
 const properties = {
   'group.consumer.session.timeout.ms': '6000',
   'group.consumer.min.session.timeout.ms': '6000',
@@ -10,7 +13,10 @@ const properties = {
   'group.consumer.min.heartbeat.interval.ms': '500',
 }
 
-/** Chooses once for all test files how Kafka runs, and starts the shared broker. The watchdog removes it. */
+/**
+ * Runs once before all integration tests: chooses between containers and processes for Kafka, and starts the broker that the
+ * test files share. No teardown is needed, because watchdog.ts removes the broker when jest exits.
+ */
 export default async function globalSetup(): Promise<void> {
   const choice = await chooseKafka()
   say(`Kafka in ${describeChoice(choice)}`)

@@ -10,13 +10,12 @@ import { SteadyProducer } from './producer'
 import { createTopics, topicsReady } from './topics'
 import { now, say, seconds, Unrecoverable, until } from './wait'
 
-/** The fields of MemberConfig are defaults for all members. The default assigner is `cooperative-sticky`. */
+/** Fields inherited from MemberConfig are the defaults of every member. Without `assigners`, members use `cooperative-sticky`. */
 export interface GroupOptions extends Partial<Omit<MemberConfig, 'topics'>> {
   /** Topics to create, with their partition counts. By default members subscribe to all of them. */
   topics: Record<string, number>
-  /** Records per second over all partitions; 0 for none. */
+  /** How many records per second are produced, over all partitions together. The default is 60; 0 starts no producer. */
   traffic?: number
-  /** The time between two Produce requests. */
   trafficEveryMs?: number
 }
 
@@ -24,7 +23,7 @@ export interface Settled {
   owners: Owners
   leader: Member
   protocol: string
-  /** How many partitions have changed their owner since the last call of `settled()`. */
+  /** How many partitions have changed their owner since the previous call of `Group.settled()`. */
   moved: number
   /** The fields of the leader's last `rebalance` log line, if the leader uses this package. */
   rebalance: Record<string, unknown> | undefined
@@ -55,7 +54,8 @@ export class Group {
     const { admin } = group
     try {
       await admin.connect()
-      // kafkajs' admin throws a TypeError while the metadata list no brokers yet.
+      // A broker that has just started may list no brokers in its metadata. kafkajs' listTopics() then
+      // throws, so it is retried.
       const existing = await until('that the topics are listed', () => admin.listTopics())
       for (const topic of existing) ok(!(topic in options.topics), `another test uses the topic ${topic}`)
       await createTopics(admin, options.topics)
@@ -72,7 +72,10 @@ export class Group {
     return Promise.all(names.map(name => this.addWith(name)))
   }
 
-  /** @param command starts a client other than kafkajs; see `Member.create`. */
+  /**
+   * Starts a member whose configuration is the group's defaults overridden by `changes`.
+   * @param command the command line of the member's process, to run another client than kafkajs (such as `javaMember()`).
+   */
   async addWith(name: string, changes: Partial<MemberConfig> = {}, command?: string[]): Promise<Member> {
     ok(!this.members.has(name), `there is a member ${name} already`)
     const config = {
@@ -125,7 +128,8 @@ export class Group {
     const { owners, leader } = await until('a stable group', () => this.assertStable(), { everyMs, explain })
     const moved = movedBetween(this.lastOwners, owners).length
     say(`${this.running.map(({ name }) => name)} stable after ${seconds(now() - start)}, moved ${moved}`)
-    // An expired session is the usual reason why more partitions have moved than a test expects.
+    // Print the members' log lines about lost partitions. An expired session is the usual reason why more partitions have
+    // moved than a test expects, so these lines help to explain such a failure.
     for (const { name, logs } of this.members.values())
       for (const { at, fields, message } of logs)
         if (fields.event === 'partitions-lost' && at > this.settledAt) say(`${name}: ${message}`)
@@ -136,8 +140,9 @@ export class Group {
   }
 
   /**
-   * Waits until the members report even shares of all partitions. Use it where `settled()` cannot work: kafkajs' admin
-   * cannot describe a KIP-848 group, and a librdkafka member does not report its member id.
+   * Waits until, by the members' own reports, all partitions are assigned and spread evenly. This replaces `settled()` where
+   * the broker's view cannot be compared with the members': kafkajs' admin client cannot describe a group that uses the
+   * KIP-848 protocol, and a librdkafka member does not report its member id.
    */
   async balanced(): Promise<void> {
     const isBalanced = async () => {
@@ -155,7 +160,10 @@ export class Group {
     deepEqual(this.ledger.overlaps().slice(0, 3), [])
   }
 
-  /** As `nothingLost()`, and fails if a member handles a record that was committed before it joined. */
+  /**
+   * Does the checks of `nothingLost()`, and also fails if a member has handled a record again although the record's offset
+   * was committed before that member's latest join.
+   */
   async everyRecordOnce(): Promise<void> {
     await this.nothingLost()
     deepEqual(this.ledger.needlessDuplicates().slice(0, 3), [])
@@ -167,7 +175,7 @@ export class Group {
     await this.admin.disconnect()
   }
 
-  /** The last reports of every member, for error messages. */
+  /** Returns the latest join, crashes and log lines of every member as text, to be included in error messages. */
   describe(): string {
     const lines = [...this.members.values()].flatMap(({ name, processState, joins, crashes, failures, logs }) => {
       const reports = [joins.at(-1), ...crashes.slice(-2), ...failures, ...logs.slice(-6)]
@@ -185,7 +193,8 @@ export class Group {
       ok(member, `${memberId} is not a running member`)
       deepEqual(partitionKeys(member.assignment), partitionKeys(assignment))
     }
-    // A member whose assignment is unchanged may not have reported yet that it is the leader now.
+    // After a change of leader, the assignments can already match while the new leader has not reported its join yet. So the
+    // group counts as stable only once exactly one member reports that it is the leader.
     const leaders = running.filter(member => member.leader)
     ok(leaders.length === 1, `${leaders.length} members report that they lead`)
     return { owners: await this.reportedOwners(), leader: leaders[0]! }

@@ -1,4 +1,4 @@
-/** Runs the package's command line as a user does. */
+/** Runs the package's built command-line tool (`kafkajs-sticky-assignor inspect` and others) in a child process. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import type { Report } from '../src/tools/inspect/report'

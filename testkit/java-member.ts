@@ -1,4 +1,7 @@
-/** Kafka's Java consumer (integration/java) as a member: `group.addWith('j', { properties }, await javaMember())`. */
+/**
+ * Lets a test add Kafka's Java consumer to a group: `group.addWith('j', { properties }, await javaMember())`. The Java
+ * sources are in integration/java.
+ */
 import { spawnSync } from 'node:child_process'
 import { compileJava, shortLivedJvm } from './kafka/java'
 
@@ -9,7 +12,7 @@ export const javaMissing = missingTool && `no ${missingTool}`
 
 let compiled: Promise<string[]> | undefined
 
-/** Returns the member's command line. */
+/** Compiles the Java member on first use, and returns the command line that starts it. */
 export async function javaMember(): Promise<string[]> {
   compiled ??= compileJava('integration/java')
   return ['java', '-Xmx128m', ...shortLivedJvm, ...(await compiled), 'Main']

@@ -1,5 +1,6 @@
 'use strict'
-// A kafkajs consumer as a member process (see member.ts). It loads the built package by name, as an application does.
+// The child process that `Member` (member.ts) starts: one kafkajs consumer, controlled by the test. It requires the built
+// package by name, as an application does.
 const { Kafka, PartitionAssigners } = require('kafkajs')
 const { handle, report, serve } = require('./member-process.cjs')
 const { routedSockets } = require('./routed-sockets.cjs')
@@ -23,7 +24,7 @@ function createAssigner(choice) {
   if (name === 'kafkajs-roundrobin') return PartitionAssigners.roundRobin
   if (name === 'malformed') return malformedAssigner
   for (const callback of observe) options[callback] = ({ partitions }) => report('callback', { callback, partitions })
-  // Required here, so that a stock member never loads the package.
+  // The package is required inside this function, so that a member that runs stock kafkajs never loads it.
   return require('kafkajs-sticky-assignor')[exportNames[name]](options)
 }
 
@@ -47,7 +48,8 @@ const handlersOf = (consumer, config) => ({
     if (config.manualCommit) await consumer.commitOffsets([{ topic, partition, offset: String(BigInt(offset) + 1n) }])
   },
   async eachBatch({ batch, resolveOffset, heartbeat, isRunning, isStale, commitOffsetsIfNecessary }) {
-    // With auto-resolve, stock kafkajs would skip the rest of a batch that the handler leaves early.
+    // The handler returns in the middle of a batch only if `eachBatchAutoResolve` is off. With that option on, stock kafkajs
+    // would mark the whole batch as handled, and the remaining records would be lost.
     const mayReturnEarly = config.run?.eachBatchAutoResolve === false
     for (const { offset } of batch.messages) {
       if (mayReturnEarly && (!isRunning() || isStale())) break
@@ -65,7 +67,7 @@ serve(config => {
     clientId,
     brokers,
     requestTimeout: 5000,
-    // With few retries stock kafkajs soon gives up on a dead broker, restarts and discovers the brokers again.
+    // Retries are few and short, so that stock kafkajs soon gives up on a dead broker, restarts and finds the live brokers.
     retry: { retries: 5, initialRetryTime: 100, maxRetryTime: 1000 },
     logCreator: () => reportLog,
     ...(routes && { socketFactory: routedSockets(routes) }),
@@ -76,7 +78,7 @@ serve(config => {
     sessionTimeout: 6000,
     heartbeatInterval: 500,
     rebalanceTimeout: 20_000,
-    // Stock kafkajs sends heartbeats between fetches, so the default of 5 s would delay every rebalance.
+    // Stock kafkajs sends heartbeats only between fetches. With the default wait of 5 s it would notice each rebalance late.
     maxWaitTimeInMs: 250,
     ...config.consumer,
     partitionAssigners: config.assigners.map(createAssigner),

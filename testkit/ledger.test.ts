@@ -1,4 +1,7 @@
-/** A ledger that overlooked faults would let every integration test pass. */
+/**
+ * Integration tests rely on `Ledger` to find lost, duplicated and concurrently handled records. These tests check that it
+ * does find them, because otherwise every integration test would pass whatever the consumers did.
+ */
 import { beforeEach, expect, test } from '@jest/globals'
 import { Ledger } from './ledger'
 
@@ -42,7 +45,7 @@ test('every call that starts during another call on its partition is an overlap'
   expect(ledger.overlaps().map(({ second }) => second.member)).toEqual(['b', 'c'])
 })
 
-test.each(['died', 'resumed'] as const)('only the call during which its member %s causes no overlap', fault => {
+test.each(['died', 'resumed'] as const)('overlaps ignore only the call during which the member %s', fault => {
   handle('a', 0, 0)
   ledger[fault]('a', 5)
   handle(fault === 'died' ? 'b' : 'a', 1, 6)

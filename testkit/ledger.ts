@@ -1,6 +1,7 @@
 /**
- * Records who handled each record and when, on the clock `now`. Its checks need only the members' reports, so tests
- * and benchmarks can use them while a group runs. chaos/checker.ts compares the calls with the brokers' log instead.
+ * The ledger is a test's account of which records were produced, and which member handled each record at what time. Times are
+ * milliseconds of `now()` in wait.ts. The ledger's checks need no request to a broker, so they can be used while a group
+ * runs. chaos/checker.ts has stricter checks, which read __consumer_offsets afterwards.
  */
 import { now, until } from './wait'
 
@@ -16,7 +17,7 @@ export interface RecordAt {
   offset: number
 }
 
-/** One call of a handler; `end` is missing while it runs. */
+/** One call of a member's record handler. `start` and `end` are times in ms; `end` is missing until the call has returned. */
 export interface Handling extends RecordAt {
   member: string
   start: number
@@ -26,7 +27,7 @@ export interface Handling extends RecordAt {
 export const partitionKey = ({ topic, partition }: { topic: string; partition: number }): string =>
   `${topic}-${partition}`
 
-/** Partition ids by topic. */
+/** Maps each topic to partition ids, such as `{ orders: [0, 3] }`. */
 export type Assignment = Record<string, number[]>
 
 export const partitionKeys = (assignment: Record<string, readonly number[]>): string[] =>
@@ -38,21 +39,24 @@ export const recordKey = (record: RecordAt): string => `${partitionKey(record)}@
 
 export class Ledger {
   readonly handlings: Handling[] = []
-  /** The calls that have ended, by `recordKey`. */
+  /** The handler calls that have returned, grouped by record. The keys come from `recordKey`, such as "orders-3@17". */
   readonly finished = new Map<string, Handling[]>()
   private readonly joins = new Map<string, number[]>()
   private readonly deaths = new Map<string, number>()
   private readonly resumes: { member: string; at: number }[] = []
   private readonly commits: { at: number; key: string; offset: number }[] = []
 
-  /** @param acked the records that the broker has acknowledged, and when, by `recordKey`. Groups can share them. */
+  /**
+   * @param acked the records that the broker has acknowledged to the producer, each with the time of the acknowledgement,
+   * keyed by `recordKey`. The ledgers of several groups that read the same topics can share one such map.
+   */
   constructor(readonly acked = new Map<string, RecordAt & { at: number }>()) {}
 
   acknowledged(record: RecordAt, at = now()): void {
     this.acked.set(recordKey(record), { ...record, at })
   }
 
-  /** Notes the start of a call, and returns the call for `ended`. */
+  /** Notes that a member's handler has started on a record. Pass the returned call to `ended()` when the handler returns. */
   started(member: string, { topic, partition, offset }: RecordAt, start: number): Handling {
     const call = { member, topic, partition, offset, start }
     this.handlings.push(call)
@@ -74,27 +78,30 @@ export class Ledger {
         this.commits.push({ at, key: partitionKey({ topic, partition: Number(partition) }), offset: Number(offset) })
   }
 
-  /** Notes a member's death. A killed member is reported at the kill and again at its exit; only the first time is kept. */
+  /**
+   * Notes when a member's process ended. This is called twice for a killed member, at the kill and again at the exit of its
+   * process, and the earlier time is kept.
+   */
   died(member: string, at: number): void {
     if (!this.deaths.has(member)) this.deaths.set(member, at)
   }
 
-  /** Notes that a frozen process continues. */
+  /** Notes when a member's process was continued with SIGCONT, so that `overlaps()` can ignore the call that SIGSTOP had frozen. */
   resumed(member: string, at: number): void {
     this.resumes.push({ member, at })
   }
 
-  /** How many records the broker has acknowledged. */
+  /** How many records have been produced, counting only those that the broker has acknowledged. */
   get produced(): number {
     return this.acked.size
   }
 
-  /** Acknowledged records that no handler has finished yet. */
+  /** Returns the keys ("orders-3@17") of the produced records that no handler has finished yet. */
   missing(): string[] {
     return [...this.acked.keys()].filter(key => !this.finished.has(key))
   }
 
-  /** Waits until every acknowledged record has been handled; fails with those that are not. */
+  /** Waits until every produced record has been handled. After the timeout it throws an error that lists unhandled records. */
   async nothingLost(timeoutMs = 180_000): Promise<void> {
     await until('that every produced record is handled', () => this.missing().length === 0, {
       timeoutMs,
@@ -102,13 +109,16 @@ export class Ledger {
     })
   }
 
-  /** Records handled more than once, each with all its handlings in the order of their starts. */
+  /** Returns one list for each record that was handled more than once: the record's handler calls, earliest first. */
   duplicates(): Handling[][] {
     const again = [...this.finished.values()].filter(handlings => handlings.length > 1)
     return again.map(handlings => [...handlings].sort((a, b) => a.start - b.start))
   }
 
-  /** Duplicates that at-least-once delivery does not excuse: the record was committed before the member joined. */
+  /**
+   * Returns the repeated handler calls that at-least-once delivery does not excuse: the record's offset had been committed
+   * before the repeating member last joined, so that member should have started after the record.
+   */
   needlessDuplicates(): { record: string; by: string }[] {
     return this.duplicates().flatMap(([, ...later]) =>
       later.flatMap(handling => {
@@ -123,8 +133,8 @@ export class Ledger {
   }
 
   /**
-   * Pairs of handler calls that ran at once on one partition. A call during which its process was frozen does not
-   * count, because no client can prevent it from continuing.
+   * Returns the pairs of handler calls that ran at the same time on one partition. A call whose process was frozen with
+   * SIGSTOP is ignored: its partition may have moved meanwhile, and no client can stop the call from continuing afterwards.
    */
   overlaps(): { first: Handling; second: Handling }[] {
     const overlaps = []

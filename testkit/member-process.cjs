@@ -1,9 +1,13 @@
 'use strict'
-// The child's side of member.ts, for any Node client. Commands and reports are JSON lines on stdin and stdout.
+// The code that runs in the child process of a `Member` (member.ts), whichever Node Kafka client that process uses. The test
+// sends commands on stdin, and the child reports events (joins, handled records) on stdout, both as JSON lines.
 const { createInterface } = require('node:readline')
 const { setTimeout: sleep } = require('node:timers/promises')
 
-/** Resolves when the report has left this process, so that a kill -9 right afterwards does not lose it. */
+/**
+ * Sends an event with a timestamp to the test process. Resolves once the line is written to stdout, so that a caller who
+ * awaits the promise knows that the event survives a SIGKILL.
+ */
 function report(type, fields) {
   const at = Number(process.hrtime.bigint() / 1000n) / 1000
   const line = JSON.stringify({ type, at, ...fields }, (_, value) =>
@@ -16,7 +20,7 @@ let delayMs = 0
 const warnings = []
 process.on('warning', ({ name }) => warnings.push(name))
 
-/** The handler of every record. */
+/** The record handler of all test consumers. It reports its start and its end to the test, and waits `delayMs` in between. */
 async function handle({ topic, partition, offset }) {
   const record = { topic, partition, offset: Number(offset) }
   await report('handling', record)
@@ -24,7 +28,10 @@ async function handle({ topic, partition, offset }) {
   await report('handled', record)
 }
 
-/** `createConsumer(config)` returns an object with `run()`, `disconnect()` and, optionally, `stop()`. */
+/**
+ * Executes the commands that the test sends on stdin, and responds to each. `createConsumer(config)` has to return an object
+ * with the methods `run()`, `disconnect()` and, optionally, `stop()`.
+ */
 function serve(createConsumer) {
   let consumer
   const commands = {
@@ -35,7 +42,7 @@ function serve(createConsumer) {
     run: () => consumer.run(),
     stop: () => consumer.stop(),
     delay: ms => (delayMs = ms),
-    /** Blocks the event loop as a long computation does, without using a core. */
+    /** Blocks the event loop for `ms` milliseconds, as a long computation would, but without using CPU time. */
     block: ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
     resources() {
       global.gc()
@@ -53,7 +60,7 @@ function serve(createConsumer) {
       await report('response', { id, error: String(error?.stack ?? error) })
     }
   })
-  // The input closes when the parent exits.
+  // stdin closes when the test process exits. Exit then too, so that no consumer is left running.
   input.on('close', () => process.exit(1))
   process.on('SIGTERM', async () => {
     await consumer?.disconnect()

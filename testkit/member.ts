@@ -1,4 +1,7 @@
-/** A consumer in a process of its own, so that it can be killed or frozen, and what it has reported so far. */
+/**
+ * `Member` controls one consumer of a test group. The consumer runs in a child process, so that a test can kill or freeze it.
+ * The child reports its joins, commits and log lines, and `Member` collects them in lists.
+ */
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Assignment, type CommitEvent, type Handling, type Ledger, recordKey } from './ledger'
@@ -7,12 +10,16 @@ import { now } from './wait'
 import { spawnWatched, type WatchedProcess } from './watchdog'
 
 /**
- * The name is that of one of the package's strategies, `kafkajs-roundrobin`, or `malformed` for a member whose
- * subscription cannot be decoded. `observe` lists the callbacks whose calls go into `Member.callbacks`.
+ * Selects a member's assigner by name: a strategy of this package (such as `cooperative-sticky`), `kafkajs-roundrobin` for
+ * stock kafkajs, or `malformed` for an assigner that sends an undecodable subscription. `options` go to the assignor's
+ * factory. `observe` names callback options, such as `onPartitionsRevoked`, whose calls are recorded in `Member.callbacks`.
  */
 export type AssignerChoice = string | { name: string; options?: Record<string, unknown>; observe?: string[] }
 
-/** Sent to the process as JSON. `kafka`, `consumer` and `run` are passed to kafkajs unchanged. */
+/**
+ * The configuration that is sent to a member's child process as JSON. The fields `kafka`, `consumer` and `run` are extra
+ * options for kafkajs' `new Kafka()`, `kafka.consumer()` and `consumer.run()`.
+ */
 export interface MemberConfig {
   brokers: string[]
   groupId: string
@@ -20,23 +27,23 @@ export interface MemberConfig {
   topics: string[]
   assigners: AssignerChoice[]
   mode?: 'eachMessage' | 'eachBatch'
-  /** kafkajs' `partitionsConsumedConcurrently`. */
+  /** How many partitions are handled at once: kafkajs' option `partitionsConsumedConcurrently`. */
   concurrency?: number
   handlerDelayMs?: number
   /** Makes `eachMessage` commit each record with `commitOffsets()`. */
   manualCommit?: boolean
-  /** The kafkajs events that go into `Member.events`. */
+  /** The names of the kafkajs instrumentation events that the member records in `Member.events`. */
   events?: ('HEARTBEAT' | 'REQUEST')[]
-  /** Maps a broker's port to the port of a proxy to connect to instead. */
+  /** Maps each broker's port to the port of a TCP proxy. The member connects to the proxy, where a test can inject faults. */
   routes?: Record<number, number>
   kafka?: Record<string, unknown>
   consumer?: Record<string, unknown>
   run?: Record<string, unknown>
-  /** Consumer properties of a Java member. */
+  /** Extra consumer properties, such as `session.timeout.ms`. Only a member that runs Kafka's Java client uses them. */
   properties?: Record<string, string>
 }
 
-/** `warnings` are the names of Node's process warnings so far. */
+/** What a member's process has open or allocated, for leak tests. `warnings` names the process warnings that Node has emitted. */
 type Resources = { sockets: number; timers: number; heapMb: number; warnings: string[] }
 
 export const kafkajsMember = join(root, 'testkit/kafkajs-member.cjs')
@@ -48,16 +55,20 @@ export class Member {
   readonly commits: CommitEvent[] = []
   readonly events: { at: number; payload: Record<string, unknown> }[] = []
   readonly crashes: { at: number; error: string; restart: boolean }[] = []
-  /** Errors with which `run()` has rejected. */
+  /** The errors with which the consumer has failed to start, that is, to connect, subscribe or run. */
   readonly failures: { at: number; error: string }[] = []
   processState: 'running' | 'paused' | 'exited' = 'running'
   private isConsuming = false
   private readonly runningCalls: Handling[] = []
   private readonly process: WatchedProcess
-  /** The callbacks that settle the promises of the commands sent to the process, indexed by command id. */
+  /** One callback for each command sent to the child, indexed by command id. It settles the promise that `call()` has returned. */
   private readonly onResponse: ((response: { value?: unknown; error?: string }) => void)[] = []
 
-  /** @param command starts a program that speaks the protocol of member-process.cjs; by default a kafkajs consumer. */
+  /**
+   * Starts the child process and creates its consumer, which does not connect until `run()` is called.
+   * @param command the command line of the child, by default kafkajs-member.cjs. Another program has to read and write the
+   * same JSON lines as member-process.cjs.
+   */
   static async create(name: string, config: MemberConfig, ledger: Ledger, command?: string[]): Promise<Member> {
     const member = new Member(name, config, ledger, command ?? [process.execPath, '--expose-gc', kafkajsMember])
     await member.call('create', config)
@@ -73,7 +84,7 @@ export class Member {
     this.process = spawnWatched(program!, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     const { child } = this.process
     createInterface({ input: child.stdout! }).on('line', line => this.receive(line))
-    // A write fails if the process has just exited. The 'close' listener rejects that command.
+    // Writing a command fails if the child has just exited. Ignore that error: the 'close' listener below rejects the command.
     child.stdin!.on('error', () => {})
     child.once('close', () => {
       this.processState = 'exited'
@@ -82,7 +93,7 @@ export class Member {
     })
   }
 
-  /** Whether the member should be in its group now. */
+  /** Whether the member is expected to be in its group: it has been started, and is not stopped, frozen or killed. */
   get running(): boolean {
     return this.isConsuming && this.processState === 'running'
   }
@@ -104,7 +115,7 @@ export class Member {
     return this.joins.at(-1)?.assignment ?? {}
   }
 
-  /** Connects, subscribes and joins in the background. `Group.settled` waits for the result. */
+  /** Makes the consumer connect, subscribe and join its group, without waiting. Use `Group.settled()` to wait for the join. */
   run(): void {
     this.isConsuming = true
     this.call('run').catch(error => this.failures.push({ at: now(), error: String(error) }))
@@ -132,7 +143,7 @@ export class Member {
     await this.process.end('SIGKILL')
   }
 
-  /** On SIGTERM the consumer disconnects and its process exits. */
+  /** Shuts the member down gracefully: sends SIGTERM, on which the consumer disconnects, and waits for the process to exit. */
   async terminate(): Promise<void> {
     this.isConsuming = false
     await this.process.end('SIGTERM')

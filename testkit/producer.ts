@@ -1,6 +1,7 @@
 /**
- * Writes at a steady rate to every partition in turn and enters each acknowledged record in the ledger. Idempotent,
- * one request at a time: a plain kafkajs producer duplicates records when a broker dies.
+ * Produces records at a steady rate to every partition in turn, and notes each acknowledged record in the `Ledger`, so that a
+ * test can check later that all were handled. The producer is idempotent and sends one request at a time, because a plain
+ * kafkajs producer writes records twice when a broker dies.
  */
 import { Kafka, logLevel, type Producer } from 'kafkajs'
 import type { KafkaAddress } from './kafka'
@@ -16,10 +17,10 @@ export class SteadyProducer {
   constructor(
     private readonly kafka: KafkaAddress,
     private readonly ledger: Ledger,
-    /** Topics with their partition counts; may be changed while it runs. */
+    /** Maps each topic to write to its partition count. Callers may change the map while the producer runs. */
     readonly topics: Map<string, number>,
     private readonly perSecond = 60,
-    /** The time between two Produce requests. */
+    /** The time between two Produce requests, in ms. */
     private readonly everyMs = 50,
   ) {}
 
@@ -29,7 +30,7 @@ export class SteadyProducer {
     this.loop = this.work()
   }
 
-  /** Waits for the request in flight. */
+  /** Stops producing, waits for the Produce request that is in flight, and disconnects. */
   async stop(): Promise<void> {
     this.running = false
     await this.loop
@@ -37,9 +38,12 @@ export class SteadyProducer {
     this.producer = undefined
   }
 
-  /** kafkajs' producer keeps its metadata for minutes, and silently drops records for partitions that it does not know. */
+  /**
+   * Replaces the kafkajs producer with a new one; call this after adding partitions to a topic. The old producer would keep
+   * its metadata for minutes, and silently drop the records for partitions that it does not know.
+   */
   async restart(): Promise<void> {
-    // connect() fails if a broker dies in that moment.
+    // Connecting fails if a broker dies at that moment, so the restart is retried until it succeeds.
     await until('that the producer is connected', async () => {
       await this.stop()
       await this.start()
@@ -67,7 +71,8 @@ export class SteadyProducer {
       try {
         await this.send(Math.max(1, Math.round((this.perSecond * everyMs) / 1000)))
       } catch {
-        // The producer's sequence numbers or metadata may be wrong now, so replace it.
+        // After a failed send, the idempotent producer's sequence numbers or metadata may be wrong, so a
+        // new producer replaces it.
         await this.producer?.disconnect().catch(() => {})
         await this.connect().catch(() => {})
       }

@@ -4,15 +4,18 @@ import type { RecordAt } from './ledger'
 import { root } from './root'
 import { spawnWatched } from './watchdog'
 
-/** A line of pino's JSON. */
+/** One parsed line of the JSON log that an example program writes with pino. */
 export type LogRecord = Record<string, unknown> & { msg?: string; time?: number; event?: string }
 
-/** Where the record is that an example has logged as produced or handled. */
+/** Returns the topic, partition and offset from a log line in which an example program reports a produced or handled record. */
 export const positionOf = ({ topic, partition, offset }: LogRecord) => ({ topic, partition, offset }) as RecordAt
 
 export type Program = ReturnType<typeof startProgram>
 
-/** Runs a Node program; `file` is relative to `examples/`. `output` collects the lines of its stdout and stderr. */
+/**
+ * Starts a Node program; `file` is absolute or relative to `examples/`. The returned `output` collects the lines of the
+ * program's stdout and stderr, and `onLog` is called with each line that contains JSON.
+ */
 export function startProgram(file: string, env: Record<string, string>, onLog?: (record: LogRecord) => void) {
   const program = spawnWatched(process.execPath, [resolve(root, 'examples', file)], { env: { ...process.env, ...env } })
   const output: string[] = []
@@ -25,13 +28,16 @@ export function startProgram(file: string, env: Record<string, string>, onLog?: 
   return { ...program, output }
 }
 
-/** Creates the topic that `env` names, with the example's own program. */
+/** Creates the topic `env.TOPIC` (by default `orders`) by running examples/orders/topics.js. */
 export async function createExampleTopic(env: Record<string, string>): Promise<void> {
   const { exited, output } = startProgram('orders/topics.js', env)
   if ((await exited) !== 0) throw new Error(`the topic was not created:\n${output.join('\n')}`)
 }
 
-/** Returns undefined for a line without JSON. Skips a prefix, such as the container name in compose's logs. */
+/**
+ * Parses the JSON object in a log line, or returns undefined if the line has none. Text before the object is skipped, such as
+ * the container name that `docker compose logs` prints.
+ */
 export function parseRecord(line: string): LogRecord | undefined {
   try {
     return JSON.parse(line.replace(/^[^{]*/, ''))

@@ -1,5 +1,5 @@
 'use strict'
 const connect = require('kafkajs/src/network/socketFactory')()
 
-/** A `socketFactory` for kafkajs that connects to the port `routes[port]` in place of a broker's `port`. */
+/** Returns a kafkajs `socketFactory` that sends connections through proxies. `routes` maps a broker's port to its proxy's port. */
 exports.routedSockets = routes => options => connect({ ...options, port: routes[options.port] })

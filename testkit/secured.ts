@@ -1,22 +1,29 @@
-/** Brokers that require TLS and SASL PLAIN. They run as processes, since their certificate is a local file. */
+/**
+ * Starts brokers that require TLS and SASL PLAIN. They never run in containers, because they read their
+ * certificate from a local file.
+ */
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type KafkaOptions, type RunningKafka, startKafka } from './kafka'
 import { temporaryDirectory } from './watchdog'
 
-/** The JDK's keytool makes the certificate. */
+/**
+ * Whether the JDK's `keytool` is missing. It creates the brokers' certificate, so tests of secured
+ * brokers are skipped without it.
+ */
 export const keytoolMissing = spawnSync('keytool', ['-help']).error !== undefined
 
 export const passwords = { admin: 'admin-pw', operator: 'operator-pw', half: 'half-pw', nobody: 'nobody-pw' }
 
 /**
- * The broker closes a connection that sends a request later than this without having authenticated again. By default
- * kafkajs authenticates again ten seconds earlier, and a run of `inspect` must have finished by then.
+ * How long an authentication is valid (`connections.max.reauth.ms`). The broker closes a connection that sends a request
+ * later without having authenticated again. By default kafkajs authenticates again 10 s before the expiry, so 16 s leave a
+ * short-lived client, such as the `inspect` command, 6 s to finish on its first authentication.
  */
-export const lifetimeMs = 16_000
+export const saslSessionMs = 16_000
 
-/** The returned Kafka has the credentials of the user `admin`. `ca` is the path of the brokers' certificate. */
+/** Starts the brokers. The result's `credentials` are those of the user `admin`, and `ca` is the path of the certificate. */
 export async function startSecuredKafka(options: KafkaOptions): Promise<RunningKafka & { ca: string }> {
   const directory = temporaryDirectory('secured')
   const ca = join(directory, 'ca.pem')
@@ -26,13 +33,14 @@ export async function startSecuredKafka(options: KafkaOptions): Promise<RunningK
   const users = Object.entries(passwords).map(([user, password]) => `user_${user}="${password}"`)
   const trust = { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': ca }
   const properties = {
-    // PLAINTEXT is only the name of the listener for clients.
+    // kafka/process.ts always names the client listener PLAINTEXT. This mapping makes that listener use
+    // SASL_SSL despite its name.
     'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT',
     'listener.name.plaintext.plain.sasl.jaas.config': `${login} ${users.join(' ')};`,
     'inter.broker.listener.name': 'PLAINTEXT',
     'sasl.enabled.mechanisms': 'PLAIN',
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
-    'connections.max.reauth.ms': String(lifetimeMs),
+    'connections.max.reauth.ms': String(saslSessionMs),
     'ssl.keystore.type': 'PKCS12',
     'ssl.keystore.location': store,
     'ssl.keystore.password': 'changeit',
@@ -49,8 +57,8 @@ export async function startSecuredKafka(options: KafkaOptions): Promise<RunningK
     credentials: {
       ssl: { ca: readFileSync(ca, 'utf8') },
       sasl: { mechanism: 'plain', username: 'admin', password: passwords.admin },
-      // Clients authenticate again every four seconds.
-      reauthenticationThreshold: lifetimeMs - 4000,
+      // kafkajs authenticates again this many ms before its session expires, which here is 4 s after each authentication.
+      reauthenticationThreshold: saslSessionMs - 4000,
     },
     javaCredentials: {
       'security.protocol': 'SASL_SSL',
@@ -61,7 +69,7 @@ export async function startSecuredKafka(options: KafkaOptions): Promise<RunningK
   }
 }
 
-/** A key pair in a keystore, and its self-signed certificate. */
+/** Writes a new key pair into the keystore file `store`, and its self-signed certificate into the file `pem`. */
 function makeCertificate(store: string, pem: string): void {
   const keytool = (...args: string[]) => {
     const { status, stdout, stderr } = spawnSync('keytool', [...args, '-keystore', store, '-storepass', 'changeit'])

@@ -1,4 +1,7 @@
-/** Fixtures of the integration tests. Importing this file registers the hooks that close them. */
+/**
+ * The broker, admin client and groups that integration tests use. Importing this file registers jest hooks that close the
+ * groups after each test and the admin client after each test file.
+ */
 import { afterAll, afterEach, beforeAll } from '@jest/globals'
 import { adminOf } from './broker-view'
 import { Group, type GroupOptions } from './group'

@@ -1,12 +1,12 @@
 import type { Admin } from 'kafkajs'
 import { until } from './wait'
 
-/** Creates topics, replicated to every node, and waits until they can be used. */
+/** Creates topics (name → partition count) with a replica on every broker, and waits until their partitions have leaders. */
 export async function createTopics(admin: Admin, topics: Record<string, number>): Promise<void> {
   const wanted = Object.entries(topics).map(([topic, numPartitions]) => ({ topic, numPartitions }))
   if (wanted.length === 0) return
-  // The request fails until all brokers have registered. kafkajs' own waitForLeaders throws if it reaches a broker
-  // that does not know the topic yet.
+  // CreateTopics fails until all brokers have registered with the controller, so it is retried. `waitForLeaders` is off,
+  // because kafkajs then throws if it asks a broker that does not know the topic yet. `topicsReady` waits instead.
   await until('that the topics are created', async () => {
     await admin.createTopics({ waitForLeaders: false, topics: wanted })
     return true

@@ -1,26 +1,27 @@
-/** Milliseconds of the monotonic clock, which all processes of a machine share. */
+/** The time in ms on the machine's monotonic clock. All processes share this clock, so their timestamps can be compared. */
 export const now = (): number => Number(process.hrtime.bigint() / 1000n) / 1000
 
 export const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
 
 let prefix = ''
 
-/** Makes `say` print the name of the test file, since several files run at once. */
+/** Makes `say` start each line with `name`, the name of the test file, because several test files print at the same time. */
 export function sayAs(name: string): void {
   prefix = `${name}: `
 }
 
-/** Prints a line straight to the terminal; jest's console would turn each line into five. */
+/** Prints a progress line to stderr. It avoids console.log, to which jest adds several lines about the caller. */
 export function say(text: string): void {
   process.stderr.write(`    ${prefix}${text}\n`)
 }
 
-/** Thrown by the probe of `until` if the condition can no longer come true. */
+/** A function that `until` polls throws this error to end the wait at once, when the awaited condition can no longer come true. */
 export class Unrecoverable extends Error {}
 
 /**
- * Polls `probe` until it returns something other than undefined or false, and returns that. An exception counts as
- * "not yet". The timeout is generous and asserts nothing about speed; `explain` adds details to its error.
+ * Calls `probe` repeatedly until it returns something other than undefined or false, and returns that value. If `probe`
+ * throws, it is called again too. After `timeoutMs` this throws "Expected <what>, but gave up", followed by the text that
+ * `explain` returns. The default timeout is long, so that a slow machine fails no test.
  */
 export async function until<T>(
   what: string,

@@ -1,5 +1,7 @@
 'use strict'
-// See watchdog.ts. Each input line is a resource as JSON, after a "+" to add it to the list or a "-" to take it off.
+// The process that cleans up after a test process; watchdog.ts starts it. Each line on stdin names a process,
+// directory or Docker object as JSON: "+JSON" adds it to a list, and "-JSON" takes it off. When stdin closes, all
+// that is listed is removed.
 const { spawnSync } = require('node:child_process')
 const { rmSync } = require('node:fs')
 const { createInterface } = require('node:readline')
@@ -19,13 +21,13 @@ lines.on('close', () => {
   for (const directory of all('directory')) rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
 })
 
-/** Returns the words that the command prints. */
+/** Runs `docker` with the arguments, and returns its output split at whitespace, such as a list of container ids. */
 const docker = (...args) => spawnSync('docker', args, { encoding: 'utf8' }).stdout?.match(/\S+/g) ?? []
 
 function kill(pid) {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {
-    // The process has exited already.
+    // process.kill() throws if the process has exited already, and then nothing is left to do.
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Makes sure that nothing a test starts outlives the test process, even after Ctrl-C or kill -9. A detached watchdog
- * process keeps a list of resources, and removes them when its standard input closes, which happens however we exit.
+ * Makes sure that nothing a test starts outlives the test process, even after Ctrl-C or kill -9. A separate process, the
+ * watchdog, keeps a list of processes, directories and containers. It removes them when its stdin closes, which the operating
+ * system does whenever the test process ends.
  */
 import { type SpawnOptions, spawn } from 'node:child_process'
 import { mkdtempSync } from 'node:fs'
@@ -9,7 +10,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { root } from './root'
 
-/** A `label` resource stands for all containers and networks that carry that Docker label. */
+/** Something that the watchdog process can remove. A `label` stands for all containers and networks with that Docker label. */
 type Resource = { pid: number } | { directory: string } | { label: string } | { image: string }
 
 let watchdogInput: Socket | undefined
@@ -21,7 +22,7 @@ function startWatchdog(): Socket {
   return (watchdog.stdin as Socket).on('error', () => {}).unref()
 }
 
-/** Returns a function that takes the resource off the list again. */
+/** Has the watchdog process remove the resource when this process exits. Returns a function that cancels the removal. */
 export function removeOnExit(resource: Resource): () => void {
   watchdogInput ??= startWatchdog()
   watchdogInput.write(`+${JSON.stringify(resource)}\n`)
@@ -36,11 +37,15 @@ export function temporaryDirectory(prefix: string): string {
 
 export type WatchedProcess = ReturnType<typeof spawnWatched>
 
-/** `exited` resolves to the exit status (null after a signal) once all output of the process has been read. */
+/**
+ * Spawns a child process that is killed when this process exits. In the result, `exited` resolves to the exit status (null
+ * after a signal) once all output has been read, and `end(signal)` sends a signal and returns `exited`.
+ */
 export function spawnWatched(command: string, args: string[], options: SpawnOptions) {
-  // Detached, so that Ctrl-C reaches only this process, which then stops its children in order.
+  // The child is detached, so that Ctrl-C in the terminal signals only this process, which decides when to stop each child.
   const child = spawn(command, args, { ...options, detached: true })
-  // The process id is taken off the watchdog's list when the child exits, because the operating system reuses ids.
+  // The watchdog process kills the child when this process exits. That is cancelled if the child exits first, because the
+  // operating system may give the child's process id to an unrelated process.
   if (child.pid) child.once('exit', removeOnExit({ pid: child.pid }))
   const exited = new Promise<number | null>(resolve => child.once('close', resolve))
   const end = (signal: NodeJS.Signals) => {

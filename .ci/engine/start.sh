@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
-# Installs and starts Docker if none responds; needs root on Debian. The daemon keeps running and logs to $ENGINE_LOG.
+# Installs and starts Docker, unless a Docker daemon responds already. Needs root on Debian. The daemon keeps running after
+# this script has ended, and logs to $ENGINE_LOG.
 set -euo pipefail
 
 ENGINE_LOG=${ENGINE_LOG:-/var/log/dockerd.log}
 
 running_version() { timeout 10 docker version --format '{{.Server.Version}}' 2>/dev/null; }
 
-# dockerd refuses to start while the process that a pid file names exists, and does not check containerd's file. After
-# a kill -9 the pid may belong to anybody, or to a zombie, which still has a name but no executable.
+# drop_stale_pid_file FILE PROGRAM: deletes the pid file unless the process that it names is running PROGRAM. After a kill -9
+# the file stays behind, and its pid may belong to a zombie or to an unrelated process. dockerd would take that process for a
+# running dockerd or containerd, and fail to start. The executable is compared, because a zombie keeps its name.
 drop_stale_pid_file() {
   local file=$1 program=$2
   [ -f "$file" ] || return 0

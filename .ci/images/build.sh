@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Builds stand-ins for the two images that the tests and the compose file need, on a machine that reaches no container
-# registry, from what it does have: a JDK, Maven, Node and busybox.
+# Builds substitutes for the two images that the tests and docker-compose.yml need, for a machine that cannot reach a
+# container registry. The images are made from the machine's own JDK, Maven, Node and busybox.
 #
-#   kafka   localhost/kafka:4.3.1   for apache/kafka:4.3.1: same entry point, KAFKA_* variables, user, volumes
-#   node    localhost/node:20       for node:20-bookworm-slim, without npm
+#   kafka   localhost/kafka:4.3.1   replaces apache/kafka:4.3.1, with the same entry point, KAFKA_* variables, user, volumes
+#   node    localhost/node:20       replaces node:20-bookworm-slim, but has no npm
 #
 # usage: build.sh [kafka|node]...   (default: both)
-# An image is rebuilt only if its inputs have changed. The names start with localhost/, which no registry serves:
-# nobody can take a stand-in for the official image, or the other way round.
+# An image is rebuilt only if its inputs have changed. The names start with localhost/, so that a substitute cannot be
+# mistaken for an official image.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 project=$(cd "$here/../.." && pwd)
@@ -60,16 +60,17 @@ build_kafka() {
   say "$kafka_image built in $((SECONDS - began)) s"
 }
 
-# link_java ROOT: a Java runtime with the modules of a broker, in /opt/java.
+# link_java ROOT: creates a Java runtime in ROOT/opt/java that has only the Java modules that a broker needs.
 link_java() {
   local root=$1 jdk
   jdk=$(dirname "$(dirname "$(readlink -f "$(command -v javac)")")")
   "$jdk/bin/jlink" --add-modules "$java_modules" --no-header-files --no-man-pages --strip-java-debug-attributes \
     --compress=0 --output "$root/opt/java"
-  # jlink leaves the JDK's own class archive out.
+  # Create the JDK's class data sharing archive, which makes the JVM start faster. jlink does not include one.
   "$root/opt/java/bin/java" -Xshare:dump >/dev/null
   copy_program "$root" "$root"/opt/java/lib/server/libjvm.so "$root"/opt/java/bin/java "$root"/opt/java/lib/lib{zip,net,nio,java,management}.so
-  # copy_program has also copied the runtime's own files, under their temporary path. Remove those copies.
+  # copy_program was called for the system libraries that Java loads. It has also copied the Java files themselves, to their
+  # temporary path below ROOT. Remove those needless copies.
   rm -rf "${root:?}${work:?}"
   ln -s /opt/java/bin/java "$root/usr/bin/java"
 }
@@ -86,10 +87,11 @@ fetch_jars() {
   echo "$jars"
 }
 
-# add_class_archives KEY: starts one broker without a network and keeps the classes that it and its setup have loaded.
-# That halves the CPU time of every later start. Only the finished image gets the label.
+# add_class_archives KEY: runs the storage setup and a broker once, and adds the Java classes that they load to the image as
+# class data sharing archives (*.jsa). The archives halve the CPU time of every later broker start. KEY, the hash of the
+# image's inputs, is set as a label only in this last step, so that an interrupted build is not taken for up to date.
 add_class_archives() {
-  # shellcheck disable=SC2016 # expanded in the container
+  # shellcheck disable=SC2016 # The script is in single quotes because the container's shell must expand its variables.
   container=$(docker run -d --network none --entrypoint bash "$kafka_image" -c '
     set -e
     export CLUSTER_ID=5L6g3nShT-eMCtK--X86sw

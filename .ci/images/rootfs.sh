@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Builds root file systems from programs of this machine; sourced by build.sh.
+# Functions that build the root file system of a container image from programs of this machine. build.sh sources this file.
 
 # copy_program ROOT FILE...: copies programs to the same place below ROOT, with every shared library that they load.
 copy_program() {
@@ -15,7 +15,8 @@ copy_program() {
   done
 }
 
-# new_root ROOT USER: creates a root with busybox, bash, name resolution, certificates, and a user of id 1000.
+# new_root ROOT USER: creates a minimal root file system in the directory ROOT, with busybox, bash, name resolution, CA
+# certificates, and the user USER with id 1000.
 new_root() {
   local root=$1 user=$2 directory applet
   mkdir -p "$root"/{usr/{bin,sbin,lib,lib64,local/bin},etc,proc,sys,dev,run,opt,root,var/{lib,log}} "$root/home/$user"
@@ -35,7 +36,8 @@ new_root() {
   chown 1000:1000 "$root/home/$user"
 }
 
-# import_root ROOT IMAGE CHANGE...: makes an image of ROOT. Each CHANGE is a Dockerfile instruction.
+# import_root ROOT IMAGE CHANGE...: imports the directory ROOT as the Docker image IMAGE. Each CHANGE
+# is a Dockerfile instruction.
 import_root() {
   local root=$1 image=$2 change changes=()
   shift 2

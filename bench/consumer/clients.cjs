@@ -1,4 +1,5 @@
-// Each function connects one client, and resolves to a function that starts consuming with the given handler.
+// The Kafka clients that the benchmark compares. Each exported function connects a consumer of one client, and resolves to a
+// function that starts consuming with a given handler.
 const { kafkajsConsumer } = require('../live/measured.cjs')
 
 function runOptions({ eachBatch, workers = 1 }, handle) {
@@ -19,7 +20,8 @@ async function confluent({ packagePath, brokers, groupId, topic, service }) {
   const { Kafka, logLevel } = require(packagePath).KafkaJS
   const consumer = new Kafka({ kafkaJS: { brokers, logLevel: logLevel.ERROR } }).consumer({
     kafkaJS: { groupId, fromBeginning: true, ...service.fetch },
-    // The defaults (32 records a batch, and a pause of a second when the queue is full) would dominate the result.
+    // Lift this client's default limit of 32 records a batch, and shorten its 1 s pause when its fetch queue is full.
+    // Otherwise the benchmark would measure mostly those two defaults.
     'js.consumer.max.batch.size': -1,
     'fetch.queue.backoff.ms': 10,
   })

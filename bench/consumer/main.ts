@@ -1,5 +1,5 @@
 /**
- * Measures one consumer in a stable group, beside stock kafkajs and two other clients.
+ * Measures throughput, CPU, latency and memory of a single consumer: with this package, stock kafkajs and two other clients.
  *
  *     npm run bench:consumer -- [--only ROW,ROW] [--no-others] [--runs 1] [--write]
  */
@@ -27,7 +27,8 @@ export async function main(argv: string[]): Promise<number> {
   const others = values['no-others'] ? [] : await installOthers()
   const lines: Cell[][] = []
   await withBroker(async broker => {
-    // Without this the first contender would be measured against a broker whose JVM has not warmed up.
+    // This first run only warms up the broker's JVM, and its result is discarded. A cold broker would
+    // slow down the first client.
     await measure(broker, chosen[0]![1], { id: 'stock' })
     for (const [name, row] of chosen) lines.push(...(await compare(broker, name, row, runs, others)))
   })
@@ -50,7 +51,7 @@ async function installOthers(): Promise<Contender[]> {
   return others
 }
 
-/** Measures one scenario of rows.ts with every client. Returns one table line for each goal of the scenario. */
+/** Measures one scenario of rows.ts with every Kafka client. Returns one table row for each metric in the scenario's `goals`. */
 async function compare(broker: Broker, name: string, row: Row, runs: number, others: Contender[]): Promise<Cell[][]> {
   const measured: Record<Contender['id'], Figures[]> = { stock: [], ours: [], platformatic: [], confluent: [] }
   const pairs = Array.from({ length: runs }, (): Contender[] => [{ id: 'stock' }, { id: 'ours' }])

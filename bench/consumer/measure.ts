@@ -9,7 +9,7 @@ import { idle, type Metric, type Row, steady } from './rows'
 export interface Contender {
   /** The name under which clients.cjs exports this Kafka client. */
   id: 'stock' | 'ours' | 'platformatic' | 'confluent'
-  /** The Node executable, if it differs from the one that runs the benchmark. */
+  /** The path of the Node executable that runs this client. By default it is the one that runs the benchmark. */
   execPath?: string | undefined
   packagePath?: string | undefined
 }
@@ -37,7 +37,8 @@ export async function measure(broker: Broker, row: Row, { id, execPath, packageP
       return await withTraffic(broker, { ...steady, topics: [topic] }, figures)
     }
     if (load === 'idle') {
-      // One record shows that the consumer has joined and fetches.
+      // Send one record and wait until it is handled. That proves that the consumer has joined before its
+      // idle requests are counted.
       await start({ records: 1 })
       await broker.producer.send({ topic, messages: [{ value: 'first' }] })
       await figures()

@@ -1,4 +1,4 @@
-/** A proxy in front of one broker that adds latency and counts requests, for a client of any kind. */
+/** A TCP proxy in front of one broker that adds latency and counts requests. It works with any Kafka client. */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 
@@ -15,7 +15,8 @@ export async function startProxy(brokerAddress: string, roundTripMs = 0) {
     const broker = connect({ host, port: brokerPort, noDelay: true })
     forward(client, broker, roundTripMs / 2, () => proxy.requests++)
     forward(broker, client, roundTripMs / 2, response => {
-      // Metadata and FindCoordinator name the broker's own address, with which the client would bypass the proxy.
+      // Metadata and FindCoordinator responses contain the broker's own address, to which the client would connect directly.
+      // Replace that address with the proxy's, so that all connections go through the proxy.
       const at = response.indexOf(encodeAddress(brokerPort))
       if (at >= 0) encodeAddress(port).copy(response, at)
     })
@@ -29,7 +30,10 @@ function encodeAddress(port: number): Buffer {
   return bytes
 }
 
-/** Passes on whole frames of Kafka's protocol, each after `onFrame` and the delay. */
+/**
+ * Forwards Kafka requests or responses (frames with a 4-byte length prefix) from one socket to the other. Each frame is
+ * passed to `onFrame`, which may modify it, and is written after `delayMs`.
+ */
 function forward(from: Socket, to: Socket, delayMs: number, onFrame: (frame: Buffer) => void): void {
   let pending = Buffer.alloc(0)
   from.on('data', chunk => {

@@ -1,4 +1,7 @@
-/** What is measured, and the goals against stock kafkajs. docs/bench-consumer.md describes each row. */
+/**
+ * The scenarios of `npm run bench:consumer`, called rows. Each row has goals for this package's figures relative to those of
+ * stock kafkajs. docs/bench-consumer.md describes the rows.
+ */
 import type { Backlog } from '../live/broker'
 import type { Goal } from '../live/page'
 
@@ -11,12 +14,15 @@ export const units = {
 }
 export type Metric = keyof typeof units
 
-/** How the consumer differs from one with default options and an `eachMessage` that does nothing. */
+/** The measured consumer's options and handler. `{}` means default options and an `eachMessage` that returns at once. */
 interface Service {
   eachBatch?: boolean
   workers?: number
   fetch?: { maxBytes?: number; maxBytesPerPartition?: number }
-  /** The handler sleeps in one of `everyCalls` calls; with `partition`, only for that partition. */
+  /**
+   * Makes the handler sleep for `ms` once in every `everyCalls` calls. If `partition` is set, only calls
+   * for that partition sleep.
+   */
   delay?: { ms: number; everyCalls: number; partition?: number }
 }
 
@@ -28,13 +34,19 @@ export interface Row {
 }
 
 export const steady = { partitions: 12, perSecond: 300, warmUpSeconds: 3, seconds: 8 }
-/** `seconds` is a multiple of kafkajs' default maxWaitTimeInMs, so any start time gives the same request count. */
+/**
+ * How long the requests of an idle consumer are counted. `seconds` is a multiple of the 5 s for which kafkajs' fetches wait
+ * by default, so the count includes the same number of fetches whenever it starts.
+ */
 export const idle = { warmUpSeconds: 2, seconds: 10 }
 
 const deep: Backlog = { topic: 'deep', partitions: 12, records: 900_000, recordsPerBatch: 500, recordBytes: 100 }
 const wide: Backlog = { topic: 'wide', partitions: 1000, records: 200_000, recordsPerBatch: 200, recordBytes: 1000 }
 
-/** A fetch brings 500 records a partition, and handling them takes as long as the round trip. */
+/**
+ * Returns a scenario with a broker that is 20 ms away. Each fetch returns 500 records of each partition, and handling them
+ * also takes 20 ms. So a client that fetches while its handler runs can be up to twice as fast as one that alternates.
+ */
 const distant = (partitions: number): Row => ({
   load: { ...deep, topic: `distant-${partitions}`, partitions, records: 40_000 },
   roundTripMs: 20,
@@ -81,7 +93,7 @@ export const rows: Record<string, Row> = {
     service: {},
     goals: { requestsPerMinute: ['≤', 3.5] },
   },
-  // The memory rows come last: creating their partitions keeps the broker busy for a while.
+  // The memory scenarios run last, because creating their 1,000 partitions keeps the broker busy and would disturb the others.
   memory,
   'memory-max-bytes': { ...memory, service: { ...memory.service, fetch: { maxBytes: 2 ** 20 } } },
   'memory-gzip': { ...memory, load: { ...wide, topic: 'wide-gzip', gzip: true } },

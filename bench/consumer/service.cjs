@@ -1,4 +1,4 @@
-// The measured process: one consumer with the handler of a `Service` (rows.ts).
+// The child process that `npm run bench:consumer` measures. It runs one consumer, configured by a `Service` of rows.ts.
 const { setTimeout: sleep } = require('node:timers/promises')
 const { cpuSeconds, now, peakMegabytes, serve } = require('../live/measured.cjs')
 const clients = require('./clients.cjs')
@@ -6,7 +6,10 @@ const clients = require('./clients.cjs')
 let finish
 const figures = new Promise(resolve => (finish = resolve))
 
-/** Makes a handler that ignores `warmUp` records, measures the next `records`, and then resolves `figures`. */
+/**
+ * Returns a record handler that lets the first `warmUp` records pass unmeasured, measures the next `records` records, and
+ * then resolves the promise `figures` with the results.
+ */
 function handlerFor({ service: { delay }, records, warmUp = 0, timestamped }) {
   const snapshot = () => ({ ms: now(), cpu: cpuSeconds() })
   const waits = []

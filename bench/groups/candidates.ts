@@ -19,7 +19,7 @@ export interface Deploy {
   title: string
   from: Candidate
   to: Candidate
-  /** Each pod keeps its `groupInstanceId` across the restart. */
+  /** Whether the pods are static members, so that a restarted pod has the same `groupInstanceId` as before. */
   isStatic?: boolean
   rebalanceDelayMs?: number
 }

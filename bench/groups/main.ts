@@ -1,4 +1,4 @@
-/** npm run bench:groups: see bench/README.md. */
+/** `npm run bench:groups` compares assignors by moves and pauses in rolling deploys and resized groups. See bench/README.md. */
 import { parseArgs } from 'node:util'
 import type { Group } from '../../testkit/group'
 import { javaMissing } from '../../testkit/java-member'

@@ -1,4 +1,4 @@
-/** The two scenarios of docs/comparison.md, which describes their settings and columns. */
+/** The scenarios of `npm run bench:groups`: a rolling deploy, and a group that is resized. docs/comparison.md describes both. */
 import { fewestMoves, movedBetween, type Owners } from '../../testkit/broker-view'
 import { Group } from '../../testkit/group'
 import { javaMember } from '../../testkit/java-member'
@@ -12,7 +12,7 @@ import { longestPause } from './pause'
 const partitions = 72
 const pods = ['m1', 'm2', 'm3', 'm4', 'm5', 'm6', 'm7', 'm8']
 const quietMs = 2000
-/** Slower than the tests' polling, to disturb the measurement less. */
+/** The benchmark polls the group's state every 200 ms instead of the default 50 ms, to put less load on the measured broker. */
 const polling = { everyMs: 200 }
 
 export function startGroup(kafka: KafkaAddress, groupId: string): Promise<Group> {
@@ -48,7 +48,7 @@ export const resizeHeads = [
 ]
 export const resizeSteps = ['6 → 8 pods', '8 → 4 pods', '4 → 3 pods, by a kill']
 
-/** Replaces the pods one by one. Returns the cells under `deployHeads`. */
+/** Replaces the pods one by one, and returns the measurements as one table row with the columns `deployHeads`. */
 export async function rollingDeploy(group: Group, deploy: Deploy): Promise<Cell[]> {
   const { isStatic, rebalanceDelayMs } = deploy
   const optionsOf = (pod: string) => ({ rebalanceDelayMs, groupInstanceId: isStatic ? pod : undefined })
@@ -78,9 +78,10 @@ export async function rollingDeploy(group: Group, deploy: Deploy): Promise<Cell[
   return [deploy.title, ...figures, ...faultsSince(group, start.at), await countLost(group)]
 }
 
-/** Returns the cells under `resizeHeads` for each of `resizeSteps`. */
+/** Grows and shrinks the group as `resizeSteps` lists. Returns one table row for each step, with the columns `resizeHeads`. */
 export async function resize(group: Group, candidate: Candidate): Promise<Cell[][]> {
-  // All eight processes start now, so that their start-up is not measured.
+  // Start all eight processes now, and stop two consumers again below. Growing from 6 to 8 then only restarts those
+  // consumers, so the time that a process needs to start is not measured.
   const members = await Promise.all(pods.map(pod => addMember(group, pod, candidate)))
   const shrinkTo = (size: number) => Promise.all(members.slice(size).map(member => member.stop()))
   await baseline(group)
@@ -111,7 +112,10 @@ async function addMember(group: Group, name: string, { assigner, isJava }: Candi
   return group.addWith(name, { assigners: [{ name: assigner, options }] }, isJava ? await javaMember() : undefined)
 }
 
-/** Waits for a stable group without a backlog, and measures its pause while nothing changes. */
+/**
+ * Waits until the group is stable and has no backlog. Returns the partitions' owners, the current time, and the longest wait
+ * of a record while the group is undisturbed, with which the pauses during a rebalance can be compared.
+ */
 async function baseline(group: Group) {
   const { owners } = await group.settled(polling)
   await until('that the backlog is handled', () => group.ledger.missing().length < partitions, polling)
@@ -123,7 +127,7 @@ async function baseline(group: Group) {
 const keptBetween = (before: Owners, after: Owners) =>
   [...after.keys()].filter(key => before.get(key) === after.get(key))
 
-/** kafkajs shows the generation in its commit events, but not in GROUP_JOIN. */
+/** Returns the group's generation id. It is read from the members' latest commits, because kafkajs' GROUP_JOIN event lacks it. */
 const generationOf = (group: Group) => Math.max(...group.running.map(({ commits }) => commits.at(-1)?.generation ?? 0))
 
 function joinsSince({ members }: Group, time: number) {
@@ -131,7 +135,7 @@ function joinsSince({ members }: Group, time: number) {
   return all.filter(({ at }) => at >= time).sort((a, b) => a.at - b.at)
 }
 
-/** Counts redelivered records, and handler calls that overlapped another one. */
+/** Returns two counts for the period since `time`: records handled again, and handler calls that overlapped on one partition. */
 function faultsSince({ ledger }: Group, time: number): number[] {
   const count = (calls: Handling[]) => calls.filter(({ start }) => start >= time).length
   return [count(ledger.duplicates().map(calls => calls.at(-1)!)), count(ledger.overlaps().map(({ second }) => second))]

@@ -1,4 +1,4 @@
-/** The broker of a benchmark, and the records that are written to it. */
+/** Starts the broker for a benchmark, and produces the records that the measured consumers read. */
 import { randomBytes } from 'node:crypto'
 import { type Admin, CompressionTypes, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs'
 import { startKafka } from '../../testkit/kafka'
@@ -6,14 +6,14 @@ import { createTopics } from '../../testkit/topics'
 import { now, sleep } from '../../testkit/wait'
 
 export interface Broker {
-  /** host:port. */
+  /** The broker's address, as host:port. */
   address: string
   admin: Admin
   producer: Producer
 }
 
 export async function withBroker<T>(measure: (broker: Broker) => Promise<T>): Promise<T> {
-  // Overrides the small heap of a test's broker, which is not meant for thousands of partitions.
+  // Give the broker a heap of 1 GB. The 256 MB that testkit/ sets are not enough for thousands of partitions.
   process.env._JAVA_OPTIONS ??= '-Xms1g -Xmx1g'
   const kafka = await startKafka({}, { kind: 'process', why: 'a container would be measured too' })
   const client = new Kafka({ brokers: kafka.brokers, logLevel: logLevel.NOTHING, retry: { retries: 10 } })
@@ -31,19 +31,19 @@ export async function withBroker<T>(measure: (broker: Broker) => Promise<T>): Pr
 export interface Backlog {
   topic: string
   partitions: number
-  /** In all partitions together; a multiple of `recordsPerBatch`. */
+  /** The number of records in all partitions together. It must be a multiple of `recordsPerBatch`. */
   records: number
   recordsPerBatch: number
   recordBytes: number
   gzip?: boolean
 }
 
-/** Creates and fills the topic, unless it exists. */
+/** Creates the backlog's topic and fills it with records. Does nothing if an earlier measurement has created the topic. */
 export async function ensureBacklog({ admin, producer }: Broker, backlog: Backlog): Promise<void> {
   const { topic, partitions, records, recordsPerBatch, recordBytes, gzip } = backlog
   if ((await admin.listTopics()).includes(topic)) return
   await createTopics(admin, { [topic]: partitions })
-  // Each value is the same random bytes five times over, so it compresses about five to one.
+  // Each record's value repeats one random byte sequence five times, so that gzip compresses it to about a fifth of its size.
   const values = Array.from({ length: recordsPerBatch }, () => Buffer.alloc(recordBytes, randomBytes(recordBytes / 5)))
   const compression = gzip ? CompressionTypes.GZIP : CompressionTypes.None
   for (let batch = 0; batch < records / recordsPerBatch; batch++)
@@ -61,7 +61,10 @@ export interface Traffic {
   perSecond: number
 }
 
-/** Sends single records to all partitions in turn while `measure` runs. Each value is the `now()` of its sending. */
+/**
+ * Produces one record at a time, to all partitions in turn, for as long as `measure` runs. A record's value is the time at
+ * which it was sent (`now()`, in ms), from which the consumer computes the latency.
+ */
 export async function withTraffic<T>({ producer }: Broker, traffic: Traffic, measure: () => Promise<T>): Promise<T> {
   const { topics, partitions, perSecond } = traffic
   let measuring = true

@@ -5,7 +5,7 @@ import { root } from '../../testkit/root'
 
 const timeoutMs = 120_000
 
-/** A measured process. It responds to each command with one message: see `serve` in measured.cjs. */
+/** A child process that runs the consumers of a benchmark. The child responds to each command through `serve` in measured.cjs. */
 export class Child {
   private readonly process: ChildProcess
   private readonly exited: Promise<unknown[]>
@@ -15,7 +15,10 @@ export class Child {
     this.exited = once(this.process, 'exit')
   }
 
-  /** One command at a time. Rejects if the process exits or does not respond. */
+  /**
+   * Sends a command to the child and resolves to its result. Rejects if the child exits or does not respond within two
+   * minutes. Responses carry no id, so await each call before making the next.
+   */
   async call<T = void>(command: string, argument?: unknown): Promise<T> {
     this.process.send({ command, argument })
     const [{ result }] = await Promise.race([

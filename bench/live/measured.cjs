@@ -1,20 +1,22 @@
-// Shared by the measured processes. They are plain JavaScript, so that they load nothing but their Kafka client.
+// Helpers for the child processes whose CPU and memory the benchmarks measure. Those processes are plain JavaScript, so that
+// no TypeScript tooling adds to their figures.
 
-/** Milliseconds on the clock that all processes of a machine share. */
+/** The time in ms on the machine's monotonic clock. All processes share this clock, so their timestamps can be compared. */
 exports.now = () => Number(process.hrtime.bigint()) / 1e6
 
-/** CPU time of this process so far, user and system, of all threads. */
+/** Returns the CPU seconds that this process has used so far: user and system time of all its threads. */
 exports.cpuSeconds = () => {
   const { user, system } = process.cpuUsage()
   return (user + system) / 1e6
 }
 
-// Sampled, because on Linux the maxRSS of a process starts at that of its parent.
+// The peak memory is found by sampling the resident set size every 50 ms. The operating system's own peak (maxRSS) would be
+// wrong, because on Linux a child process inherits that value from its parent.
 let peakBytes = 0
 setInterval(() => (peakBytes = Math.max(peakBytes, process.memoryUsage.rss())), 50)
 exports.peakMegabytes = () => peakBytes / 2 ** 20
 
-/** A kafkajs consumer; the contender is 'stock' or 'ours'. */
+/** Creates a kafkajs consumer: with this package's cooperative assignor if `contender` is 'ours', and without it if 'stock'. */
 exports.kafkajsConsumer = (contender, client, options) => {
   const { Kafka, logLevel } = require('kafkajs')
   const partitionAssigners =

@@ -7,44 +7,44 @@ import { root } from '../../testkit/root'
 
 export type Cell = string | number
 
-/** A Markdown table with names in the first column and figures in the others. */
+/** Returns a Markdown table whose first column (the names) is aligned left, and whose other columns (the figures) right. */
 export const table = (heads: string[], rows: Cell[][]): string =>
   markdownTable([heads, ...rows.map(row => row.map(String))], { align: heads.map((_, i) => (i === 0 ? 'l' : 'r')) })
 
-/** A whole number, or a dash if there was nothing to measure. */
+/** Formats a value as a whole number, or as a dash if it is undefined because there was nothing to measure. */
 export const whole = (value: number | undefined): string =>
   value === undefined ? '–' : Math.round(value).toLocaleString('en-US')
 
-/** Three significant digits: a live measurement has no more. */
+/** Formats a value with three significant digits, because measurements on a real broker are not more precise than that. */
 export const figure = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
 
-/** A bound for this package's figure divided by that of stock kafkajs. */
+/** A target for the ratio of this package's figure to stock kafkajs' figure. `['≤', 0.6]` means at most 60% of stock's figure. */
 export type Goal = ['<' | '≤' | '≥', number]
 
 export const comparisonHeads = ['stock kafkajs', 'this package', 'ratio', 'goal', 'result']
 
-/** The cells under `comparisonHeads`. */
+/** Returns the table cells for the columns `comparisonHeads`: both figures, their ratio, the goal, and whether the goal is met. */
 export function comparison(stock: number, ours: number, [relation, bound]: Goal): Cell[] {
   const ratio = ours / stock
   const met = { '<': ratio < bound, '≤': ratio <= bound, '≥': ratio >= bound }[relation]
   return [figure(stock), figure(ours), figure(ratio), `${relation} ${bound.toFixed(1)}`, met ? 'met' : '**missed**']
 }
 
-/** The first paragraph of a page: its command, date, machine and versions. */
+/** Returns the first paragraph of a result page, which names the command, date, machine and versions of the measurement. */
 export function origin(script: string, argv: string[]): string {
   const { version } = require('kafkajs/package.json') as { version: string }
   return `Written by \`npm run ${script} -- ${argv.join(' ')}\` on ${new Date().toISOString().slice(0, 10)}.
 Broker, producer and consumers share ${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GB. Kafka 4.3.1, kafkajs ${version} on Node ${process.versions.node}.`
 }
 
-/** Replaces what a page of docs/ has between its title and its hand-written section "Method". */
+/** Writes `results` into the file docs/`page`, replacing all text between the title and the hand-written section "Method". */
 export function writeResults(page: string, results: string): void {
   const file = join(root, 'docs', page)
   const text = readFileSync(file, 'utf8')
   writeFileSync(file, [text.split('\n')[0], results, text.slice(text.indexOf('## Method'))].join('\n\n'))
 }
 
-/** Returns the entries that the command line names, by default all. Throws for an unknown name. */
+/** Returns the `[name, value]` entries of `all` for the given names, by default for all names. Throws for an unknown name. */
 export function select<T>(all: Record<string, T>, names = Object.keys(all)): [string, T][] {
   for (const name of names) if (!(name in all)) throw new Error(`${name} is not one of ${Object.keys(all).join(', ')}`)
   return names.map(name => [name, all[name]!])

@@ -1,4 +1,7 @@
-/** The groups that are planned. Each starts from a balanced assignment, and then members leave or join. */
+/**
+ * The consumer groups on which `npm run bench:planner` times the planners. Most start from a balanced assignment, and
+ * then members leave or join.
+ */
 import { rng } from '../../simulation/runtime/random.mjs'
 import { initialAssignment } from './initial-assignment.mjs'
 
@@ -6,13 +9,17 @@ const range = (from, to) => Array.from({ length: to - from }, (_, i) => from + i
 const group = (topics, partitions, members) => ({ sizes: Array(topics).fill(partitions), members })
 const replaced = { leave: 1, join: 1 }
 
-/**
- * `sizes` are the topics' partition counts. Members subscribe to all topics, to a random `share` of them, or to
- * `topicsOf(i)` if it returns some; members that join continue the numbering. The first `spared` members never leave.
- */
 const firstOnOneTopic = { ...group(100, 200, 101), ...replaced, spared: 1, topicsOf: i => i === 0 && [0] }
 const halves = { ...group(100, 500, 500), share: 1 / 2 }
 
+/**
+ * Maps the name of each case to its description and the shape of its group:
+ * - `sizes`: the partition count of each topic. `members`: the number of members before the change.
+ * - `leave`, `join`: how many members leave and join. The first `spared` members are never chosen to leave.
+ * - `share`: each member subscribes to this fraction of the topics, chosen at random.
+ * - `topicsOf(i)`: the topic indexes of member number i, or false for all topics. Joining members continue the numbering.
+ * - `isNew`: no member owns a partition yet.
+ */
 export const cases = {
   '72x8-join': ['72 partitions × 8 members, one joins', { ...group(1, 72, 8), join: 1 }],
   '72x8-leave': ['72 partitions × 8 members, one leaves', { ...group(1, 72, 8), leave: 1 }],
@@ -37,7 +44,10 @@ export const cases = {
   'J62-new': ['100 × 500, 500 members on random halves, all new', { ...halves, isNew: true }],
 }
 
-/** Returns `topics` and `members` of the case `name`, as the command `plan` takes them. `name` is also the random seed. */
+/**
+ * Generates the group of the case `name`, as the `topics` and `members` of a request to the `plan` command. The random
+ * choices are seeded with `name`, so a case always gives the same group.
+ */
 export function buildGroup(name) {
   const [, { sizes, members: count, share, topicsOf, leave, spared = 0, join = 0, isNew }] = cases[name]
   const { shuffled, hex } = seededRandom(name)
@@ -56,7 +66,7 @@ export function buildGroup(name) {
   let members = subscriptions.map((topics, i) => member(topics, owned[i] ?? []))
   if (leave) members = [...members.slice(0, spared), ...shuffled(members.slice(spared)).slice(leave)]
   for (const i of range(count, count + join)) members.push(member(subscribe(i), []))
-  // A JoinGroup response lists the members in no particular order.
+  // The members are shuffled, because a real JoinGroup response lists them in no particular order either.
   return { topics: Object.fromEntries(all.map(i => [names[i], sizes[i]])), members: shuffled(members) }
 }
 

@@ -1,14 +1,15 @@
 /**
- * The balanced assignment from which a benchmark group starts. None of the compared planners computes it, so none is favoured.
- * Each topic is split evenly over its subscribers, and then cost-reducing paths (Harvey, Ladner, Lovász, Tamir 2006)
- * balance the totals.
+ * Computes the balanced assignment that a benchmark's group has before members join or leave. This is separate code, so that
+ * the starting point favours none of the compared planners. Each topic is first split evenly over its subscribers. Then
+ * partitions are passed along chains of members, from members with many to members with few ("cost-reducing paths" in Harvey,
+ * Ladner, Lovász, Tamir 2006).
  *
- * @param {number[]} sizes partitions by topic
- * @param {number[][]} subscriptions topic indexes by member
- * @returns {[topic: number, partitions: number[]][][]} by member
+ * @param {number[]} sizes the partition count of each topic
+ * @param {number[][]} subscriptions for each member, the indexes of the topics to which it subscribes
+ * @returns {[topic: number, partitions: number[]][][]} for each member, its partition ids in each topic
  */
 export function initialAssignment(sizes, subscriptions) {
-  // `counts` are the member's partition counts by topic, and `load` is their sum.
+  // `counts[topic]` is how many partitions of that topic the member gets, and `load` is its total over all topics.
   const members = subscriptions.map(topics => ({ topics, counts: sizes.map(() => 0), load: 0, owned: [] }))
   const subscribers = sizes.map((_, topic) => members.filter(({ topics }) => topics.includes(topic)))
   const rarestFirst = [...sizes.keys()].sort((a, b) => subscribers[a].length - subscribers[b].length)
@@ -30,7 +31,9 @@ function balance(members, subscribers) {
     const receiver = open.reduce((least, member) => (member.load < least.load ? member : least))
     const { donor, stepFrom } = findDonor(receiver, subscribers)
     if (!donor) {
-      // The members reached differ by at most one partition, and no other member has a partition that they could take.
+      // The search has found no member that could pass a partition to `receiver` and has at least two partitions
+      // more. So the members that it has reached (the keys of `stepFrom`) are as balanced as possible, and are no
+      // longer tried as receivers.
       open = open.filter(member => !stepFrom.has(member))
       continue
     }
@@ -44,11 +47,15 @@ function balance(members, subscribers) {
   }
 }
 
-/** Searches breadth first from `receiver` for a member to take a partition from. `stepFrom` has the moves on the way. */
+/**
+ * Searches breadth first for a donor: a member that has at least two partitions more than `receiver`, and can pass one to
+ * `receiver` directly or through a chain of other members. The returned `stepFrom` maps each member that the search has
+ * reached to the next move of its chain towards `receiver`.
+ */
 function findDonor(receiver, subscribers) {
   const stepFrom = new Map([[receiver, null]])
   const topicsSeen = new Set()
-  // The iterator of a Map also visits the keys that are added meanwhile.
+  // `stepFrom` is also the queue of the search: iterating over a Map visits the keys that the loop adds too.
   for (const to of stepFrom.keys())
     for (const topic of to.topics) {
       if (topicsSeen.has(topic)) continue
@@ -62,7 +69,7 @@ function findDonor(receiver, subscribers) {
   return { stepFrom }
 }
 
-/** Turns the counts of a topic into partition ids, round robin as Kafka's own assignors do. */
+/** Gives each subscriber `counts[topic]` partition ids of the topic. The ids are dealt round robin, as Kafka's assignors do. */
 function dealPartitionIds(topic, subscribers) {
   let nextId = 0
   let owners = subscribers.filter(({ counts }) => counts[topic] > 0)

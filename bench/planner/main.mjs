@@ -1,4 +1,4 @@
-/** npm run bench:planner: see bench/README.md. docs/bench-planner.md describes the method. */
+/** `npm run bench:planner` compares this package's planner with Java's and franz-go's. docs/bench-planner.md has the method. */
 import { deepEqual, ok } from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
@@ -42,7 +42,8 @@ export async function main(args) {
     say(name)
     const group = buildGroup(name)
     writeFileSync(groupFile, JSON.stringify(group))
-    // With a large input, the contenders collect the garbage of building it before they start the clock.
+    // For a large group, tell each planner process to collect garbage before it starts the clock. Otherwise the garbage from
+    // preparing the input could be collected during the plan, and would count as planning time.
     process.env.COLLECT_GARBAGE = group.members.flatMap(({ owned }) => partitionKeys(owned)).length > 5000 ? '1' : ''
     const results = []
     for (const contender of names) results.push(await measure(commands[contender], group))
@@ -67,9 +68,10 @@ export async function main(args) {
 }
 
 /**
- * Starts a contender with the arguments GROUP_FILE MODE, and yields its JSON lines until one takes too long. In the mode
- * `time` it plans with cooperative-sticky until it is killed, and prints the milliseconds of each plan. In the mode
- * `assignment` it prints one sticky plan, as partitions by topic by member id.
+ * Starts the process of one planner with the arguments GROUP_FILE MODE, and yields each JSON line that the process prints.
+ * The process is killed if it prints nothing for `timeoutSeconds`. In the mode `time`, the process computes
+ * cooperative-sticky plans until it is killed, and prints the milliseconds of each. In the mode `assignment`, it prints one
+ * sticky plan, in the form `{ memberId: { topic: [partition ids] } }`.
  */
 async function* linesOf([program, ...args], mode) {
   const { child, end } = spawnWatched(program, [...args, groupFile, mode], { stdio: ['ignore', 'pipe', 'inherit'] })
@@ -96,7 +98,8 @@ async function measure(command, group) {
   for await (const ms of linesOf(command, 'time')) {
     start ??= now()
     times.push(ms)
-    // Warming up gains little if one plan takes seconds.
+    // Plans are repeated to warm up the JIT compiler. Stop after 4,000 plans, or after at least seven plans and 2 s. Stop at
+    // once if a plan takes over 4 s, because warming up changes little then.
     if (ms > 4000 || times.length > 4000 || (times.length > 6 && now() - start > 2000)) break
   }
   if (times.length === 0) return { warm: `> ${timeoutSeconds} s`, first: `> ${timeoutSeconds} s` }
@@ -106,7 +109,11 @@ async function measure(command, group) {
   return { warm: figure(Math.min(...times)), first: figure(first), quality: assignment && qualityOf(group, assignment) }
 }
 
-/** Checks that the assignment is valid, and returns the cells moved, load and spread. */
+/**
+ * Checks that the assignment is valid, and returns three table cells: the number of moved partitions, the lowest and highest
+ * partition count of a member, and the spread (the sum of the squared partition counts of each member in each topic, which is
+ * lowest when every topic is shared evenly).
+ */
 function qualityOf({ topics, members }, assignment) {
   const shares = members.map(({ memberId }) => partitionKeys(assignment[memberId]))
   const subscribed = [...new Set(members.flatMap(member => member.topics))]

@@ -1,4 +1,5 @@
-// This package's planner as a contender: see `linesOf` in main.mjs. The mode `leader` includes decoding and encoding.
+// Runs this package's planner for `npm run bench:planner`. `linesOf` in main.mjs describes the arguments and the output. An
+// extra mode, `leader`, times all the work of a group leader: decoding subscriptions, planning and encoding assignments.
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
@@ -44,7 +45,8 @@ async function leader() {
     global.gc()
     const delay = monitorEventLoopDelay({ resolution: 1 })
     delay.enable()
-    // The monitor needs a tick before the first stall and after the last one.
+    // monitorEventLoopDelay measures the gaps between its timer's ticks. Sleep before and after the plan, so that the timer
+    // ticks on both sides of the time in which the plan blocks the event loop.
     await sleep(5)
     const start = performance.now()
     await groupLeader.plan('cooperative-sticky', members)

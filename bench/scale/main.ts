@@ -1,5 +1,5 @@
 /**
- * A large group that loses a process and gets it back, beside stock kafkajs.
+ * Measures a large group, with this package and with stock kafkajs, while the members of one process leave and come back.
  *
  *     npm run bench:scale -- [--members 200] [--processes 10] [--partitions 3000] [--topics 30]
  *                            [--settle-seconds 60] [--step-seconds 20] [--write]
@@ -41,7 +41,7 @@ export async function main(argv: string[]): Promise<number> {
   const results = await withBroker(async broker => {
     for (const topic of topics) await createTopics(broker.admin, { [topic]: partitions })
     return withTraffic(broker, { topics, partitions, perSecond }, async () => {
-      // The broker is busy with new partitions long after it reports them as ready.
+      // Wait before measuring, because the broker stays busy with the new partitions long after it reports them as ready.
       await sleep(Number(values['settle-seconds']) * 1000)
       return resultTable(await measure(broker, 'stock', size), await measure(broker, 'ours', size))
     })

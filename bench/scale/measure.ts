@@ -9,7 +9,10 @@ export interface Size {
   topics: string[]
   /** The partition count of all topics together. */
   partitions: number
-  /** The least time from one change to the next. It makes the runs of stock kafkajs and this package equally long. */
+  /**
+   * The minimum time between two changes of the group, even if it is stable sooner. The runs with stock kafkajs and with this
+   * package then last equally long, so their CPU times can be compared.
+   */
   stepSeconds: number
 }
 
@@ -26,7 +29,7 @@ type Change = Record<'seconds' | 'moved' | 'fewest', number>
 export interface Result {
   leave: Change
   back: Change
-  /** One entry for each process. */
+  /** What each consumer process has used and counted during the whole run, one entry for each process. */
   usage: Usage[]
 }
 

@@ -1,4 +1,4 @@
-// The measured process: several members of one large group.
+// A child process that `npm run bench:scale` measures. It runs several consumers, all members of the same large group.
 const { monitorEventLoopDelay } = require('node:perf_hooks')
 const { cpuSeconds, kafkajsConsumer, now, peakMegabytes, serve } = require('../live/measured.cjs')
 
@@ -9,7 +9,7 @@ let records = 0
 let crashes = 0
 
 async function startMember(name, { contender, brokers, topics }) {
-  // kafkajs' default of one second is too short when hundreds connect at once.
+  // kafkajs' default connection timeout of one second is too short when hundreds of consumers connect at once.
   const client = { brokers, clientId: name, connectionTimeout: 10_000 }
   const consumer = kafkajsConsumer(contender, client, { groupId: contender })
   consumers.push(consumer)
@@ -28,7 +28,7 @@ async function startMember(name, { contender, brokers, topics }) {
 serve({
   async start({ names, ...group }) {
     const started = names.map(name => startMember(name, group))
-    // Enabled only now, so that loading the modules does not count as a stall.
+    // Event loop delays are measured only from here on, so that loading kafkajs in `startMember` does not count as a delay.
     loopDelay.enable()
     await Promise.all(started)
   },

@@ -1,5 +1,5 @@
-// A NestJS microservice that consumes orders. BROKERS=host:port npm start
-// The decorators are called as functions, so that it runs without a compiler; in TypeScript write them as usual.
+// A NestJS microservice that consumes orders. Run it with: BROKERS=host:port npm start
+// Nest's decorators are called as plain functions, so that this file runs without a compiler. In TypeScript, write them with @.
 import 'reflect-metadata'
 import { Controller, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
@@ -7,7 +7,7 @@ import { Ctx, EventPattern, Payload, Transport } from '@nestjs/microservices'
 import { cooperativeStickyAssignor } from 'kafkajs-sticky-assignor'
 
 class Orders {
-  // Nest has parsed the JSON of the record's value.
+  // `order` is the record's value, which Nest has already parsed from JSON.
   handle(order, context) {
     console.log(`order ${order.order} of partition ${context.getPartition()}`)
   }
@@ -25,7 +25,7 @@ const app = await NestFactory.createMicroservice(App, {
   options: {
     client: { brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') },
     consumer: {
-      // Nest appends "-server", so the broker sees the group nestjs-server.
+      // Nest appends "-server" to this id, so the broker sees the group `nestjs-server`.
       groupId: 'nestjs',
       maxWaitTimeInMs: 500,
       partitionAssigners: [
@@ -34,6 +34,6 @@ const app = await NestFactory.createMicroservice(App, {
     },
   },
 })
-// At SIGTERM leave the group: the others take over at once.
+// With shutdown hooks, Nest disconnects the consumer on SIGTERM, so the other members take its partitions over at once.
 app.enableShutdownHooks()
 await app.listen()

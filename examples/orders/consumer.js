@@ -1,6 +1,6 @@
 'use strict'
-// One instance of a service that handles orders. ASSIGNOR chooses how the group shares its partitions; the lines with
-// "event":"rebalance" and "event":"assignment" say what each rebalance did.
+// One instance of a service that handles orders. The environment variable ASSIGNOR chooses the partition assignor. The log
+// lines with "event":"rebalance" and "event":"assignment" say what each rebalance did.
 const { setTimeout: sleep } = require('node:timers/promises')
 const { PartitionAssigners } = require('kafkajs')
 const assignors = require('kafkajs-sticky-assignor')
@@ -26,7 +26,8 @@ const consumer = kafka.consumer({
   partitionAssigners: [assigner()],
   sessionTimeout: Number(process.env.SESSION_MS ?? 6000),
   heartbeatInterval: 500,
-  // An idle stock kafkajs consumer notices a rebalance or stop() only after this wait.
+  // Fetches wait 0.5 s instead of 5 s, because an idle stock kafkajs consumer notices a rebalance or
+  // stop() only between fetches.
   maxWaitTimeInMs: 500,
 })
 

@@ -14,7 +14,7 @@ exports.serveMetrics = port => {
     response.end(await client.register.metrics())
   })
   server.on('error', error => logger.warn({ err: error }, 'metrics cannot be served'))
-  // The metrics server must not keep the process alive.
+  // unref() lets the process exit after the consumer has disconnected, although this server is still listening.
   server.listen(Number(port)).unref()
   return prometheusMetrics({ client })
 }

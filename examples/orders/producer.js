@@ -3,7 +3,7 @@
 const { setTimeout: sleep } = require('node:timers/promises')
 const { kafka, logger, topic, runUntilSignal } = require('./settings')
 
-// Idempotent, so a record that is retried after a lost response is not stored twice.
+// The producer is idempotent, so a record that is sent again after a lost response is not stored twice.
 const newProducer = () => kafka.producer({ idempotent: true, maxInFlightRequests: 1 })
 const pauseMs = 1000 / Number(process.env.PER_SECOND ?? 20)
 const partitions = Number(process.env.PARTITIONS ?? 12)
@@ -18,8 +18,8 @@ async function produce() {
       await send(order)
       order++
     } catch (error) {
-      // The retries ran out, and the order may or may not be stored. An idempotent producer cannot continue after that,
-      // so a new one sends the order again.
+      // kafkajs has run out of retries, and the order may or may not be stored. An idempotent producer cannot continue after
+      // such a failure, so a new producer sends the order again.
       logger.warn({ err: error, order }, 'not acknowledged, sending it again')
       await producer.disconnect().catch(() => {})
       producer = newProducer()

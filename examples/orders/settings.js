@@ -7,7 +7,7 @@ const { createPinoLogCreator } = require('kafkajs-sticky-assignor')
 
 const env = process.env
 const name = env.NAME ?? hostname()
-// Synchronous, so that a killed consumer's log still shows every record that it handled.
+// The logger writes synchronously, so that the log of a killed consumer still shows every record that it has handled.
 const logger = pino({ level: env.LOG_LEVEL ?? 'info', base: { instance: name } }, pino.destination({ sync: true }))
 
 exports.logger = logger
@@ -17,10 +17,10 @@ exports.groupId = env.GROUP ?? 'orders-service'
 exports.kafka = new Kafka({
   clientId: name,
   brokers: (env.BROKERS ?? '127.0.0.1:9092').split(','),
-  // kafkajs' own lines go to pino too: its warnings only, since the assignor says what a rebalance did.
+  // kafkajs logs through pino too, but only warnings and errors: this package's own lines already describe each rebalance.
   logLevel: logLevel.WARN,
   logCreator: createPinoLogCreator(logger),
-  // Few, short retries: the client soon gives up on a dead broker, restarts and discovers the brokers again.
+  // Retries are few and short, so that the client soon gives up on a dead broker, restarts and finds the live brokers.
   retry: { retries: 5, initialRetryTime: 100, maxRetryTime: 1000 },
 })
 

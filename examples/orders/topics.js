@@ -1,5 +1,5 @@
 'use strict'
-// Creates the topic unless it is there, waits until each partition has a leader, and ends.
+// Creates the example's topic if it does not exist, waits until each partition has a leader, and exits.
 const { setTimeout: sleep } = require('node:timers/promises')
 const { kafka, logger, topic, runUntilSignal } = require('./settings')
 
@@ -19,7 +19,7 @@ async function hasLeaders() {
 runUntilSignal(
   async () => {
     await admin.connect()
-    // kafkajs' own waitForLeaders fails if the broker's metadata does not have the topic yet.
+    // `waitForLeaders` is off, because it fails if the broker's metadata lack the new topic. The loop below waits instead.
     const created = await admin.createTopics({ waitForLeaders: false, topics: [{ topic, numPartitions }] })
     const giveUpAt = Date.now() + 60_000
     while (!(await hasLeaders())) {

@@ -5,7 +5,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Map;
 import java.util.Scanner;
 
-/** The Java counterpart of testkit/member-process.cjs: commands and reports are JSON lines on stdin and stdout. */
+/**
+ * The entry point of a Java consumer that a test controls. As with testkit/member-process.cjs, the test sends commands on
+ * stdin, and this process reports events on stdout, both as JSON lines.
+ */
 public final class Main {
     private static final ObjectMapper json =
             new ObjectMapper().configure(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES, false);
@@ -17,7 +20,7 @@ public final class Main {
             switch (request.get("command").asText()) {
                 case "create" -> {
                     member = new Member(json.treeToValue(request.get("argument"), MemberConfig.class));
-                    // Leaves the group on SIGTERM.
+                    // The JVM runs this hook on SIGTERM, so the consumer leaves its group before the process exits.
                     Runtime.getRuntime().addShutdownHook(new Thread(member::stop));
                 }
                 case "run" -> member.run();
@@ -27,12 +30,12 @@ public final class Main {
             }
             report("response", Map.of("id", request.get("id")));
         }
-        // The input closes when the parent exits.
+        // stdin has closed, which means that the test process has exited. Exit too, so that no consumer is left running.
         Runtime.getRuntime().halt(1);
     }
 
     static void report(String type, Map<String, ?> fields) {
-        // nanoTime is the machine's monotonic clock, like Node's hrtime.
+        // nanoTime reads the same monotonic clock as Node's hrtime, so the test can compare this time in ms with its own times.
         double at = System.nanoTime() / 1000 / 1000.0;
         ObjectNode line = json.valueToTree(fields);
         System.out.println(line.put("type", type).put("at", at));

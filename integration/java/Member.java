@@ -21,7 +21,10 @@ final class Member implements ConsumerRebalanceListener {
     private final Map<TopicPartition, OffsetAndMetadata> handled = new HashMap<>();
     volatile int delayMs;
     private volatile boolean stopping;
-    /** Set by WatchedAssignor when this member computes the assignment; reset once the join is reported. */
+    /**
+     * Whether this member led the current rebalance. WatchedAssignor.assign() sets the flag, and
+     * joined() reports and clears it.
+     */
     boolean leads;
     private KafkaConsumer<byte[], byte[]> consumer;
     private Thread thread;
@@ -38,7 +41,7 @@ final class Member implements ConsumerRebalanceListener {
         thread.start();
     }
 
-    /** Leaves the group after the current record. */
+    /** Makes the consumer thread finish its current record and leave the group, and waits for the thread to end. */
     synchronized void stop() {
         stopping = true;
         try {
@@ -77,9 +80,9 @@ final class Member implements ConsumerRebalanceListener {
         try {
             consumer.commitSync(offsets);
         } catch (RebalanceInProgressException | TimeoutException error) {
-            return; // The next commit includes these offsets.
+            return; // The offsets stay in `handled`, so the next commit tries them again.
         } catch (CommitFailedException error) {
-            handled.keySet().removeAll(offsets.keySet()); // The member has lost these partitions.
+            handled.keySet().removeAll(offsets.keySet()); // The partitions are lost, so their offsets are not committed again.
             return;
         }
         handled.keySet().removeAll(offsets.keySet());
@@ -111,7 +114,8 @@ final class Member implements ConsumerRebalanceListener {
     @Override
     public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
         commit(partitions);
-        // If that commit has failed, a later one must not overwrite the offsets of the next owner.
+        // Forget the revoked partitions' offsets even if the commit above has failed. Committing them later could overwrite
+        // the offsets of the partitions' next owner.
         handled.keySet().removeAll(partitions);
         if (config.brokerAssigns()) {
             List<TopicPartition> rest = new ArrayList<>(consumer.assignment());

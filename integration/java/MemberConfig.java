@@ -4,7 +4,10 @@ import java.util.Map;
 import java.util.Properties;
 import org.apache.kafka.clients.consumer.ConsumerConfig;
 
-/** The fields of MemberConfig in testkit/member.ts that a Java member uses. `properties` override the defaults here. */
+/**
+ * The configuration that the test sends: those fields of MemberConfig in testkit/member.ts that a Java member uses. The
+ * entries of `properties` override the defaults that `consumerProperties` sets.
+ */
 record MemberConfig(
         List<String> brokers,
         String groupId,
@@ -28,7 +31,8 @@ record MemberConfig(
         all.put(ConsumerConfig.FETCH_MAX_WAIT_MS_CONFIG, "250");
         all.put(ConsumerConfig.MAX_POLL_RECORDS_CONFIG, "20");
         all.put(ConsumerConfig.REQUEST_TIMEOUT_MS_CONFIG, "5000");
-        // The same rebalance timeout, session timeout and heartbeat interval as in kafkajs-member.cjs.
+        // The rebalance timeout (max.poll.interval.ms), session timeout and heartbeat interval match
+        // testkit/kafkajs-member.cjs.
         all.put(ConsumerConfig.MAX_POLL_INTERVAL_MS_CONFIG, "20000");
         if (!brokerAssigns()) {
             all.put(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, "6000");

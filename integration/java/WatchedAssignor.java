@@ -11,7 +11,10 @@ import org.apache.kafka.clients.consumer.StickyAssignor;
 import org.apache.kafka.common.Cluster;
 import org.apache.kafka.common.Configurable;
 
-/** Wraps one of Kafka's assignors, because the consumer's API does not show who leads or which protocol is in use. */
+/**
+ * Delegates to one of Kafka's assignors, and tells `Member` when it is the group's leader and which protocol the group uses.
+ * The tests need both facts, and KafkaConsumer's API shows neither.
+ */
 public final class WatchedAssignor implements ConsumerPartitionAssignor, Configurable {
     private ConsumerPartitionAssignor delegate;
     private Member member;

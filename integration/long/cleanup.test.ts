@@ -12,7 +12,7 @@ const serve = ['scripts/main.mjs', 'scripts/kafka/serve.ts']
 const linesOf = (command: string, ...args: string[]): string[] =>
   spawnSync(command, args, { encoding: 'utf8' }).stdout.match(/\S.*/g) ?? []
 
-/** State Z is a process that has exited, but has not been reaped yet. */
+/** Whether the process is still running. A zombie (state Z in `ps`) has exited already, so it counts as not running. */
 const isAlive = (pid: string) => linesOf('ps', '-o', 'stat=', '-p', pid).some(state => !state.startsWith('Z'))
 
 test.each([
@@ -29,7 +29,7 @@ test.each([
     return output.includes('export BROKERS')
   })
   const children = linesOf('pgrep', '-P', String(child.pid))
-  // At least the watchdog and two producers.
+  // `npm run kafka` starts at least three child processes: two producers, and the clean-up process of testkit/watchdog.ts.
   expect(children.length).toBeGreaterThanOrEqual(3)
   const commandLines = linesOf('ps', '-ww', '-o', 'args=', '-p', children.join(','))
   const directories = commandLines.flatMap(line => line.match(`${tmpdir()}/kafka-\\w+`) ?? [])

@@ -43,7 +43,8 @@ testWithCompose('scale to 4, kill one, and read the moves in the logs (needs an 
     await admin.connect()
     expect(await lastRebalance(log3!, 3)).toMatchObject({ strategy: 'cooperative-sticky', partitions: 12 })
 
-    // A second `up` must not recreate the consumers, which would rebalance the group twice.
+    // Running `docker compose up` again must keep the same consumer containers. Recreating them would
+    // cause needless rebalances.
     const running = await shell('docker compose ps -q consumer')
     await shell('docker compose up -d --scale consumer=3')
     expect(await shell('docker compose ps -q consumer')).toBe(running)

@@ -1,4 +1,4 @@
-/** One of three brokers freezes with its connections open, or is killed. */
+/** Tests a group while one of three brokers is killed, or is frozen with SIGSTOP so that its connections stay open but silent. */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { Kafka, logLevel } from 'kafkajs'
 import { javaHashCode } from '../../src/tools/kafka-sticky/java-hash'
@@ -9,7 +9,7 @@ import { startGroup } from '../../testkit/shared-kafka'
 import { topicsReady } from '../../testkit/topics'
 import { sleep, until } from '../../testkit/wait'
 
-/** The members' session timeout, in ms. */
+/** The members' session timeout in ms, as testkit/kafkajs-member.cjs sets it. */
 const sessionTimeout = 6000
 let kafka: RunningKafka
 
@@ -18,7 +18,7 @@ beforeAll(async () => {
 })
 afterAll(() => kafka?.remove())
 
-/** A group's coordinator is the leader of the partition of __consumer_offsets that its id hashes to. */
+/** Returns the group's coordinator: the broker that leads the partition of __consumer_offsets to which the group id hashes. */
 const coordinatorOf = ({ admin, groupId }: Group): Promise<KafkaNode> =>
   until(`that ${groupId} has a coordinator`, async () => {
     const { partitions } = (await admin.fetchTopicMetadata({ topics: ['__consumer_offsets'] })).topics[0]!
@@ -34,7 +34,7 @@ test("the coordinator's broker freezes: no member loses its partitions", async (
   await group.settled()
   const first = await coordinatorOf(group)
   await first.pause()
-  // This admin client gets only the other brokers, because a client connected to the frozen broker would wait for it.
+  // This admin client is given only the brokers that are not frozen, because a request to the frozen broker would hang.
   const brokers = kafka.brokers.filter(each => each !== first.address)
   const others = new Kafka({ brokers, requestTimeout: 1000, retry: { retries: 1 }, logLevel: logLevel.NOTHING })
   const admin = others.admin()
@@ -43,7 +43,8 @@ test("the coordinator's broker freezes: no member loses its partitions", async (
     return groups[0]?.members.length === 3
   })
   await admin.disconnect()
-  // A member that has not found the new coordinator within its session timeout is removed from the group.
+  // Wait for longer than the session timeout. A member that had failed to find the new coordinator would be expelled by then,
+  // and the checks below would see its partitions move.
   await sleep(sessionTimeout + 1000)
   await first.resume()
   expect((await group.settled()).moved).toBe(0)
@@ -61,7 +62,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   await group.admin.createTopics({ waitForLeaders: false, topics: [{ topic: alone, replicaAssignment }] })
   await topicsReady(group.admin, { [alone]: 2 })
   const flags = (nodes: KafkaNode[]) => ['--brokers', nodes.map(({ address }) => address).join(',')]
-  // The first bootstrap broker does not respond, and the cluster has not noticed that yet.
+  // First case: freeze the broker that `inspect` is given first, and run `inspect` before the cluster notices the failure.
   await others[0]!.pause()
   try {
     const { group: shown } = await inspect(group, ...flags([others[0]!, frozen, others[1]!]))
@@ -71,7 +72,8 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   }
   await frozen.pause()
   try {
-    // FindCoordinator returns the frozen broker until its session expires.
+    // Second case: the coordinator is frozen. FindCoordinator keeps naming that broker until the controller's session with it
+    // expires, so `inspect` gets a longer timeout.
     const first = await inspect(group, ...flags([...others, frozen]), '--timeout', '30000')
     expect(first.group).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
     const shown = await inspect(group, ...flags([frozen, ...others]), '--add', `1=${alone}`)
@@ -79,7 +81,8 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
       topics: { [topic]: 6 },
       notes: [`offsets of topic "${alone}" cannot be read: a partition has no leader`],
     })
-    // Only the added member reads the topic `alone`, so that topic shows in the plan and not among the group's topics.
+    // No real member reads the topic `alone`, only the hypothetical member of `--add`. So the topic is missing from `topics`
+    // above, but its partitions must be in the predicted assignment.
     expect(shown.whatIf!.members.find(({ isNew }) => isNew)!.after).toEqual({ [alone]: [0, 1] })
   } finally {
     await frozen.resume()
@@ -94,7 +97,7 @@ test("the coordinator's broker dies and comes back: every partition keeps its ow
   await group.settled()
   const first = await coordinatorOf(group)
   await first.kill()
-  // Operators inspect a group during a failover, so the command must work then.
+  // Run `inspect` while the coordinator is failing over, because that is when operators are likely to use the command.
   const shown = await inspect(group, '--timeout', '60000')
   expect(shown.group!.groupId).toBe(group.groupId)
   await until('that the group has another coordinator', async () => {

@@ -6,19 +6,19 @@ import { sleep, Unrecoverable, until } from '../../testkit/wait'
 
 export const topic = 'orders'
 
-/** How long a consumer is down during a deploy. */
+/** How long the demo waits between stopping a consumer and starting it again, when it simulates a deploy. */
 const downtimeMs = 2000
 
 /** What one step of the demo did to one group. */
 export interface StepResult {
   group: string
-  /** By partition: the consumer that reads it after the step. */
+  /** The name of the consumer that reads each partition after the step. The index is the partition id. */
   readers: string[]
-  /** How often a partition changed its reader during the step. */
+  /** How many times during the step any partition passed from one consumer to another. */
   moved: number
   /** The fewest moves that would have left the group balanced. */
   leastPossible: number
-  /** The assignor's log lines about the step. */
+  /** The lines that this package has logged about the step's rebalances. Empty for the stock kafkajs group. */
   log: string[]
 }
 
@@ -31,9 +31,9 @@ export class DemoGroup {
   private readonly ledger = new Ledger()
   private readonly results: StepResult[] = []
   private owners: Owners | undefined
-  /** The log records of the current step, except those about handled records. */
+  /** What the consumers have logged during the demo's current step, except the line that they log for each handled record. */
   private log: LogRecord[] = []
-  /** A consumer that exited without being stopped. */
+  /** Set if a consumer process has exited although the demo did not stop it. The demo then fails and shows that process' output. */
   private crashed: Program | undefined
 
   constructor(
@@ -44,7 +44,8 @@ export class DemoGroup {
 
   start(...names: string[]): void {
     for (const name of names) {
-      // The example ignores INSTANCE_ID with stock kafkajs, which has no static membership.
+      // INSTANCE_ID makes the consumer a static member. consumer.js ignores it in the stock group, as
+      // kafkajs has no static members.
       const env = { ...this.env, NAME: name, INSTANCE_ID: name }
       const consumer = startProgram('orders/consumer.js', env, record => this.onLog(name, record))
       this.consumers.set(name, consumer)
@@ -70,12 +71,15 @@ export class DemoGroup {
     await Promise.all([...this.consumers.keys()].map(name => this.stop(name, 'SIGKILL')))
   }
 
-  /** Notes a record that the broker has acknowledged to the producer. */
+  /** Notes a record that the producer has written, so that `summary()` can check that this group has handled it. */
   expectRecord(record: LogRecord): void {
     this.ledger.acknowledged(positionOf(record))
   }
 
-  /** Applies a change and waits until the group has settled. The first assignment does not count as moves. */
+  /**
+   * Runs one step of the demo: calls `change`, waits until the group reads all partitions again, and returns what has moved.
+   * The group's very first assignment counts as zero moves.
+   */
   async measure(change: (group: DemoGroup) => unknown): Promise<StepResult> {
     const before = this.owners
     const movesBefore = this.countMoves()
@@ -94,7 +98,10 @@ export class DemoGroup {
     return result
   }
 
-  /** Returns the totals as a sentence, once every produced record is handled. Rejects if a record is lost. */
+  /**
+   * Waits until every produced record is handled, and returns a sentence with the totals of all steps.
+   * Rejects if a record is lost.
+   */
   async summary(): Promise<string> {
     await this.ledger.nothingLost()
     const total = (field: 'moved' | 'leastPossible') => this.results.reduce((sum, step) => sum + step[field], 0)
@@ -105,8 +112,8 @@ export class DemoGroup {
   }
 
   /**
-   * Returns the owners if each has handled a record of its partition since `time`, else false. The broker's list of owners
-   * is not enough, because it also includes a static member that is down.
+   * Returns the owner of each partition once every partition has had a record handled by its owner after `time`; until then
+   * returns false. Asking the broker alone is not enough, because it lists a static member as an owner even while it is down.
    */
   private async ownersReadingSince(time: number): Promise<Owners | false> {
     if (this.crashed) throw new Unrecoverable(`a consumer exited:\n${this.crashed.output.slice(-20).join('\n')}`)
@@ -117,7 +124,10 @@ export class DemoGroup {
     )
   }
 
-  /** Sorted by the consumers' own timestamps, because output of different processes can arrive out of order. */
+  /**
+   * Returns the handler calls of each partition, indexed by partition id. The calls are sorted by the timestamps that the
+   * consumers have logged, because the output of different processes can arrive out of order.
+   */
   private readsByPartition() {
     const reads = this.ledger.handlings.toSorted((a, b) => a.start - b.start)
     return Array.from({ length: Number(this.env.PARTITIONS) }, (_, id) => reads.filter(read => read.partition === id))
@@ -129,7 +139,10 @@ export class DemoGroup {
     ).length
   }
 
-  /** Returns the leader's log lines about rebalances or, if there was none, the members' lines about their assignments. */
+  /**
+   * Returns the leader's `rebalance` log lines of the current step. If the step caused no rebalance, as when a static member
+   * restarts, returns the members' `assignment` log lines instead.
+   */
   private logLines(): string[] {
     const wanted = this.log.some(({ event }) => event === 'rebalance') ? 'rebalance' : 'assignment'
     return this.log.filter(({ event }) => event === wanted).map(({ instance, msg }) => `${instance} logs "${msg}"`)

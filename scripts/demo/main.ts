@@ -23,7 +23,6 @@ const steps: [title: string, change: (group: DemoGroup) => unknown][] = [
   ['Deploy: D restarts', group => group.restart('D')],
 ]
 
-/** @returns the exit status. */
 export async function main(argv: string[]): Promise<number> {
   const { values } = parseArgs({
     args: argv,
@@ -54,7 +53,7 @@ async function run(brokers: string[], assignor: string, partitions: number): Pro
     TOPIC: topic,
     PARTITIONS: String(partitions),
     PER_SECOND: String(partitions * 5),
-    // The examples log each produced and handled record at this level.
+    // At debug level the example programs log each produced and handled record. The demo counts moves from those lines.
     LOG_LEVEL: 'debug',
   }
   await createExampleTopic(env)

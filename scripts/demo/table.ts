@@ -2,7 +2,7 @@
 import type { StepResult } from './group'
 
 const useColour = !process.env.NO_COLOR && Boolean(process.env.FORCE_COLOR || process.stdout.isTTY)
-/** ANSI background colour of each consumer. */
+/** The ANSI code of the background colour in which the table shows each consumer's name. */
 const backgrounds: Record<string, number> = { A: 44, B: 42, C: 45, D: 43 }
 
 export function printHeader(): void {

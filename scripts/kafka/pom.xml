@@ -20,7 +20,7 @@
       <artifactId>kafka-tools</artifactId>
       <version>${kafka.version}</version>
     </dependency>
-    <!-- Kafka's poms leave the slf4j binding out; without one a broker logs nothing and nobody knows when it started. -->
+    <!-- Kafka's poms have no SLF4J binding. Without one a broker logs nothing, and tests wait for its "started" log line. -->
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-slf4j-impl</artifactId>

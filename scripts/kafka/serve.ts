@@ -3,7 +3,6 @@ import { startKafka } from '../../testkit/kafka'
 import { chooseKafka, describeChoice } from '../../testkit/kafka/choose'
 import { createExampleTopic, type Program, startProgram } from '../../testkit/program'
 
-/** @returns the exit status. */
 export async function main(): Promise<number> {
   const signalled = new Promise(resolve => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, resolve)

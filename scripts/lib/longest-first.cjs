@@ -2,7 +2,7 @@
 
 const Sequencer = require('@jest/test-sequencer').default
 
-/** The longest test files start first, so that all workers finish at about the same time. */
+/** The slowest integration test files, slowest first. Jest starts them first, so that its workers finish at about the same time. */
 const longest = ['brokers', 'java', 'secured', 'containers', 'inspect', 'membership']
 const rank = ({ path }) => {
   const i = longest.findIndex(name => path.endsWith(`/integration/${name}.test.ts`))

@@ -1,4 +1,4 @@
-// Running programs from scripts.
+// Helpers for the scripts in this folder: they run other programs, install the npm packages and build the package.
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
@@ -8,8 +8,9 @@ import { fileURLToPath } from 'node:url'
 export const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
 
 /**
- * Runs a program and resolves to its exit status, or 1 if a signal killed it. Set `buffered` for programs that run in
- * parallel: their output is printed when they exit. With `whenIdle`, the program gets only the CPU time that others leave.
+ * Runs a program and resolves to its exit status, or to 1 if a signal killed it. With `buffered`, the program's
+ * output is printed only when it exits, so that the output of parallel programs is not mixed. With `whenIdle`, the
+ * program runs at the lowest CPU priority.
  */
 export function run(command, args, { env = {}, buffered = false, whenIdle = false } = {}) {
   return new Promise(resolve => {
@@ -29,7 +30,7 @@ export function run(command, args, { env = {}, buffered = false, whenIdle = fals
   })
 }
 
-/** What a program prints, or undefined when it is missing or fails. */
+/** Runs a program and returns its stdout. Returns undefined if the program is missing, fails or times out. */
 export function output(command, args, { timeout = 20_000 } = {}) {
   const { status, stdout } = spawnSync(command, args, { cwd: root, encoding: 'utf8', timeout })
   return status === 0 ? stdout.trim() : undefined
@@ -49,7 +50,10 @@ export async function ensurePackages() {
   console.log(`packages installed in ${seconds(start)}`)
 }
 
-/** Builds the package only if a source changed, because programs running in parallel may be loading `dist`. */
+/**
+ * Builds the package if `dist` is missing or older than a source file. An up-to-date `dist` is left alone, because a build
+ * deletes it while programs that run in parallel may be loading it.
+ */
 export async function ensureBuild() {
   const sources = ['src', ...readdirSync(join(root, 'src'), { recursive: true }).map(file => join('src', file))]
   const built = join(root, 'dist/index.js')

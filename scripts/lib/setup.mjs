@@ -1,4 +1,5 @@
-// Sets up what the tests need besides npm packages. It installs only as root on Debian; elsewhere tests are skipped.
+// Sets up what the tests need besides npm packages: Chromium, Prometheus, Docker, Java and Maven. System packages are
+// installed only when this runs as root on Debian. Elsewhere, the tests that need a missing program are skipped.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { output, root, run } from './run.mjs'
@@ -6,7 +7,10 @@ import { output, root, run } from './run.mjs'
 const has = command => output('sh', ['-c', `command -v ${command}`]) !== undefined
 const mayInstall = process.getuid?.() === 0 && has('apt-get')
 
-/** False if we cannot install, or the user has said where Kafka runs. */
+/**
+ * Whether `setUp` installs everything that the tests need, so that no test may be skipped. False if this process cannot
+ * install packages, or if the user has chosen where Kafka runs with KAFKA_BROKER or DOCKER_HOST.
+ */
 export const setsUpEverything = mayInstall && !process.env.KAFKA_BROKER && !process.env.DOCKER_HOST
 
 export async function setUp() {
@@ -36,7 +40,7 @@ async function install(packages, purpose) {
   await run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...packages], { env })
 }
 
-/** Unpacks Debian's package, because installing it would start a service. */
+/** Downloads Debian's Prometheus package and unpacks it into `.cache/`. Installing the package would start a system service. */
 async function ensurePrometheus() {
   const folder = '.cache/prometheus'
   if ([join(root, folder), ''].some(prefix => existsSync(`${prefix}/usr/bin/prometheus`)) || !has('apt-get')) return
@@ -46,7 +50,10 @@ async function ensurePrometheus() {
   await run('sh', ['-c', `mkdir -p ${folder} && cd ${folder} && ${unpack}`])
 }
 
-/** Sets the environment variable to the official image if it is available, else to a locally built substitute. */
+/**
+ * Sets the environment variable named `variable` to the image that tests should use: the `official` image if Docker has or
+ * can pull it, and otherwise a substitute that .ci/images/build.sh builds.
+ */
 async function ensureImage(variable, official, kind) {
   if (process.env[variable]) return console.log(`${kind} image: ${process.env[variable]}, because ${variable} says so`)
   const isPresent = output('docker', ['image', 'inspect', official]) !== undefined

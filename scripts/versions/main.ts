@@ -25,14 +25,17 @@ export async function main(args: string[]): Promise<number> {
   return rows.flat().includes('failed') ? 1 : 0
 }
 
-/** The scenarios run side by side, since they mostly wait. */
+/**
+ * Runs all scenarios on one Kafka release, and returns "passed" or "failed" for each. They run in
+ * parallel, as they mostly wait.
+ */
 async function runOn(version: string): Promise<string[]> {
   console.log(`Kafka ${version}`)
   const kafka = await startKafka({ version }, { kind: 'process', why: 'old releases have no official image' })
   try {
     const outcomes = Object.entries(scenarios).map(async ([name, scenario]) => {
       const topic = name.replaceAll(' ', '-')
-      // The scenario of transactions writes its own records.
+      // The scenario `transactions` gets no background traffic, because it produces its own records and checks their offsets.
       const traffic = name === 'transactions' ? 0 : 24
       const group = await Group.start(kafka, { topics: { [topic]: 12 }, traffic, trafficEveryMs: 250 })
       try {

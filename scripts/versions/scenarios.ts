@@ -1,4 +1,7 @@
-/** The scenarios of docs/versions.md, which describes them. Each gets a new group and a topic of twelve partitions. */
+/**
+ * The scenarios that `npm run versions` runs on each Kafka release; docs/versions.md describes them. Each scenario gets a new
+ * consumer group and a topic with twelve partitions.
+ */
 import { deepEqual, equal } from 'node:assert/strict'
 import { Kafka, logLevel } from 'kafkajs'
 import type { Group } from '../../testkit/group'
@@ -7,7 +10,7 @@ import { until } from '../../testkit/wait'
 const ours = 'cooperative-sticky'
 const stock = 'kafkajs-roundrobin'
 
-/** Waits until the group has settled and each member has handled a record since. */
+/** Waits until the group is stable, and then until every running member has started to handle another record. */
 async function working(group: Group) {
   const settled = await group.settled()
   const { handlings } = group.ledger
@@ -70,7 +73,10 @@ async function restartStaticMember(group: Group): Promise<void> {
 export async function transactions(group: Group, topic: string): Promise<void> {
   const kafka = new Kafka({ brokers: group.kafka.brokers, logLevel: logLevel.NOTHING })
   const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
-  /** Writes one record in a transaction and returns its offset. With `skip`, the next offset is committed for the group. */
+  /**
+   * Writes one record in a transaction, commits or aborts the transaction, and returns the record's offset. With `skip`, the
+   * transaction also moves the group's committed offset past the record, which takes effect only if the transaction commits.
+   */
   const write = async (end: 'commit' | 'abort', { skip = false } = {}) => {
     const transaction = await until('that a transaction begins', () => producer.transaction())
     const [written] = await transaction.send({ topic, messages: [{ partition: 0, value: end }] })

@@ -1,7 +1,7 @@
 /**
- * The package as its users get it: `npm pack` in a tree where nothing is built, installed by npm into an empty project,
- * used from CommonJS, from an ES module, from TypeScript and on the command line; and what publint and "are the types
- * wrong" say of it.
+ * Tests the package as users get it. `npm pack` runs in an unbuilt copy of the project, and npm installs the tarball into an
+ * empty project. The tests use that installation from CommonJS, an ES module, TypeScript and the command line. They also
+ * check the tarball with the package linters publint and "Are the types wrong?" (attw).
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -16,13 +16,13 @@ const root = join(__dirname, '../..')
 const bin = (name: string) => join(root, 'node_modules', name)
 
 let directory: string
-/** A copy of the project's source files, without build output. */
+/** The path of a temporary copy of the project's source files, in which `npm pack` runs. */
 let clone: string
 let app: string
 let tarball: string
 let files: string[]
 
-/** Runs a program and returns what it prints; its whole output is in the error when it fails. */
+/** Runs a program and returns its stdout. If the program fails, throws an error that contains its stdout and stderr. */
 function run(command: string, args: string[], cwd: string): string {
   try {
     return execFileSync(command, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })
@@ -46,7 +46,7 @@ beforeAll(() => {
   for (const file of tracked)
     if (file !== '' && existsSync(join(root, file)))
       cpSync(join(root, file), join(clone, file), { preserveTimestamps: true })
-  // Symlink each package separately, so that an install in the copy cannot change our node_modules.
+  // The copy gets a symlink for each package, not one for the whole folder, so that npm cannot change the real node_modules.
   const packages = join(root, 'node_modules')
   mkdirSync(join(clone, 'node_modules'))
   for (const name of readdirSync(packages)) symlinkSync(join(packages, name), join(clone, 'node_modules', name))
@@ -99,9 +99,10 @@ describe('every entry point', () => {
   })
 
   test.each([
-    // The tool "are the types wrong" (attw) checks the other module resolutions in a test below.
+    // Only two module resolutions are compiled here. The test "attw finds no wrong types" below checks the others.
     { module: 'NodeNext', moduleResolution: 'NodeNext', type: 'module' },
-    // Node10 resolution ignores "exports". It is the CommonJS default before TypeScript 6, and common in NestJS.
+    // Node10 resolution ignores "exports" in package.json, so it finds the types through "typesVersions". It is tested
+    // because it is the default for CommonJS before TypeScript 6, and common in NestJS projects.
     { module: 'CommonJS', moduleResolution: 'Node10', type: 'commonjs', ignoreDeprecations: '6.0' },
   ])('has types for module $module resolved as $moduleResolution', ({ type, ...resolution }) => {
     const project = join(app, resolution.moduleResolution)
@@ -113,7 +114,7 @@ describe('every entry point', () => {
       join(project, 'use.ts'),
       `${imports.join('')}export const names: string[][] = [${names.join(', ')}]\n`,
     )
-    // kafkajs' own types need @types/node, so every project that uses kafkajs' types has that package.
+    // Let the test project find @types/node. Real projects have that package too, because kafkajs' own types need it.
     const typeRoots = [join(root, 'node_modules/@types')]
     const compilerOptions = { ...resolution, target: 'ES2022', strict: true, noEmit: true, types: [], typeRoots }
     writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['use.ts'] }))
@@ -190,7 +191,7 @@ test('publint finds nothing', () => {
 })
 
 test('attw finds no wrong types', () => {
-  // attw exits with a non-zero status if it finds a problem.
+  // The tool "Are the types wrong?" (attw) exits with a non-zero status if it finds a problem, and `run` then throws.
   const report = run(
     process.execPath,
     [bin('@arethetypeswrong/cli/dist/index.js'), tarball, '--format', 'ascii'],

@@ -3,7 +3,7 @@ import type { Handling } from '../ledger'
 import { check, imbalance } from './checker'
 import type { LogEntry } from './offsets-log'
 
-// One partition. Times are in seconds.
+// These helpers build the events of a history in which members `a` and `b` share one partition. They take times in seconds.
 const record = (offset: number) => ({ topic: 't', partition: 0, offset })
 const killedIn = (member: string, offset: number, at: number) => ({ ...record(offset), member, start: at * 1000 })
 const handles = (member: string, offset: number, at: number, end = at + 0.5) => ({
@@ -18,14 +18,15 @@ const assigned = (owner: string, at: number, memberIds = ['a1', 'b1']): LogEntry
 })
 const sessionOfALost = (at: number) => assigned('b', at, ['b1'])
 
-// In every case records 0 and 1 are acknowledged, and member `a` has handled and committed record 0 by second 2.
+// Every case starts alike: records 0 and 1 are produced, and by second 2 member `a` has handled and committed record 0. A row
+// gives the case's name, the events that follow, and the rules that `check` must report as broken.
 test.each<[string, (Handling | LogEntry)[], string[]]>([
   ['a clean hand-over', [assigned('b', 3), handles('b', 1, 4), commit(2, 5)], []],
   ['work during a revocation', [assigned('nobody', 3), handles('a', 1, 4), commit(2, 5), assigned('b', 6)], []],
   ['a repeat of uncommitted work', [handles('a', 1, 3), sessionOfALost(4), handles('b', 1, 5)], []],
   ['a repeat after a kill', [killedIn('a', 1, 3), sessionOfALost(4), handles('b', 1, 5)], []],
   ['a call that outlasts a session', [handles('a', 1, 3, 9), sessionOfALost(4), handles('b', 1, 5)], []],
-  ['a call past a lost session', [sessionOfALost(3), handles('b', 1, 4), commit(2, 5), handles('a', 1, 6)], []],
+  ['a call by an expelled member', [sessionOfALost(3), handles('b', 1, 4), commit(2, 5), handles('a', 1, 6)], []],
   ['the same offset committed by the next owner', [assigned('b', 3), commit(1, 4), handles('b', 1, 5)], []],
   ['a record that nobody handles', [], ['lost']],
   ['a record whose only handler is killed', [killedIn('a', 1, 3)], ['lost']],
@@ -37,7 +38,7 @@ test.each<[string, (Handling | LogEntry)[], string[]]>([
     [sessionOfALost(3), assigned('a', 4, ['a2', 'b1']), assigned('b', 5, ['a2', 'b1']), handles('a', 1, 6)],
     ['twoOwners'],
   ],
-  ['a commit past a lost session', [sessionOfALost(3), handles('a', 1, 4), commit(2, 5)], ['foreignCommit']],
+  ['a commit by an expelled member', [sessionOfALost(3), handles('a', 1, 4), commit(2, 5)], ['foreignCommit']],
   ['a commit before the handler has ended', [handles('a', 1, 3, 5), commit(2, 4)], ['foreignCommit']],
   ['a commit that goes back', [handles('a', 1, 3), commit(2, 4), commit(1, 5)], ['commitWentBack']],
   ['a repeat of committed work', [assigned('b', 3), handles('b', 0, 4), handles('b', 1, 5)], ['repeatedAfterCommit']],

@@ -2,13 +2,13 @@
 import { type Handling, partitionKey, type RecordAt, recordKey } from '../ledger'
 import type { Commit, LogEntry } from './offsets-log'
 
-/** All times are milliseconds of the clock `now` in wait.ts. */
+/** What happened to one consumer group during a chaos run. All times are milliseconds of the clock `now()` in ../wait.ts. */
 export interface History {
-  /** From the producer: the records that the group has to handle. */
+  /** The records that the brokers have acknowledged to the producer. The group has to handle every one of them. */
   acknowledged: (RecordAt & { at: number })[]
-  /** From the handlers. `end` is missing if the process was killed during the call. */
+  /** The handler calls that the members have reported. A call has no `end` if its process was killed during the call. */
   handlings: Handling[]
-  /** From the brokers: the group's records in __consumer_offsets, in their order. */
+  /** The group's commits and assignments, in the order in which the coordinator has stored them in __consumer_offsets. */
   log: LogEntry[]
 }
 
@@ -26,16 +26,22 @@ export interface Violation {
   detail: string
 }
 
-/** Allowance for comparing a broker's timestamp (wall clock) with a handler's (monotonic clock). */
+/**
+ * Brokers take timestamps from the wall clock and handlers from the monotonic clock, and the conversion between the clocks is
+ * not exact. So comparisons of a broker's time with a handler's time allow an error of this size.
+ */
 const clockToleranceMs = 100
 
-/** The time from a partition's assignment to a member until its assignment to another, or to a new member id. */
+/**
+ * A period in which one member owned a partition. It starts when the partition is assigned to the member, and ends when the
+ * partition is assigned to another member id (which may be the same client after a restart).
+ */
 interface Ownership {
   member: string
   memberId: string
   from: number
   until: number
-  /** The member id was no longer in the group at `until`, so the member may not have known of the change. */
+  /** Whether the owner's member id had left the group by `until`. If so, the owner may not have known that the partition moved. */
   sessionLost: boolean
 }
 
@@ -63,7 +69,7 @@ export function check({ acknowledged, handlings, log }: History): Violation[] {
   return [...lost, ...others].sort((a, b) => a.at - b.at)
 }
 
-/** Reads from the log which member owned the partition at what time, and which member owned it at each commit. */
+/** Goes through the entries of __consumer_offsets, and returns who owned `partition` when, and who owned it at each commit. */
 function replay(log: LogEntry[], partition: string): { ownerships: Ownership[]; commits: OwnedCommit[] } {
   const ownerships: Ownership[] = []
   const commits: OwnedCommit[] = []
@@ -73,7 +79,8 @@ function replay(log: LogEntry[], partition: string): { ownerships: Ownership[]; 
       if (partitionKey(entry) === partition) commits.push({ ...entry, owner: current?.member })
       continue
     }
-    // A partition that is assigned to nobody is being revoked: its owner may still finish and commit.
+    // An assignment that gives the partition to nobody does not end the current ownership: the partition is being revoked,
+    // and its owner may still finish a handler call and commit.
     const next = entry.members.find(({ partitions }) => partitions.includes(partition))
     if (!next || next.memberId === current?.memberId) continue
     if (current) {
@@ -89,10 +96,11 @@ function replay(log: LogEntry[], partition: string): { ownerships: Ownership[]; 
 const endOf = (call: Handling): number => call.end ?? call.start
 const describe = (call: Handling): string => `${recordKey(call)} by ${call.member}`
 
-/** Returns the latest ownership that the member making this handler call had received by the start of the call. */
+/** Returns the ownership under which a handler call was made: the last one that its member had received when the call started. */
 const ownershipOf = (call: Handling, ownerships: Ownership[]): Ownership | undefined =>
   ownerships.findLast(({ member, from }) => member === call.member && from - clockToleranceMs <= call.start)
 
+/** Whether the call ended after its member had dropped out of the group and the partition had moved. Such a call is excused. */
 function isPastLostSession(call: Handling, ownerships: Ownership[]): boolean {
   const ownership = ownershipOf(call, ownerships)
   return ownership?.sessionLost === true && endOf(call) > ownership.until - clockToleranceMs
@@ -111,8 +119,9 @@ function* checkOwners(calls: Handling[], ownerships: Ownership[]): Iterable<Viol
 }
 
 /**
- * The log does not say who sent a commit. A commit that advances the offset counts as another member's (`foreignCommit`)
- * if the partition's owner had not handled the record just before the committed offset.
+ * Finds commits that move the offset back, and commits by a member that was not the owner (`foreignCommit`).
+ * __consumer_offsets does not say who sent a commit, so the sender is inferred: a commit that advances the offset to 8 counts
+ * as foreign if the partition's owner had not handled record 7 by then.
  */
 function* checkCommits(commits: OwnedCommit[], finishedByRecord: Map<string, Handling[]>): Iterable<Violation> {
   let previous = 0
@@ -148,7 +157,10 @@ export function groupBy<T>(items: T[], keyOf: (item: T) => string): Map<string, 
   return groups
 }
 
-/** Why the members do not share the partitions evenly, each partition assigned once; undefined if they do. */
+/**
+ * Checks that each partition is assigned once, and that the members' partition counts differ by at most one. Returns a
+ * description of the problem, or undefined if there is none.
+ */
 export function imbalance(partitions: string[], assignments: string[][]): string | undefined {
   for (const partition of partitions) {
     const owners = assignments.filter(assignment => assignment.includes(partition)).length

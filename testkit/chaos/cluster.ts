@@ -1,4 +1,4 @@
-/** The brokers, topics and traffic of a chaos run. */
+/** The brokers, topics and producer of a chaos run: a test that injects random faults while consumer groups read (see run.ts). */
 import { type Admin, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
 import type { KafkaNode, RunningKafka } from '../kafka'
 import { Ledger } from '../ledger'
@@ -8,24 +8,27 @@ import { type Link, routesOf } from './link'
 
 const { routedSockets } = require('../routed-sockets.cjs')
 
-/** Both consumer groups (this package's and stock kafkajs') read this topic. It gains partitions, and is never deleted. */
+/**
+ * The topic that both consumer groups of a chaos run (this package's and stock kafkajs') read. Faults add partitions to this
+ * topic, but never delete it.
+ */
 export const mainTopic = 'chaos'
 
-/** Options of the Kafka that a chaos run needs. */
+/** The options for `startKafka` that a chaos run needs. */
 export const clusterOptions = {
   nodes: 3,
   brokerSessionMs: 6000,
   properties: {
     'min.insync.replicas': '2',
-    // All groups have the same coordinator, so a fault hits them alike.
+    // With a single partition of __consumer_offsets, all groups have the same coordinator, so a broker fault hits them equally.
     'offsets.topic.num.partitions': '1',
   },
 } as const
 
 export class Cluster {
-  /** Partition counts of the topics that exist. */
+  /** Maps each existing topic to its partition count. The `temporary` topics are there for faults to delete. */
   readonly topics = new Map([[mainTopic, 12], ...[1, 2, 3].map(i => [`temporary-${i}`, 1] as const)])
-  /** This ledger holds only the produced records. Each group notes its handler calls in a ledger of its own. */
+  /** Notes which records were produced. Handler calls are not noted here: each consumer group has its own `Ledger` for them. */
   readonly ledger = new Ledger()
   readonly producer: SteadyProducer
   private readonly client: KafkaConfig
@@ -52,7 +55,7 @@ export class Cluster {
     await this.producer.start()
   }
 
-  /** Uses a new client each time, since kafkajs' admin keeps failing after a topic is deleted. */
+  /** Runs `action` with a new admin client. Clients are not reused, because one keeps failing after a topic has been deleted. */
   async withAdmin<T>(action: (admin: Admin) => Promise<T>): Promise<T> {
     const admin = new Kafka({ ...this.client, retry: { retries: 2, initialRetryTime: 50 } }).admin()
     try {
@@ -70,7 +73,10 @@ export class Cluster {
     })
   }
 
-  /** Read from the brokers' logs: with KRaft, a Metadata response names a random broker as the controller. */
+  /**
+   * Returns the node that is the active controller. It is found in the brokers' server logs, because with KRaft a Metadata
+   * response names a random broker as the controller.
+   */
   async controller(): Promise<KafkaNode> {
     const logs = await Promise.all(this.kafka.nodes.map(node => node.log()))
     const epochs = logs.map(log => Number([...log.matchAll(/the active controller at epoch (\d+)/g)].at(-1)?.[1] ?? 0))
@@ -79,8 +85,9 @@ export class Cluster {
   }
 
   /**
-   * Freezes the node while `wait` runs. The producer's link to that node is cut meanwhile, because a stalled producer would
-   * hide stalls of the consumers.
+   * Freezes the broker with SIGSTOP until `wait` resolves. Meanwhile the producer's proxy to that broker refuses connections,
+   * so that the producer fails fast and keeps writing to the other brokers. If the producer hung, there would be no records
+   * to show whether the consumers hang too.
    */
   async whileFrozen(node: KafkaNode, wait: () => Promise<void>): Promise<void> {
     const link = this.links[node.id - 1]!
@@ -91,7 +98,7 @@ export class Cluster {
     await link.open()
   }
 
-  /** Waits until all replicas are in sync, so that the next broker may fail. */
+  /** Waits until all replicas are in sync. Only then can another broker fail without making partitions unavailable. */
   async inSync(): Promise<void> {
     await this.until('that all replicas are in sync', async admin => {
       const { topics } = await admin.fetchTopicMetadata({ topics: [mainTopic, '__consumer_offsets'] })

@@ -1,4 +1,4 @@
-/** Saves what is needed to find the cause of a violation. */
+/** Saves the events and broker logs of a chaos run to files, so that the cause of a broken rule can be found afterwards. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { RunningKafka } from '../kafka'
@@ -8,7 +8,7 @@ import type { ChaosResult, GroupResult } from './run'
 
 type Line = [at: number, text: string]
 
-/** Writes a timeline of each group and the log of each broker. Returns their directory. */
+/** Writes one file for each consumer group, with its events in order of time, and one for each broker's log. Returns the folder. */
 export async function saveEvidence(kafka: RunningKafka, seed: number, result: ChaosResult): Promise<string> {
   const directory = join(root, 'build/chaos', String(seed))
   mkdirSync(directory, { recursive: true })

@@ -1,4 +1,7 @@
-/** The faults of a chaos run. Each function injects one, and resolves when it is repaired. */
+/**
+ * The faults of a chaos run. Each fault function breaks something (a member, a network link, a broker or a topic), and
+ * resolves when the fault is over.
+ */
 import { createHash } from 'node:crypto'
 import type { KafkaNode } from '../kafka'
 import { now, seconds, sleep } from '../wait'
@@ -6,10 +9,13 @@ import { type Cluster, mainTopic } from './cluster'
 import type { Impairment } from './link'
 import { type Pod, type PodName, podNames, type Service, sessionTimeout } from './service'
 
-/** `metadataMaxAge` in runs that change topics: no consumer learns of a new partition sooner. */
+/**
+ * The consumers' `metadataMaxAge` in runs that change topics. A consumer can take this long to notice a new partition, so the
+ * run waits at least this long after each change of a topic.
+ */
 export const topicChangeMs = 15_000
 
-/** Choices that are the same for the same seed. */
+/** A seeded random number generator: the same seed gives the same choices, so a run's faults can be repeated. */
 export class Random {
   private draws = 0
 
@@ -32,26 +38,33 @@ export interface FaultContext {
   cluster: Cluster
   services: Service[]
   random: Random
-  /** The time at which the current round of faults ends (see run.ts). A fault that is still active then is cut short. */
+  /** When the current minute of faults ends, in ms of `now()`. `duration()` never lets a fault last beyond this time. */
   end: number
   announce(fault: string): void
 }
 
-/** A fault lasts up to twice the session timeout, so that about half of the faults outlast a session. */
+/** Picks a fault's duration in ms: up to twice the session timeout, so that about half of the faults let a session expire. */
 const duration = ({ random, end }: FaultContext): number =>
   Math.max(0, Math.min(random.between(500, 2 * sessionTimeout), end - now()))
 
-/** The Java member has no event loop, and cannot be routed through a link. */
+/**
+ * The pods that run a Node consumer. Only these get a blocked event loop or a network fault, because the Java consumer has no
+ * event loop and does not connect through the proxies of link.ts.
+ */
 const nodePods = podNames.filter(name => name !== 'java')
 
-/** Applies `action` to the pod called `name` in each consumer group. Pods are defined in service.ts. */
+/**
+ * Applies `action` to the pod (one consumer process, see service.ts) called `name` in each group, so all
+ * groups get the same fault.
+ */
 async function inEachGroup({ services }: FaultContext, name: PodName, action: (pod: Pod) => Promise<unknown>) {
   await Promise.all(services.map(({ pods }) => action(pods.find(pod => pod.name === name)!)))
 }
 
 async function member(context: FaultContext): Promise<void> {
   const { random, services, announce } = context
-  // Dead pods are restarted between member faults, so that a restart never overlaps with a member fault.
+  // Pods whose consumer has crashed for good are restarted here, between two member faults. A restart during a fault could
+  // replace the very process that the fault is killing or freezing.
   await Promise.all(services.map(service => service.restartDeadPods()))
   const kind = random.pick(['stop', 'kill', 'freeze', 'block'])
   const name = random.pick(kind === 'block' ? nodePods : podNames)
@@ -97,7 +110,8 @@ async function link(context: FaultContext): Promise<void> {
     } else {
       for (const target of targets) target.impairment = impairments[kind]
       await sleep(ms)
-      // A single stalled connection never recovers, like one that a firewall has dropped from its table.
+      // End the impairment, except for a single stalled connection. That one stays stalled for good, as if a firewall had
+      // silently dropped it, so the client has to time out and reconnect.
       if (kind !== 'stall' || scope !== 'a connection') for (const target of targets) target.impairment = {}
     }
   })
@@ -118,7 +132,10 @@ async function broker(context: FaultContext): Promise<void> {
   await cluster.inSync()
 }
 
-/** Grows or deletes one topic, then waits out the round, so that a long run does not end with hundreds of partitions. */
+/**
+ * Adds a partition to the main topic or deletes a temporary topic. Then sleeps until the current minute of faults is over:
+ * with at most one such change a minute, a long run does not end up with hundreds of partitions.
+ */
 async function topic({ random, cluster, end, announce }: FaultContext): Promise<void> {
   await sleep(random.between(0, Math.max(0, end - now() - topicChangeMs)))
   const temporary = [...cluster.topics.keys()].find(name => name !== mainTopic)
@@ -128,12 +145,18 @@ async function topic({ random, cluster, end, announce }: FaultContext): Promise<
   await sleep(Math.max(topicChangeMs, end - now()))
 }
 
-/** Faults of different kinds overlap; those of one kind follow each other. */
+/**
+ * The kinds of fault. run.ts calls each function in a loop of its own, so faults of different kinds overlap, while faults of
+ * the same kind happen one after another.
+ */
 export const faults = { member, link, broker, topic }
 
 export const longFreezeMs = 35_000
 
-/** Freezes a broker for longer than kafkajs' request timeout. It runs alone, to measure how long records wait. */
+/**
+ * Freezes a broker for longer than kafkajs' request timeout of 30 s. No other fault is injected meanwhile, so that the run
+ * can measure how long a frozen broker alone delays records.
+ */
 export async function longFreeze(context: FaultContext): Promise<void> {
   const role = context.random.pick(roles)
   const node = await findNode(context, role)

@@ -1,4 +1,4 @@
-/** The verdict on a chaos run, and its figures. */
+/** Turns the result of a chaos run into a list of problems, and into the figures that docs/faults.md shows. */
 import markdownTable from 'markdown-table'
 import { recordKey } from '../ledger'
 import { seconds } from '../wait'
@@ -7,7 +7,10 @@ import { mainTopic } from './cluster'
 import { longFreezeMs } from './faults'
 import { type ChaosResult, type GroupResult, stableLimitMs } from './run'
 
-/** Every broken rule, in words. @param limitMs how soon after a round the group had to be stable and balanced. */
+/**
+ * Returns one message for each rule of checker.ts that the group has broken, and for each time that it did not recover.
+ * @param limitMs how soon after each minute of faults the group had to be stable and balanced again.
+ */
 export function problems({ violations, recoveries }: GroupResult, limitMs = Infinity): string[] {
   const late = recoveries.flatMap(({ stableMs, stuck }, i) => {
     if (stuck) return `stuck after round ${i + 1}: ${stuck}`
@@ -16,7 +19,7 @@ export function problems({ violations, recoveries }: GroupResult, limitMs = Infi
   return [...late, ...violations.map(({ rule, detail }) => `${rules[rule]}: ${detail}`)]
 }
 
-/** A Markdown table with a column for each group. */
+/** Returns the run's figures as a Markdown table, with one column for each consumer group. */
 export function figureTable(result: ChaosResult): string {
   const columns = result.groups.map(group => Object.assign({}, ...Object.values(figures(result, group))))
   const rows = [
@@ -39,7 +42,7 @@ export function figures({ longFreezes }: ChaosResult, group: GroupResult): Recor
     })
   const waits = records.map(({ waitMs }) => waitMs)
   const freezeWaits = longFreezes.map(({ from, to }) =>
-    // How Kafka's Java client recovers from a frozen broker is not measured here.
+    // Leave out the records that the pod `java` handled, because the figure is not meant to measure Kafka's Java client.
     records.filter(({ at, calls }) => at >= from && at <= to && calls[0]?.member !== 'java').map(each => each.waitMs),
   )
   const lateRounds = (key: 'stableMs' | 'caughtUpMs') => recoveries.filter(each => each[key] > stableLimitMs).length

@@ -1,4 +1,7 @@
-/** A TCP proxy between one client and one broker, which can fail in the ways that a network does. */
+/**
+ * A `Link` is a TCP proxy between one client and one broker. A test uses it to simulate network faults: delays, low
+ * bandwidth, stalls, resets and refused connections.
+ */
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { freePort } from '../kafka/ports'
@@ -6,16 +9,16 @@ import { now, sleep } from '../wait'
 
 const host = '127.0.0.1'
 
-/** What happens to the bytes of a connection, in both directions. Empty for a healthy one. */
+/** A network fault that the proxy applies to the bytes of a connection, in both directions. `{}` means no fault. */
 export interface Impairment {
   delayMs?: number
   bytesPerSecond?: number
-  /** Bytes are held back without an error. They arrive when the impairment ends, as TCP would retransmit them. */
+  /** If true, the proxy holds all bytes back without an error. It delivers them when the stall ends, as TCP's retransmits would. */
   stalled?: boolean
 }
 
 class Connection {
-  /** Applies in addition to the impairment of the link. */
+  /** A network fault of this connection only. It is merged with `link.impairment`, the fault of all connections of the proxy. */
   impairment: Impairment = {}
 
   constructor(
@@ -42,7 +45,7 @@ class Connection {
         if (delayMs) await sleep(Math.max(0, sentAt + delayMs - now()))
         if (bytesPerSecond) await sleep((1000 * bytes) / bytesPerSecond)
         while (impairment().stalled) {
-          // The client has given up, so its pending requests are not retransmitted.
+          // The client has closed its socket during the stall. A real network would never deliver the held bytes, so drop them.
           if (this.client.destroyed) return this.reset()
           await sleep(50)
         }
@@ -51,13 +54,14 @@ class Connection {
     }
     from.on('data', chunk => enqueue(chunk.length, () => to.write(chunk)))
     from.on('close', () => enqueue(0, () => to.destroySoon()))
-    // 'close' follows every error.
+    // Socket errors are ignored, because Node emits 'close' after each error, and the listener above
+    // then closes the other socket.
     from.on('error', () => {})
   }
 }
 
 export class Link {
-  /** Applies to all connections, also to new ones. */
+  /** The network fault that applies to every connection through this proxy, including connections that are opened later. */
   impairment: Impairment = {}
   readonly connections = new Set<Connection>()
   private readonly server = createServer({ noDelay: true }, client => {
@@ -79,14 +83,14 @@ export class Link {
     for (const connection of this.connections) connection.reset()
   }
 
-  /** Resets all connections and refuses new ones until `open`. */
+  /** Resets all connections through this proxy, and refuses new connections until `open()` is called again. */
   cut(): void {
     this.server.close()
     this.reset()
   }
 }
 
-/** One link to each broker, in the order of `brokers` (host:port). */
+/** Starts one proxy for each address (host:port) in `brokers`, and returns the proxies in the same order. */
 export function openLinks(brokers: string[]): Promise<Link[]> {
   return Promise.all(
     brokers.map(async address => {
@@ -97,6 +101,6 @@ export function openLinks(brokers: string[]): Promise<Link[]> {
   )
 }
 
-/** The port of each link, by the port of its broker. */
+/** Maps each broker's port to the port of its proxy. ../routed-sockets.cjs uses the map to send a client through the proxies. */
 export const routesOf = (links: Link[]): Record<number, number> =>
   Object.fromEntries(links.map(({ brokerPort, port }) => [brokerPort, port]))

@@ -1,6 +1,7 @@
 /**
- * Reads what the coordinator has stored in __consumer_offsets, so that the checker need not believe any member.
- * The formats are Kafka's OffsetCommitKey, OffsetCommitValue, GroupMetadataKey and GroupMetadataValue.
+ * Reads a group's commits and assignments from the topic __consumer_offsets, so that checker.ts does not depend
+ * on what the members report. The records have Kafka's formats OffsetCommitKey, OffsetCommitValue,
+ * GroupMetadataKey and GroupMetadataValue.
  */
 import { AssignerProtocol, Kafka, type KafkaMessage, logLevel } from 'kafkajs'
 import type { KafkaAddress } from '../kafka'
@@ -19,13 +20,20 @@ export interface Commit extends RecordAt {
 interface Generation {
   type: 'generation'
   at: number
-  /** `member` is the client id, which survives restarts. `partitions` are named "topic-partition". */
+  /**
+   * `member` is the client id, which unlike `memberId` stays the same after a restart. `partitions`
+   * are written like "orders-3".
+   */
   members: { member: string; memberId: string; partitions: string[] }[]
 }
 
 export type LogEntry = Commit | Generation
 
-/** __consumer_offsets must have one partition. Its active segment is never compacted, and holds hours of a chaos run. */
+/**
+ * Returns all commits and assignments of a group, oldest first. Requires a cluster whose __consumer_offsets has a
+ * single partition. Compaction removes none of the entries: Kafka never compacts the newest log segment, which has
+ * room for hours of a chaos run.
+ */
 export async function readOffsetsLog({ brokers, credentials }: KafkaAddress, groupId: string): Promise<LogEntry[]> {
   const kafka = new Kafka({ brokers, ...credentials, connectionTimeout: 10_000, logLevel: logLevel.NOTHING })
   const consumer = kafka.consumer({ groupId: `reader-of-${groupId}`, maxWaitTimeInMs: 100 })
@@ -37,7 +45,8 @@ export async function readOffsetsLog({ brokers, credentials }: KafkaAddress, gro
     await consumer.run({
       autoCommit: false,
       eachBatch: async ({ batch }) => {
-        // After a restart the consumer reads from the beginning again.
+        // This consumer commits nothing, so if kafkajs restarts it, it reads all records again. Indexing by
+        // offset avoids duplicates.
         for (const message of batch.messages) messages[Number(message.offset)] = message
         isAtEnd ||= batch.offsetLag() === '0'
       },
@@ -53,6 +62,7 @@ export async function readOffsetsLog({ brokers, credentials }: KafkaAddress, gro
 function decode(message: KafkaMessage, groupId: string, at: number): LogEntry | undefined {
   const key = new Decoder(message.key)
   const type = key.readInt16()
+  // The key's type is 0 or 1 for an offset commit, and 2 for group metadata. Higher types belong to other group protocols.
   if (type > 2 || key.readString() !== groupId || !message.value) return undefined
   if (type === 2) return { type: 'generation', at, members: decodeMembers(message.value) }
   const offset = Number(message.value.readBigInt64BE(2))
@@ -63,19 +73,19 @@ function decodeMembers(bytes: Buffer): Generation['members'] {
   const value = new Decoder(bytes)
   const version = value.readInt16()
   if (version !== 3) throw new Error(`cannot read version ${version} of GroupMetadataValue`)
-  value.readString() // protocol type
-  value.readInt32() // generation
-  value.readString() // protocol
-  value.readString() // leader
-  value.readInt64() // timestamp
+  value.readString() // skips the protocol type
+  value.readInt32() // skips the generation id
+  value.readString() // skips the name of the chosen protocol
+  value.readString() // skips the leader's member id
+  value.readInt64() // skips the time of the last state change
   return value.readArray(() => {
     const memberId = value.readString()
-    value.readString() // instance id
+    value.readString() // skips the group instance id
     const member = value.readString()
-    value.readString() // host
-    value.readInt32() // rebalance timeout
-    value.readInt32() // session timeout
-    value.readBytes() // subscription
+    value.readString() // skips the client's host
+    value.readInt32() // skips the rebalance timeout
+    value.readInt32() // skips the session timeout
+    value.readBytes() // skips the subscription
     const assignment = AssignerProtocol.MemberAssignment.decode(value.readBytes())?.assignment ?? {}
     return { member, memberId, partitions: partitionKeys(assignment) }
   })

@@ -1,6 +1,7 @@
 /**
- * A chaos run: rounds of a minute of faults. After each round the groups have to recover by themselves, so that a
- * later kill cannot hide a member that is stuck. docs/faults.md describes the faults and the rules.
+ * A chaos run injects random faults while consumer groups read. In this folder a "round" is one minute of faults, not a
+ * rebalance round. After each round the faults pause until the groups have recovered by themselves; otherwise a later fault
+ * could restart a stuck member and hide the bug. docs/faults.md describes the faults and the rules.
  */
 import type { RunningKafka } from '../kafka'
 import { now, seconds, sleep } from '../wait'
@@ -12,30 +13,30 @@ import { readOffsetsLog } from './offsets-log'
 import { Service, sessionTimeout } from './service'
 
 const roundMs = 60_000
-/** How soon after a round a group has to be stable and balanced. */
+/** How soon after each minute of faults a group has to be stable and balanced: the session timeout plus 10 s to rebalance. */
 export const stableLimitMs = sessionTimeout + 10_000
-/** A group that has not recovered within this time after a round of faults counts as stuck. */
+/** A group that has not recovered this long after the last fault counts as stuck. */
 const recoveryTimeoutMs = 120_000
 
 export interface ChaosOptions {
   seed: number
   minutes: number
-  /** Records per second. */
+  /** How many records per second the producer writes; the default is 40. */
   rate?: number | undefined
-  /** Whether a group of stock kafkajs gets the same faults. */
+  /** Whether to run a second consumer group, with stock kafkajs, that gets the same faults for comparison. */
   withStock: boolean
-  /** Injects one kind of fault only. */
+  /** If set, the run injects only this kind of fault. */
   only?: keyof typeof faults | 'long-freeze' | undefined
   onEvent(text: string): void
 }
 
-/** What a group did after one round. */
+/** How a consumer group recovered after one minute of faults. */
 interface Recovery {
-  /** From the end of the last fault until the group was stable and balanced, and stayed so. */
+  /** The time from the end of the last fault until the group was stable and balanced for good; Infinity if it never was. */
   stableMs: number
-  /** Like `stableMs`, but until the group had also handled its backlog. Either time is Infinity if it was never reached. */
+  /** The time from the end of the last fault until the group had also handled its backlog; Infinity if it never had. */
   caughtUpMs: number
-  /** What was still wrong when the wait for the group timed out. */
+  /** Says what was still wrong with the group when the wait for its recovery timed out. Undefined if the group recovered. */
   stuck: string | undefined
 }
 
@@ -50,11 +51,14 @@ export interface ChaosResult {
   start: number
   faults: { at: number; text: string }[]
   longFreezes: { from: number; to: number }[]
-  /** The group that uses this package comes first, followed by the stock kafkajs group if the run has one. */
+  /** The result of each consumer group: first the group that uses this package, then the stock kafkajs group if there is one. */
   groups: GroupResult[]
 }
 
-/** @param kafka must have been started with `clusterOptions`, and must not have been used for an earlier chaos run. */
+/**
+ * Runs consumer groups under random faults for `options.minutes`, and checks each group's history with checker.ts.
+ * @param kafka must have been started with `clusterOptions`, and must not have been used for an earlier chaos run.
+ */
 export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Promise<ChaosResult> {
   const { seed, minutes, only, onEvent } = options
   const cluster = new Cluster(kafka, await openLinks(kafka.brokers), options.rate)
@@ -68,7 +72,8 @@ export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Prom
     print(text)
   }
   const recoverAndPrint = async (service: Service) => {
-    // Stock kafkajs often stays stuck until a later fault resets its connection, so the run does not wait that out.
+    // The stock group gets a shorter time to recover. It often stays stuck until a later fault resets its connection, so
+    // waiting longer would only prolong the run.
     const recovery = await recover(service, service.groupId === 'stock' ? stableLimitMs : recoveryTimeoutMs)
     const { stuck, stableMs } = recovery
     print(
@@ -87,7 +92,8 @@ export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Prom
     for (let round = 0; round < minutes; round++) {
       const from = now()
       const end = from + Math.min(1, minutes - round) * roundMs
-      // Each kind of fault has its own random numbers, so that the timing of one does not change the choices of another.
+      // Each kind of fault gets its own random number generator. With a shared generator, the order of draws would depend on
+      // timing, and the same seed would not give the same faults.
       const context = (kind: string) => {
         return { cluster, services, end, announce, random: new Random(`${seed} ${round} ${kind}`) }
       }
@@ -121,7 +127,10 @@ async function repeat(fault: (context: FaultContext) => Promise<void>, context: 
   }
 }
 
-/** Waits until the group is stable and balanced, and has handled every record up to a second after it became so. */
+/**
+ * Waits until the group is stable and balanced, and has handled all records that were produced up to one second after it
+ * became stable. Returns how long that took, or what is still wrong after `timeoutMs`.
+ */
 async function recover(service: Service, timeoutMs = recoveryTimeoutMs): Promise<Recovery> {
   const start = now()
   let stableSince: number | undefined

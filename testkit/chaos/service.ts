@@ -1,4 +1,7 @@
-/** A consumer group as it is deployed: five pods, each restarted when its consumer has given up. */
+/**
+ * A `Service` is a consumer group of a chaos run, modelled on a Kubernetes deployment. It has five pods. A `Pod` runs one
+ * consumer process, and replaces that process when it has exited or its consumer has crashed for good.
+ */
 import { stableMembers } from '../broker-view'
 import { javaMember, javaMissing } from '../java-member'
 import { Ledger, partitionKeys, recordKey } from '../ledger'
@@ -9,12 +12,12 @@ import { type Link, openLinks, routesOf } from './link'
 
 export const sessionTimeout = 10_000
 const rebalanceTimeout = 30_000
-/** Time between SIGTERM and SIGKILL. */
+/** How long a pod that is being stopped may take to exit after SIGTERM, before it gets SIGKILL. */
 const gracePeriodMs = 15_000
 
 /**
- * How each pod consumes. In the stock group, the pods `static` and `java` are plain `eachMessage` consumers, because stock
- * kafkajs supports neither static members nor Java members in its groups.
+ * The names of the five pods of a group, with each pod's consumer settings. In the stock kafkajs group, the pods `static` and
+ * `java` are plain `eachMessage` consumers, because such a group can have neither static members nor Java members.
  */
 const workloads = {
   message: { concurrency: 3 },
@@ -28,9 +31,9 @@ export type PodName = keyof typeof workloads
 export const podNames = Object.keys(workloads) as PodName[]
 
 export class Pod {
-  /** One for each process that the pod has had. */
+  /** Every consumer process that this pod has started, oldest first. The last entry is the current process. */
   readonly members: Member[] = []
-  /** Processes that ended by themselves, or whose consumer gave up. */
+  /** Counts the restarts that no fault had planned: the process had exited by itself, or its consumer had crashed for good. */
   restarts = 0
 
   constructor(
@@ -78,7 +81,10 @@ export class Service {
     this.ledger = new Ledger(cluster.ledger.acked)
   }
 
-  /** The group's topics. The stock group reads no topic that may be deleted, so that its figures reflect the other faults. */
+  /**
+   * The topics that this group subscribes to. The stock kafkajs group leaves out the topics that a fault may delete, so that
+   * its trouble with deleted topics does not distort its figures for the other faults.
+   */
   get topics(): string[] {
     return this.groupId === 'stock' ? [mainTopic] : [...this.cluster.topics.keys()]
   }
@@ -104,7 +110,10 @@ export class Service {
     await Promise.all(this.pods.map(pod => pod.restartIfDead()))
   }
 
-  /** Why the group is not stable and balanced with exactly the running members; undefined if it is. */
+  /**
+   * Returns undefined if the group is stable and balanced, and its members are exactly the running
+   * pods. Otherwise says why not.
+   */
   async whyUnstable(): Promise<string | undefined> {
     const { cluster, groupId, pods } = this
     const members = await cluster.withAdmin(admin => stableMembers(admin, groupId, pods.length)).catch(String)
@@ -116,7 +125,7 @@ export class Service {
     return imbalance(all, assignments)
   }
 
-  /** Names a record that was acknowledged before `time` and is not handled; undefined if there is none. */
+  /** Returns a message about one record that was produced before `time` and is still unhandled, or undefined if there is none. */
   backlog(time: number): string | undefined {
     const waiting = this.acknowledged.find(record => record.at < time && !this.ledger.finished.has(recordKey(record)))
     if (!waiting) return undefined
@@ -124,7 +133,7 @@ export class Service {
     return `${recordKey(waiting)} is not handled by ${owner?.name ?? 'anybody'}`
   }
 
-  /** The last error of each pod. */
+  /** Returns one line for each pod, with the last error with which its consumer has crashed or failed to start. */
   lastErrors(): string {
     const errorsOf = ({ failures, crashes }: Member) => [...failures, ...crashes].map(({ error }) => error)
     return this.pods.map(({ name, members }) => `${name}: ${members.flatMap(errorsOf).at(-1) ?? 'none'}`).join('\n')
@@ -147,7 +156,7 @@ export class Service {
       assigners: [groupId === 'stock' ? 'kafkajs-roundrobin' : { name: 'cooperative-sticky', options }],
       handlerDelayMs: 20,
       routes: routesOf(links),
-      // kafkajs' defaults, in place of the short ones that other tests use.
+      // Restore kafkajs' default request timeout and retries, which kafkajs-member.cjs shortens for the other tests.
       kafka: { ...credentials, requestTimeout: 30_000, retry: {} },
       consumer: { sessionTimeout, rebalanceTimeout, metadataMaxAge, heartbeatInterval: 1000, maxWaitTimeInMs: 1000 },
       properties: {
@@ -155,7 +164,7 @@ export class Service {
         'session.timeout.ms': String(sessionTimeout),
         'max.poll.interval.ms': String(rebalanceTimeout),
         'metadata.max.age.ms': String(metadataMaxAge),
-        // commitSync() retries the offsets of a deleted topic for this long.
+        // The Java consumer's commitSync() retries a commit for a deleted topic until this timeout, so shorten it from 60 s.
         'default.api.timeout.ms': '5000',
       },
       ...workloads[name],

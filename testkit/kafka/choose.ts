@@ -7,14 +7,17 @@ export interface Choice {
   why: string
 }
 
-/** Loaded on demand, because testcontainers takes a second to load. */
+/** Returns the module container.ts. It is loaded only when needed, because its import of testcontainers takes a second. */
 export const containers = () => require('./container') as typeof import('./container')
 
 export function describeChoice({ kind, image, why }: Choice): string {
   return `${kind === 'container' ? `containers of ${image}` : 'processes of this machine'}: ${why}`
 }
 
-/** Prefers containers. KAFKA_BROKER=process or =container overrides that, and KAFKA_IMAGE names another image. */
+/**
+ * Chooses containers if a container engine has a Kafka image, and otherwise processes. The environment variable KAFKA_BROKER
+ * (`process` or `container`) overrides the choice, and KAFKA_IMAGE names another image.
+ */
 export async function chooseKafka(): Promise<Choice> {
   const wanted = process.env.KAFKA_BROKER
   if (wanted === 'process') return { kind: 'process', why: 'KAFKA_BROKER says so' }
@@ -30,7 +33,7 @@ async function preferContainers(): Promise<Choice> {
   const { docker, findImage } = containers()
   if (!(await docker().catch(() => false)))
     return { kind: 'process', why: `no container engine responds${DOCKER_HOST ? ` at ${DOCKER_HOST}` : ''}` }
-  // .ci/images/build.sh builds the second image on machines that cannot reach a registry.
+  // localhost/kafka is a substitute for the official image. .ci/images/build.sh builds it where no registry can be reached.
   const images = KAFKA_IMAGE ? [KAFKA_IMAGE] : ['apache/kafka:4.3.1', 'localhost/kafka:4.3.1']
   const image = await findImage(images)
   const unavailable = `the container engine cannot pull ${images[0]}`

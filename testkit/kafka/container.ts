@@ -7,7 +7,8 @@ import { freePort } from './ports'
 import { commonProperties, kraftProperties } from './properties'
 import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
 
-// The watchdog (../watchdog.ts) cleans up instead of testcontainers' reaper, whose image cannot be pulled everywhere.
+// testcontainers normally starts a container named Ryuk that removes leftover containers. Ryuk's image cannot be pulled on
+// every machine, so Ryuk is disabled, and ../watchdog.ts removes the containers instead.
 process.env.TESTCONTAINERS_RYUK_DISABLED ??= 'true'
 
 const readyText = 'Kafka Server started'
@@ -16,7 +17,8 @@ const readyText = 'Kafka Server started'
 export async function docker() {
   const { dockerode } = (await getContainerRuntimeClient()).container
   if (!process.env.DOCKER_HOST) return dockerode
-  // testcontainers falls back to the default socket, but if DOCKER_HOST is set, only the engine that it names may be used.
+  // If the engine at DOCKER_HOST does not respond, testcontainers silently connects to the default socket instead. The user
+  // has asked for one particular engine, so check that the client is connected to that engine.
   const { socketPath, host } = dockerode.modem as { socketPath?: string; host?: string }
   const wanted = new URL(process.env.DOCKER_HOST)
   if (wanted.protocol === 'unix:' ? socketPath === wanted.pathname : host === wanted.hostname) return dockerode
@@ -83,7 +85,7 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
   }
 }
 
-/** The image takes broker properties as environment variables. */
+/** Turns broker properties into the environment variables that the Kafka image reads: `node.id` becomes `KAFKA_NODE_ID`. */
 function toEnvironment(properties: Record<string, string>): Record<string, string> {
   const variable = (name: string) => `KAFKA_${name.replaceAll('.', '_').toUpperCase()}`
   return Object.fromEntries(Object.entries(properties).map(([name, value]) => [variable(name), value]))
@@ -95,12 +97,12 @@ async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | '
   return {
     log,
     stop: () => container.stop({ t: 120 }),
-    // Pausing uses signals, because the engine's own pause command can fail while a process of the container is busy.
+    // The broker is paused with SIGSTOP, because `docker pause` can fail while a process of the container is busy.
     pause: () => container.kill({ signal: 'SIGSTOP' }),
     resume: () => container.kill({ signal: 'SIGCONT' }),
     async kill() {
       await container.kill({ signal: 'SIGKILL' }).catch(error => {
-        // 409 means that the container is not running.
+        // HTTP status 409 means that the container has stopped already, which is as good as killing it.
         if (error.statusCode !== 409) throw error
       })
       await container.wait()
@@ -108,7 +110,8 @@ async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | '
     async start() {
       await container.start()
       const since = Date.parse((await container.inspect()).State.StartedAt) / 1000
-      // The log is followed as one stream, because polling the whole log takes CPU from the starting broker.
+      // Wait for the broker to log that it has started. The log is streamed, because fetching the whole log again and again
+      // would take CPU time from the starting broker.
       const stream = await container.logs({ stdout: true, stderr: true, follow: true, since })
       let text = ''
       for await (const chunk of stream) {

@@ -7,8 +7,9 @@ import { type KafkaOptions, KafkaUnavailable, type RunningKafka } from './types'
 export type { KafkaAddress, KafkaNode, KafkaOptions, RunningKafka } from './types'
 
 /**
- * Starts a Kafka, by default in the way that suits this machine. Unless its listeners are secured, this waits until
- * groups have a coordinator. If the start fails, the watchdog removes what is left.
+ * Starts a Kafka cluster, in containers or as processes as `choice` says; by default `chooseKafka()` decides. Also waits
+ * until consumer groups have a coordinator, except with TLS or SASL listeners, for which this function has no credentials. If
+ * the start fails, ../watchdog.ts removes the leftovers when this process exits.
  *
  * @throws KafkaUnavailable if there is neither a container engine with an image, nor Java and Maven.
  */
@@ -24,12 +25,13 @@ export async function startKafka(options: KafkaOptions = {}, choice?: Choice): P
 }
 
 /**
- * Waits until groups have a coordinator. A new cluster creates __consumer_offsets on first use, and on a busy machine
- * that takes longer than a stock consumer keeps retrying.
+ * Waits until consumer groups have a coordinator. A new cluster creates __consumer_offsets only on first use. On a busy
+ * machine that takes so long that a stock kafkajs consumer would run out of retries, so this function triggers it beforehand.
  */
 async function coordinatorReady(brokers: string[]): Promise<void> {
   const admin = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { retries: 0 } }).admin()
-  // These are enough group ids to reach most partitions of __consumer_offsets.
+  // Each partition of __consumer_offsets becomes ready separately, and a group id hashes to one partition. Describing ten
+  // made-up groups therefore checks most of the five partitions that a test cluster has.
   const groupIds = Array.from({ length: 10 }, (_, i) => `nobody-${i}`)
   await until('that groups have a coordinator', async () => {
     await admin.connect()

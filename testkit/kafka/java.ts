@@ -1,4 +1,4 @@
-/** Kafka's jars from Maven Central, and Java programs that use them. */
+/** Downloads Kafka's jars from Maven Central, and compiles the project's Java programs against those jars. */
 import { readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { cached, contentHash, run } from '../cache'
@@ -8,7 +8,10 @@ import { KafkaUnavailable } from './types'
 const pom = join(root, 'scripts/kafka/pom.xml')
 const copyDependencies = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies'
 
-/** JVMs in tests run for seconds, so the optimising compiler and a parallel collector cost more than they save. */
+/**
+ * JVM flags that turn off the optimising compiler and the parallel garbage collector. JVMs in tests run only for seconds, so
+ * both would cost more CPU time than they save.
+ */
 export const shortLivedJvm = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
 
 export async function checkJava(): Promise<void> {
@@ -24,7 +27,8 @@ export async function checkJava(): Promise<void> {
 export function fetchJars(version?: string): Promise<string> {
   return cached(`kafka/jars-${contentHash([pom])}${version ? `-${version}` : ''}`, async staging => {
     const args = ['-B', '-q', '-f', pom, copyDependencies, '-DincludeScope=runtime', `-DoutputDirectory=${staging}`]
-    // Releases before 4.0 bring a second SLF4J binding, which may take precedence and then logs nothing.
+    // Kafka releases before 4.0 depend on SLF4J bindings for Log4j 1, which could replace our binding and leave the broker's
+    // log empty. They are excluded, because tests read that log to see when the broker has started.
     if (version) args.push(`-Dkafka.version=${version}`, '-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j')
     await run('mvn', args).catch(error => {
       throw new KafkaUnavailable(
@@ -43,7 +47,7 @@ export async function compileJava(folder: string): Promise<string[]> {
   const classes = await cached(`java-${contentHash(sources)}`, staging =>
     run('javac', ['-cp', jars, '-d', staging, ...sources]),
   )
-  // This logger writes errors to stderr, which keeps stdout free for the program's JSON.
+  // Log4j's simple logger writes only errors, and to stderr. That keeps stdout free for the JSON that the program prints.
   const logger = '-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory'
   return [logger, '-cp', jars + delimiter + classes]
 }

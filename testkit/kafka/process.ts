@@ -13,14 +13,15 @@ import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
 
 const clusterId = '5L6g3nShT-eMCtK--X86sw'
 
-/** KRaft is ready for production from Kafka 3.3 on. */
+/** Releases before Kafka 3.3 are run with ZooKeeper, because their KRaft mode was not ready for production. */
 export const needsZooKeeper = (version: string): boolean => version.localeCompare('3.3', 'en', { numeric: true }) < 0
 
 /** @throws KafkaUnavailable if Java or Maven is missing. */
 export async function startProcessKafka(options: KafkaOptions): Promise<RunningKafka> {
   const { version, nodes: count = 1 } = options
   await checkJava()
-  // Releases before 4.0 have no YAML parser.
+  // Kafka before 4.0 cannot read log4j2.yaml, as it has no YAML parser. So a run with an explicit
+  // version only sets a log level.
   const logging = version ? 'level=INFO' : `configurationFile=${join(root, 'scripts/kafka/log4j2.yaml')}`
   const jvm = ['-Xms64m', '-Xmx256m', ...shortLivedJvm, `-Dlog4j2.${logging}`, '-cp', `${await fetchJars(version)}/*`]
   const directory = temporaryDirectory('kafka')
@@ -40,7 +41,8 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
       'log.dirs': join(directory, `node-${id}`),
     })
     if (!zooKeeper) await run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', config])
-    // All releases log their version at the end of their start, which also proves that the right jars were loaded.
+    // A broker counts as started when `readyText` appears in its log. Every release logs its version at the end of its start,
+    // so waiting for the requested version also proves that the right jars were loaded.
     const readyText = version ? `Kafka version: ${version}` : 'Kafka Server started'
     return { id, address, ...javaServer([...jvm, 'kafka.Kafka', config], join(directory, `node-${id}.log`), readyText) }
   }
@@ -68,7 +70,10 @@ function writeProperties(file: string, properties: object): string {
   return file
 }
 
-/** A JVM that can be restarted. It logs to a file, because a pipe would block it while this process is busy. */
+/**
+ * Returns the functions that start, stop and pause one Java server (a broker or ZooKeeper). The server logs to a file,
+ * because a pipe would fill up and block the server whenever this Node process is too busy to read.
+ */
 function javaServer(args: string[], logFile: string, readyText: string): Omit<KafkaNode, 'id' | 'address'> {
   let java: WatchedProcess | undefined
   const log = () => readFile(logFile, 'utf8')
@@ -88,7 +93,8 @@ function javaServer(args: string[], logFile: string, readyText: string): Omit<Ka
       await until(`"${readyText}" in ${logFile}`, async () => {
         const text = (await log()).slice(oldLength)
         if (child.exitCode === null && child.signalCode === null) return text.includes(readyText)
-        // The cause comes long before the end of the log, since a broker logs much about its shutdown.
+        // The JVM has exited. A broker logs many lines while it shuts down, so the end of the log rarely shows the cause. The
+        // error message therefore also includes the first error lines.
         const errors = text.split('\n').filter(line => /^\S*Exception|ERROR|FATAL/.test(line))
         throw new Unrecoverable(['java has exited:', ...errors.slice(0, 5), text.slice(-1000)].join('\n'))
       })

@@ -9,7 +9,8 @@ export function commonProperties(
   const rack = racks?.[id - 1]
   return {
     'broker.session.timeout.ms': String(brokerSessionMs),
-    // The controller unfences a starting broker on a heartbeat, so frequent ones shorten the start.
+    // A starting broker serves clients only after the controller has processed one of its heartbeats. Frequent heartbeats
+    // therefore make the broker start sooner.
     'broker.heartbeat.interval.ms': '300',
     'offsets.topic.num.partitions': '5',
     'offsets.topic.replication.factor': replication,
@@ -20,7 +21,7 @@ export function commonProperties(
     'default.replication.factor': replication,
     'min.insync.replicas': '1',
     'auto.create.topics.enable': 'false',
-    // The default buffer of 128 MB does not always fit into a heap of 256 MB, and the broker then fails to start.
+    // 8 MB instead of the default 128 MB, which does not always fit into a test broker's 256 MB heap and then fails the start.
     'log.cleaner.dedupe.buffer.size': String(8 * 2 ** 20),
     'group.initial.rebalance.delay.ms': '0',
     'group.min.session.timeout.ms': '1000',
@@ -29,7 +30,10 @@ export function commonProperties(
   }
 }
 
-/** @param controllers host:port of every node's controller listener, in the order of the node ids. */
+/**
+ * Returns the broker properties that make node `id` both a broker and a KRaft controller.
+ * @param controllers the host:port of every node's controller listener, in the order of the node ids.
+ */
 export const kraftProperties = (id: number, controllers: string[]) => ({
   'node.id': String(id),
   'process.roles': 'broker,controller',

@@ -1,16 +1,17 @@
-/** A Kafka for tests and demos, whatever it runs on: a process of this machine or a container. */
+/** The types of a Kafka cluster for tests and demos. They are the same whether the brokers are processes or containers. */
 import type { KafkaConfig } from 'kafkajs'
 
 export interface KafkaOptions {
-  /** Each node is both broker and controller, and has a replica of every partition. */
+  /** The number of nodes, by default 1. Each node is both broker and controller, and has a replica of every partition. */
   nodes?: 1 | 3
-  /** Another Kafka release than 4.3.1. Only for processes. */
+  /** The Kafka release to run instead of the default 4.3.1. Ignored when Kafka runs in containers. */
   version?: string
-  /** `broker.rack` of each node. */
+  /** The `broker.rack` property of each node, in the order of the node ids. */
   racks?: string[]
   /**
-   * `broker.session.timeout.ms`, by default Kafka's 9,000. Failover and the restart of a killed node take this long, so
-   * tests that kill nodes shorten it. Others should not: on a busy machine healthy nodes would be fenced.
+   * The broker property `broker.session.timeout.ms`, by default Kafka's 9,000 ms. The controller needs this long to notice a
+   * killed node, so tests that kill nodes shorten it. Other tests should keep the default: with a short timeout on a busy
+   * machine, the controller would take healthy nodes for dead.
    */
   brokerSessionMs?: number
   /** Further broker properties, by their names in server.properties. */
@@ -18,30 +19,34 @@ export interface KafkaOptions {
 }
 
 export interface KafkaNode {
-  /** node.id, from 1. */
+  /** The broker property `node.id`. The first node has id 1. */
   readonly id: number
-  /** host:port as clients on this machine reach it, also after a restart. */
+  /** The host:port at which clients on this machine reach the node. It stays the same when the node restarts. */
   readonly address: string
-  /** SIGTERM: a controlled shutdown, which hands the node's partitions over first. */
+  /** Sends SIGTERM and waits for the exit. The node first moves the leadership of its partitions to other nodes. */
   stop(): Promise<unknown>
-  /** SIGKILL. */
+  /** Sends SIGKILL and waits for the exit. To the cluster this looks like a crash of the node. */
   kill(): Promise<unknown>
-  /** Starts a stopped or killed node again with its data and its port, and waits until it serves. */
+  /** Starts a stopped or killed node again with the same data and port, and waits until the node accepts requests. */
   start(): Promise<void>
+  /** Freezes the node with SIGSTOP until `resume()`. Its connections stay open, but it sends no responses. */
   pause(): Promise<unknown>
   resume(): Promise<unknown>
-  /** The node's own log so far. */
+  /** Returns the text that the broker has logged so far (its server log, not the records of a topic). */
   log(): Promise<string>
 }
 
 export interface KafkaAddress {
-  /** The kafkajs options for secured listeners. */
+  /** The options that a kafkajs client needs to connect, if the brokers require TLS and SASL. */
   readonly credentials?: Pick<KafkaConfig, 'ssl' | 'sasl' | 'reauthenticationThreshold'>
-  /** The Java client's properties for secured listeners. */
+  /** The properties that a Java client needs to connect, if the brokers require TLS and SASL. */
   readonly javaCredentials?: Record<string, string>
   /** Addresses of all nodes, for `new Kafka({ brokers })`. */
   readonly brokers: string[]
-  /** How other containers reach a Kafka in containers. Containers with these labels are removed with the Kafka. */
+  /**
+   * Set only if Kafka runs in containers: the Docker network that another container has to join, and the brokers' addresses
+   * in that network. A container that carries `labels` is removed together with the cluster.
+   */
   readonly network?: { readonly name: string; readonly brokers: string[]; readonly labels: Record<string, string> }
 }
 
@@ -51,7 +56,7 @@ export interface RunningKafka extends KafkaAddress {
   remove(): Promise<void>
 }
 
-/** The message says what is missing on this machine, and how to install it. */
+/** Thrown if Kafka cannot run on this machine. The message says what is missing, and how to install it. */
 export class KafkaUnavailable extends Error {
   override readonly name = 'KafkaUnavailable'
 }

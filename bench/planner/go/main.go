@@ -1,4 +1,5 @@
-// franz-go's balancers as a contender: see linesOf in ../main.mjs.
+// Runs franz-go's sticky balancers for `npm run bench:planner`. `linesOf` in ../main.mjs describes the
+// arguments and the output.
 package main
 
 import (

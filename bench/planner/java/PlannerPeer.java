@@ -14,7 +14,7 @@ import org.apache.kafka.clients.consumer.StickyAssignor;
 import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
 
-/** Kafka's own assignors as a contender: see linesOf in ../main.mjs. */
+/** Runs Kafka's Java assignors for `npm run bench:planner`. `linesOf` in ../main.mjs describes the arguments and the output. */
 public final class PlannerPeer {
     record Member(String memberId, List<String> topics, Map<String, List<Integer>> owned, int generation) {}
 
@@ -23,7 +23,8 @@ public final class PlannerPeer {
     public static void main(String[] args) throws Exception {
         var json = new ObjectMapper();
         Group group = json.readValue(new File(args[0]), Group.class);
-        // One string for each topic, so that the assignor does not pay for hashing the parser's copies.
+        // The JSON parser makes a new String for each mention of a topic. Intern the names, so that hashing all those copies
+        // does not add to the assignor's measured time.
         for (Member member : group.members) member.topics.replaceAll(String::intern);
         var cooperative = new CooperativeStickyAssignor();
         while (args[1].equals("time")) {
@@ -42,14 +43,16 @@ public final class PlannerPeer {
         System.out.println(output);
     }
 
-    @SuppressWarnings("removal") // ConsumerGroupMetadata's constructor has no replacement.
+    @SuppressWarnings("removal") // ConsumerGroupMetadata's constructor is deprecated, but has no replacement.
     private static Map<String, Subscription> subscriptions(Group group, boolean isEager) {
         Map<String, Subscription> all = new HashMap<>();
         for (Member member : group.members) {
             List<TopicPartition> owned = new ArrayList<>();
             member.owned.forEach((topic, ids) -> ids.forEach(id -> owned.add(new TopicPartition(topic, id))));
             int generation = owned.isEmpty() ? -1 : member.generation;
-            // An eager member owns nothing when it joins. Its assignor puts the last assignment into the user data.
+            // An eager member revokes all partitions before it joins, so its subscription lists no owned
+            // partitions. StickyAssignor sends the previous assignment in the user data instead, and learns that
+            // assignment from onAssignment().
             var eager = new StickyAssignor();
             if (isEager && !owned.isEmpty())
                 eager.onAssignment(new Assignment(owned), new ConsumerGroupMetadata("g", generation, "", Optional.empty()));

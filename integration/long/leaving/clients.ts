@@ -1,10 +1,13 @@
-/** Command lines of members that use other Node clients, for `Group.addWith`. */
+/**
+ * Each function installs what another Node Kafka client needs, and returns the command line of a test member that uses that
+ * client. Tests pass the command line to `Group.addWith`.
+ */
 import { delimiter, join } from 'node:path'
 import { installed } from '../../../testkit/cache'
 import { root } from '../../../testkit/root'
 
 const program = (name: string) => join(root, 'integration/long/leaving', name)
-/** @platformatic/kafka needs Node 22.22 or newer. */
+/** Installs Node 22 and returns its folder. These members run on it, because @platformatic/kafka needs Node 22.22 or newer. */
 const node22 = () => installed('node', '22.23.3')
 
 export async function platformatic(): Promise<string[]> {
@@ -12,8 +15,9 @@ export async function platformatic(): Promise<string[]> {
 }
 
 /**
- * @confluentinc/kafka-javascript downloads its binary from GitHub. If that fails, it compiles for minutes. The
- * variables make it use this machine's libraries and the headers in Node's npm package instead of downloading them.
+ * Installing @confluentinc/kafka-javascript downloads a native binary from GitHub or, if that fails, compiles one for
+ * minutes. The environment variables below let the compilation work without further downloads: it then uses this machine's
+ * libraries, and the headers in the npm package of Node 22.
  */
 export async function confluent(): Promise<string[]> {
   const node = await node22()

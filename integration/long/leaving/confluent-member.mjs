@@ -1,4 +1,4 @@
-// A consumer of @confluentinc/kafka-javascript; the path of the package is the argument.
+// A test member that consumes with @confluentinc/kafka-javascript. The command-line argument is the folder of that package.
 import { createRequire } from 'node:module'
 import { handle, report, serve } from '../../../testkit/member-process.cjs'
 

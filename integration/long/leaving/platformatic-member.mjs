@@ -1,4 +1,4 @@
-// A consumer of @platformatic/kafka with this package's planner, as docs/leaving-kafkajs.md has it.
+// A test member that consumes with @platformatic/kafka and this package's assigner. It follows docs/leaving-kafkajs.md.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Consumer } from '@platformatic/kafka'
@@ -21,7 +21,8 @@ serve(({ brokers, clientId, groupId, topics }) => {
     rebalanceTimeout: 20_000,
     heartbeatInterval: 500,
     maxWaitTime: 250,
-    // The client awaits `protocolsMetadata` before it joins, so the record handler ends before its partition can move.
+    // @platformatic/kafka awaits this callback before each JoinGroup. Waiting here (for up to 3 s) lets the running record
+    // handler finish before its partition can move to another member.
     async protocolsMetadata() {
       rebalancing = true
       await Promise.race([handling, sleep(3000)])
@@ -29,8 +30,8 @@ serve(({ brokers, clientId, groupId, topics }) => {
     },
   })
   consumer.on('consumer:group:join', ({ memberId, isLeader, assignments }) => {
-    // A partition without a committed offset would resume at `offsetsToFetch`, which is past the records that `run()`
-    // has dropped during the rebalance.
+    // Clear the stream's fetch positions. Otherwise a partition without a committed offset would resume at its old position,
+    // and skip the records that `run()` below has fetched but dropped during the rebalance.
     stream?.offsetsToFetch.clear()
     rebalancing = false
     report('join', {
@@ -44,7 +45,7 @@ serve(({ brokers, clientId, groupId, topics }) => {
   async function handleAndCommit(message) {
     await handle(message)
     const { topic, partition, offset, leaderEpoch } = message
-    // The commit fails if the partition has moved to another member, which then handles the record again.
+    // The commit fails if the partition has moved. The error is only printed, because the new owner handles the record again.
     await consumer
       .commit({ offsets: [{ topic, partition, offset: offset + 1n, leaderEpoch }] })
       .catch(error => console.error(error))
@@ -54,7 +55,8 @@ serve(({ brokers, clientId, groupId, topics }) => {
     async run() {
       stream = await consumer.consume({ topics, mode: 'committed', fallbackMode: 'earliest' })
       for await (const message of stream) {
-        // This record was fetched before the rebalance. If its partition stays here, it is fetched again.
+        // Drop records during a rebalance, because their partition may move. A partition that stays is
+        // fetched again after the join.
         if (rebalancing) continue
         handling = handleAndCommit(message)
         await handling

@@ -1,4 +1,4 @@
-/** The migration of docs/leaving-kafkajs.md: pod by pod to another client and back, under traffic. */
+/** Tests the migration of docs/leaving-kafkajs.md: a rolling deploy from kafkajs to another client and back, under traffic. */
 import { test } from '@jest/globals'
 import type { Group } from '../../../testkit/group'
 import { startGroup } from '../../../testkit/shared-kafka'
@@ -6,7 +6,7 @@ import { confluent, platformatic } from './clients'
 
 const pods = ['a', 'b', 'c']
 
-/** A new pod of each name joins before the old one leaves, as Kubernetes does it. */
+/** Does a rolling deploy to `client` (by default kafkajs). Each new pod joins before the old pod leaves, as in Kubernetes. */
 async function deploy(group: Group, version: number, client?: string[]): Promise<void> {
   for (const pod of pods) {
     await group.addWith(`${pod}${version}`, {}, client)
@@ -17,7 +17,8 @@ async function deploy(group: Group, version: number, client?: string[]): Promise
 }
 
 async function overAndBack(name: string, client: string[]): Promise<void> {
-  // Two topics: a librdkafka leader names one of them twice in an assignment.
+  // The group reads two topics, because a librdkafka leader then lists a topic twice in one assignment,
+  // which our members must handle.
   const topics = { [`${name}-orders`]: 6, [`${name}-audit`]: 5 }
   const load = { traffic: 150, handlerDelayMs: 2 }
   const group = await startGroup({ topics, ...load })
@@ -32,7 +33,7 @@ test('to @platformatic/kafka and back', async () => {
   await overAndBack('to-platformatic', await platformatic())
 })
 
-// If the client's binary cannot be downloaded, it is compiled, which takes minutes.
+// This test has a timeout of 30 minutes, because Confluent's client is compiled from source if its binary cannot be downloaded.
 test(
   'to @confluentinc/kafka-javascript and back',
   async () => overAndBack('to-confluent', await confluent()),

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
-# Runs a class of Kafka. Honours KAFKA_HEAP_OPTS, KAFKA_JVM_PERFORMANCE_OPTS, KAFKA_LOG4J_OPTS, KAFKA_JMX_OPTS, KAFKA_OPTS.
+# Runs the Java class that the first argument names, with Kafka's jars on the class path. Like Kafka's script of
+# the same name, it takes JVM options from KAFKA_HEAP_OPTS, KAFKA_JVM_PERFORMANCE_OPTS, KAFKA_LOG4J_OPTS,
+# KAFKA_JMX_OPTS and KAFKA_OPTS.
 set -eu
 heap=${KAFKA_HEAP_OPTS:--Xmx256M}
 performance=${KAFKA_JVM_PERFORMANCE_OPTS:--XX:+UseG1GC -XX:MaxGCPauseMillis=20 -Djava.awt.headless=true}
@@ -10,5 +12,5 @@ if [ -n "${DUMP_CLASSES-}" ]; then
 elif [ -r "${CLASSES-}" ]; then
   archive=-XX:SharedArchiveFile=$CLASSES
 fi
-# shellcheck disable=SC2086 # lists of options
+# shellcheck disable=SC2086 # The variables are unquoted because each holds several options, which the shell must split.
 exec java $heap $performance $archive ${KAFKA_JMX_OPTS-} -Dkafka.logs.dir=/opt/kafka/logs $logging -cp '/opt/kafka/libs/*' ${KAFKA_OPTS-} "$@"
