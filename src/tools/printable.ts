@@ -11,7 +11,7 @@ export function printableJson(value: unknown): string {
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
   // Keep line feeds: JSON.stringify has escaped those inside strings, so the remaining ones only lay out the JSON.
   return JSON.stringify(value, null, 2).replace(unprintable, text =>
-    text === '\n' ? text : Array.from({ length: text.length }, (_, i) => escaped(text[i]!)).join(''),
+    text === '\n' ? text : text.split('').map(escaped).join(''),
   )
 }
 

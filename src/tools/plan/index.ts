@@ -2,7 +2,9 @@ import { buffer } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'
 import { describeError, StickyAssignorError } from '../../errors'
 import { type Command, type Io, write } from '../command'
-import { planRequest } from './plan-request'
+import { parseJson } from '../fields'
+import { responseTo } from './plan-request'
+import { readRequest } from './read-request'
 
 const help = `Usage: kafkajs-sticky-assignor plan [--jsonl] < request.json
 
@@ -65,9 +67,8 @@ const isBlank = (line: Uint8Array): boolean => line.every(byte => byte === 32 ||
 /** Returns the response line for a request. Errors become a JSON response too. */
 function respond(bytes: Uint8Array): { text: string; failed: boolean } {
   try {
-    // A byte order mark at the beginning is dropped here.
-    const request = new TextDecoder().decode(bytes)
-    return { text: `${JSON.stringify(planRequest(request))}\n`, failed: false }
+    const request = readRequest(parseJson(bytes, 'request'))
+    return { text: `${JSON.stringify(responseTo(request))}\n`, failed: false }
   } catch (error) {
     return { text: `${JSON.stringify({ error: errorFields(error) })}\n`, failed: true }
   }
