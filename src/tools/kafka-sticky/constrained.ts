@@ -1,5 +1,5 @@
 import { topicsByPartition } from '../../planner/group'
-import { type KafkaGroup, mismatches, NOBODY } from './group'
+import { isOffRack, type KafkaGroup, NOBODY } from './group'
 
 /**
  * Kafka's algorithm for equal subscriptions. Members keep owned partitions up to their quota. The rest is assigned
@@ -17,42 +17,42 @@ export function assignConstrained(group: KafkaGroup): Int32Array {
 class ConstrainedRound {
   readonly owners: Int32Array
   private readonly counts: Int32Array
-  private readonly low: number
-  private readonly high: number
+  private readonly lowerQuota: number
+  private readonly higherQuota: number
   /** How many members get the higher quota, and how many have it by now. */
-  private readonly highWanted: number
-  private highCount = 0
+  private readonly maxAtHigher: number
+  private countAtHigher = 0
   /** Members below the lower quota, and members at that quota that may get one more partition. keep() sorts both lists. */
   private belowQuota: number[] = []
-  private atQuota: number[] = []
+  private mayGetOneMore: number[] = []
 
   constructor(private readonly group: KafkaGroup) {
     const [partitions, members] = [group.start.at(-1)!, group.members.length]
     this.owners = new Int32Array(partitions).fill(NOBODY)
     this.counts = new Int32Array(members)
-    this.low = Math.floor(partitions / members)
-    this.high = Math.ceil(partitions / members)
-    this.highWanted = partitions % members
+    this.lowerQuota = Math.floor(partitions / members)
+    this.higherQuota = Math.ceil(partitions / members)
+    this.maxAtHigher = partitions % members
   }
 
   keep(): void {
     const owned = this.ownedInKeepingOrder()
-    for (const m of this.group.order) {
-      const mine = owned[m]!
-      let kept = this.low
-      if (mine.length < this.low) {
-        kept = mine.length
-        this.belowQuota.push(m)
-      } else if (mine.length >= this.high && this.highCount < this.highWanted) {
-        kept = this.high
-        this.countHigh()
-      } else if (this.highCount < this.highWanted) {
-        this.atQuota.push(m)
+    for (const member of this.group.order) {
+      const partitions = owned[member]!
+      let kept = this.lowerQuota
+      if (partitions.length < this.lowerQuota) {
+        kept = partitions.length
+        this.belowQuota.push(member)
+      } else if (partitions.length >= this.higherQuota && this.countAtHigher < this.maxAtHigher) {
+        kept = this.higherQuota
+        this.noteHigherQuotaReached()
+      } else if (this.countAtHigher < this.maxAtHigher) {
+        this.mayGetOneMore.push(member)
       }
-      for (const p of mine.slice(0, kept)) this.give(p, m)
+      for (const partition of partitions.slice(0, kept)) this.give(partition, member)
     }
     this.belowQuota.sort((a, b) => a - b)
-    this.atQuota.sort((a, b) => a - b)
+    this.mayGetOneMore.sort((a, b) => a - b)
   }
 
   /**
@@ -63,16 +63,17 @@ class ConstrainedRound {
     const { group } = this
     const topicOf = topicsByPartition(group)
     const owned: number[][] = group.members.map(() => [])
-    group.owned.forEach((m, p) => {
-      if (m !== NOBODY && !mismatches(group, m, p) && !group.contested.has(p)) owned[m]!.push(p)
+    group.owned.forEach((member, partition) => {
+      if (member !== NOBODY && !isOffRack(group, member, partition) && !group.contested.has(partition))
+        owned[member]!.push(partition)
     })
-    const idOf = (p: number) => p - group.start[topicOf[p]!]!
-    for (const mine of owned) mine.sort((a, b) => idOf(a) - idOf(b) || a - b)
+    const idOf = (partition: number) => partition - group.start[topicOf[partition]!]!
+    for (const partitions of owned) partitions.sort((a, b) => idOf(a) - idOf(b) || a - b)
     return owned
   }
 
   unassigned(): number[] {
-    return [...this.owners.keys()].filter(p => this.owners[p] === NOBODY)
+    return [...this.owners.keys()].filter(partition => this.owners[partition] === NOBODY)
   }
 
   /**
@@ -83,70 +84,71 @@ class ConstrainedRound {
     const racks = this.group.racks!
     const membersIn = new Map<string, number>()
     for (const { rack } of this.group.members) membersIn.set(rack, (membersIn.get(rack) ?? 0) + 1)
-    const candidates = (p: number) => racks[p]!.reduce((sum, rack) => sum + (membersIn.get(rack) ?? 0), 0)
+    const candidates = (partition: number) =>
+      racks[partition]!.reduce((sum, rack) => sum + (membersIn.get(rack) ?? 0), 0)
 
     const hardestFirst = [...rest].sort((a, b) => candidates(a) - candidates(b))
     const left: number[] = []
     let next = 0
-    for (const p of hardestFirst) {
-      const inRack = (m: number) => racks[p]!.includes(this.group.members[m]!.rack)
-      const k = findCyclic(this.belowQuota, next, inRack)
-      if (k >= 0) {
-        const full = this.assignBelowQuota(k, p)
-        next = this.belowQuota.length === 0 ? 0 : (full ? k : k + 1) % this.belowQuota.length
+    for (const partition of hardestFirst) {
+      const inRack = (member: number) => racks[partition]!.includes(this.group.members[member]!.rack)
+      const position = findCyclic(this.belowQuota, next, inRack)
+      if (position >= 0) {
+        const full = this.assignBelowQuota(position, partition)
+        next = this.belowQuota.length === 0 ? 0 : (full ? position : position + 1) % this.belowQuota.length
         continue
       }
-      const i = this.atQuota.findIndex(inRack)
+      const i = this.mayGetOneMore.findIndex(inRack)
       if (i < 0) {
-        left.push(p)
+        left.push(partition)
         continue
       }
-      this.give(p, this.atQuota[i]!)
-      this.atQuota.splice(i, 1)
-      this.countHigh()
+      this.give(partition, this.mayGetOneMore[i]!)
+      this.mayGetOneMore.splice(i, 1)
+      this.noteHigherQuotaReached()
     }
     return left
   }
 
   /** Assigns the rest round-robin to members below the lower quota, then one each to members at that quota. */
   assignRoundRobin(rest: readonly number[]): void {
-    let k = 0
-    for (const p of rest) {
+    let position = 0
+    for (const partition of rest) {
       if (this.belowQuota.length > 0) {
-        k %= this.belowQuota.length
-        if (!this.assignBelowQuota(k, p)) k++
+        position %= this.belowQuota.length
+        if (!this.assignBelowQuota(position, partition)) position++
       } else {
-        this.give(p, this.atQuota.shift()!)
+        this.give(partition, this.mayGetOneMore.shift()!)
       }
     }
   }
 
   /** Assigns p to the k-th member of `belowQuota`. Returns true if the member reached the lower quota and left the list. */
-  private assignBelowQuota(k: number, p: number): boolean {
-    const m = this.belowQuota[k]!
-    this.give(p, m)
-    if (this.counts[m]! < this.low) return false
-    this.belowQuota.splice(k, 1)
-    if (this.highCount < this.highWanted) this.atQuota.push(m)
+  private assignBelowQuota(position: number, partition: number): boolean {
+    const member = this.belowQuota[position]!
+    this.give(partition, member)
+    if (this.counts[member]! < this.lowerQuota) return false
+    this.belowQuota.splice(position, 1)
+    if (this.countAtHigher < this.maxAtHigher) this.mayGetOneMore.push(member)
     return true
   }
 
-  private give(p: number, m: number): void {
-    this.owners[p] = m
-    this.counts[m]!++
+  private give(partition: number, member: number): void {
+    this.owners[partition] = member
+    this.counts[member]!++
   }
 
   /** Once enough members have the higher quota, the others stay at the lower one. */
-  private countHigh(): void {
-    this.highCount++
-    if (this.highCount === this.highWanted) this.atQuota.length = 0
+  private noteHigherQuotaReached(): void {
+    this.countAtHigher++
+    if (this.countAtHigher === this.maxAtHigher) this.mayGetOneMore.length = 0
   }
 }
 
 function findCyclic(list: readonly number[], from: number, test: (item: number) => boolean): number {
   for (let i = 0; i < list.length; i++) {
-    const k = (from + i) % list.length
-    if (test(list[k]!)) return k
+    const position = (from + i) % list.length
+    if (test(list[position]!)) return position
   }
   return -1
 }

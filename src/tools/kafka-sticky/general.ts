@@ -1,5 +1,5 @@
 import { topicsByPartition } from '../../planner/group'
-import { type KafkaGroup, mismatches, NO_GENERATION, NOBODY } from './group'
+import { isOffRack, type KafkaGroup, NO_GENERATION, NOBODY } from './group'
 import { PartitionMovements } from './partition-movements'
 
 /**
@@ -16,10 +16,10 @@ export function assignGeneral(group: KafkaGroup): Int32Array {
   state.assign(unassigned, false)
 
   state.setFixedMembersAside()
-  const before = { holder: state.holder.slice(), score: state.score() }
-  if (!revoked) state.perform(unassigned.filter(p => state.isShared(p)))
-  const modified = state.perform(state.all.filter(p => state.isShared(p)))
-  if (!initializing && modified && state.score() >= before.score) return before.holder
+  const before = { holder: state.holder.slice(), imbalance: state.imbalance() }
+  if (!revoked) state.balance(unassigned.filter(partition => state.isMovable(partition)))
+  const modified = state.balance(state.all.filter(partition => state.isMovable(partition)))
+  if (!initializing && modified && state.imbalance() >= before.imbalance) return before.holder
   return state.holder
 }
 
@@ -35,9 +35,9 @@ class GeneralState {
   /** How many partitions each member could hold. */
   private readonly maxSizes: readonly number[]
   /** Members that take part in balancing, ascending. */
-  private active: readonly number[]
+  private participants: readonly number[]
   /** By partition: the member that claims it in an older generation. */
-  private readonly previous: Int32Array
+  private readonly previousOwner: Int32Array
   private readonly movements: PartitionMovements
   private balanced: boolean | undefined
 
@@ -45,25 +45,29 @@ class GeneralState {
     const { members, topics, start } = group
     this.holder = group.owned.slice()
     this.topicOf = topicsByPartition(group)
-    this.active = [...members.keys()]
-    this.subscribers = topics.map((_, t) => new Set(this.active.filter(m => members[m]!.topics.includes(t))))
-    this.maxSizes = members.map(member => member.topics.reduce((sum, t) => sum + start[t + 1]! - start[t]!, 0))
+    this.participants = [...members.keys()]
+    this.subscribers = topics.map(
+      (_, topic) => new Set(this.participants.filter(member => members[member]!.topics.includes(topic))),
+    )
+    this.maxSizes = members.map(member =>
+      member.topics.reduce((sum, topic) => sum + start[topic + 1]! - start[topic]!, 0),
+    )
     this.sizes = new Int32Array(members.length)
-    this.previous = previousOwners(group)
+    this.previousOwner = previousOwners(group)
     this.movements = new PartitionMovements(group, this.topicOf)
-    const width = (p: number) => this.subscribersOf(p).size
-    this.all = Array.from(this.holder.keys()).sort((a, b) => width(a) - width(b) || a - b)
+    const subscriberCount = (partition: number) => this.subscribersOf(partition).size
+    this.all = Array.from(this.holder.keys()).sort((a, b) => subscriberCount(a) - subscriberCount(b) || a - b)
   }
 
   /** Drops claims on unsubscribed topics and on partitions in other racks. Returns whether any was dropped. */
   keep(): boolean {
     let dropped = false
-    this.holder.forEach((m, p) => {
-      if (m === NOBODY) return
-      if (this.subscribersOf(p).has(m) && !mismatches(this.group, m, p)) {
-        this.sizes[m]!++
+    this.holder.forEach((member, partition) => {
+      if (member === NOBODY) return
+      if (this.subscribersOf(partition).has(member) && !isOffRack(this.group, member, partition)) {
+        this.sizes[member]!++
       } else {
-        this.holder[p] = NOBODY
+        this.holder[partition] = NOBODY
         dropped = true
       }
     })
@@ -71,30 +75,32 @@ class GeneralState {
   }
 
   unassigned(): number[] {
-    return this.all.filter(p => this.holder[p] === NOBODY)
+    return this.all.filter(partition => this.holder[partition] === NOBODY)
   }
 
   assign(partitions: readonly number[], inRack: boolean): void {
-    for (const p of partitions) {
-      if (this.holder[p] !== NOBODY) continue
-      const m = this.leastLoaded(p, candidate => !(inRack && mismatches(this.group, candidate, p)))
-      if (m !== undefined) this.put(p, m)
+    for (const partition of partitions) {
+      if (this.holder[partition] !== NOBODY) continue
+      const member = this.leastLoaded(partition, candidate => !(inRack && isOffRack(this.group, candidate, partition)))
+      if (member !== undefined) this.put(partition, member)
     }
   }
 
   /** Whether more than one member may have the partition. */
-  isShared(p: number): boolean {
-    return this.subscribersOf(p).size >= 2
+  isMovable(partition: number): boolean {
+    return this.subscribersOf(partition).size >= 2
   }
 
   /** Excludes from balancing the members that hold every partition of their topics and share no topic with others. */
   setFixedMembersAside(): void {
-    const sharing = new Set(this.holder.filter((_, p) => this.isShared(p)))
-    this.active = this.active.filter(m => this.sizes[m]! < this.maxSizes[m]! || sharing.has(m))
+    const withMovable = new Set(this.holder.filter((_, partition) => this.isMovable(partition)))
+    this.participants = this.participants.filter(
+      member => this.sizes[member]! < this.maxSizes[member]! || withMovable.has(member),
+    )
   }
 
   /** Moves these partitions until the group is balanced or no move helps. Returns whether any moved. */
-  perform(partitions: readonly number[]): boolean {
+  balance(partitions: readonly number[]): boolean {
     let modifiedEver = false
     let modified: boolean
     // `movements.substitute` may pick a partition of a member other than the overloaded one, so this loop could cycle.
@@ -102,48 +108,49 @@ class GeneralState {
     do {
       seen.add(this.holder.join())
       modified = false
-      for (const p of partitions) {
+      for (const partition of partitions) {
         if (this.isBalanced()) break
-        if (this.improve(p)) modified = true
+        if (this.improve(partition)) modified = true
       }
       modifiedEver ||= modified
     } while (modified && !seen.has(this.holder.join()))
     return modifiedEver
   }
 
-  private improve(p: number): boolean {
-    const size = this.sizes[this.holder[p]!]!
-    const before = this.previous[p]!
-    if (before !== NOBODY && size > this.sizes[before]! + 1 && this.active.includes(before)) {
-      this.move(p, before)
+  private improve(partition: number): boolean {
+    const size = this.sizes[this.holder[partition]!]!
+    const before = this.previousOwner[partition]!
+    if (before !== NOBODY && size > this.sizes[before]! + 1 && this.participants.includes(before)) {
+      this.move(partition, before)
       return true
     }
-    const least = this.leastLoaded(p)
+    const least = this.leastLoaded(partition)
     if (least === undefined || size <= this.sizes[least]! + 1) return false
-    this.move(p, least)
+    this.move(partition, least)
     return true
   }
 
   private move(wanted: number, to: number): void {
-    const p = this.movements.substitute(wanted, this.holder[wanted]!, to)
-    const from = this.holder[p]!
-    this.movements.record(p, from, to)
+    const partition = this.movements.substitute(wanted, this.holder[wanted]!, to)
+    const from = this.holder[partition]!
+    this.movements.record(partition, from, to)
     this.sizes[from]!--
-    this.put(p, to)
+    this.put(partition, to)
   }
 
-  private put(p: number, m: number): void {
-    this.holder[p] = m
-    this.sizes[m]!++
+  private put(partition: number, member: number): void {
+    this.holder[partition] = member
+    this.sizes[member]!++
     this.balanced = undefined
   }
 
   /** The subscriber with the fewest partitions. Ties go to the smaller id. */
-  private leastLoaded(p: number, test: (m: number) => boolean = () => true): number | undefined {
-    const subscribers = this.subscribersOf(p)
+  private leastLoaded(partition: number, test: (member: number) => boolean = () => true): number | undefined {
+    const subscribers = this.subscribersOf(partition)
     let least: number | undefined
-    for (const m of this.active)
-      if ((least === undefined || this.sizes[m]! < this.sizes[least]!) && subscribers.has(m) && test(m)) least = m
+    for (const member of this.participants)
+      if ((least === undefined || this.sizes[member]! < this.sizes[least]!) && subscribers.has(member) && test(member))
+        least = member
     return least
   }
 
@@ -154,40 +161,40 @@ class GeneralState {
 
   private findNoMove(): boolean {
     const heaviestOf = new Int32Array(this.group.topics.length)
-    this.holder.forEach((m, p) => {
-      const t = this.topicOf[p]!
-      heaviestOf[t] = Math.max(heaviestOf[t]!, this.sizes[m]!)
+    this.holder.forEach((member, partition) => {
+      const topic = this.topicOf[partition]!
+      heaviestOf[topic] = Math.max(heaviestOf[topic]!, this.sizes[member]!)
     })
-    return !this.active.some(
-      m =>
-        this.sizes[m] !== this.maxSizes[m] &&
-        this.group.members[m]!.topics.some(t => this.sizes[m]! + 1 < heaviestOf[t]!),
+    return !this.participants.some(
+      member =>
+        this.sizes[member] !== this.maxSizes[member] &&
+        this.group.members[member]!.topics.some(topic => this.sizes[member]! + 1 < heaviestOf[topic]!),
     )
   }
 
   /** Sum of the differences in load over all pairs of members. */
-  score(): number {
-    const loads = this.active.map(m => this.sizes[m]!).sort((a, b) => a - b)
+  imbalance(): number {
+    const loads = this.participants.map(member => this.sizes[member]!).sort((a, b) => a - b)
     return loads.reduce((sum, load, i) => sum + load * (2 * i - loads.length + 1), 0)
   }
 
-  private subscribersOf(p: number): ReadonlySet<number> {
-    return this.subscribers[this.topicOf[p]!]!
+  private subscribersOf(partition: number): ReadonlySet<number> {
+    return this.subscribers[this.topicOf[partition]!]!
   }
 }
 
 function previousOwners({ members, order, start }: KafkaGroup): Int32Array {
   const newest = members.reduce((max, { generation }) => Math.max(max, generation), NO_GENERATION)
-  const previous = new Int32Array(start.at(-1)!).fill(NOBODY)
-  const generations = new Int32Array(previous.length).fill(NO_GENERATION)
-  for (const m of order) {
-    const { claims, generation } = members[m]!
+  const previousOwner = new Int32Array(start.at(-1)!).fill(NOBODY)
+  const generations = new Int32Array(previousOwner.length).fill(NO_GENERATION)
+  for (const member of order) {
+    const { claims, generation } = members[member]!
     if (generation >= newest) continue
-    for (const p of claims) {
-      if (previous[p] !== NOBODY && generation <= generations[p]!) continue
-      previous[p] = m
-      generations[p] = generation
+    for (const partition of claims) {
+      if (previousOwner[partition] !== NOBODY && generation <= generations[partition]!) continue
+      previousOwner[partition] = member
+      generations[partition] = generation
     }
   }
-  return previous
+  return previousOwner
 }

@@ -97,23 +97,23 @@ function resolveClaims(members: readonly KafkaMember[], order: readonly number[]
   const owned = new Int32Array(partitions).fill(NOBODY)
   const claimant = new Int32Array(partitions).fill(NOBODY)
   const contested = new Set<number>()
-  for (const m of order) {
-    const { claims, generation } = members[m]!
-    for (const p of claims) {
-      const rival = claimant[p]!
+  for (const member of order) {
+    const { claims, generation } = members[member]!
+    for (const partition of claims) {
+      const rival = claimant[partition]!
       const rivalGeneration = rival === NOBODY ? NO_GENERATION : members[rival]!.generation
       if (generation < rivalGeneration) continue
       const tied = rival !== NOBODY && generation === rivalGeneration
-      if (tied) contested.add(p)
-      owned[p] = tied ? NOBODY : m
-      claimant[p] = m
+      if (tied) contested.add(partition)
+      owned[partition] = tied ? NOBODY : member
+      claimant[partition] = member
     }
   }
   return { owned, contested }
 }
 
 /** Whether the member would fetch across racks: the member has a rack, and partition p has no replica there. */
-export function mismatches({ members, racks }: KafkaGroup, m: number, p: number): boolean {
-  const { rack } = members[m]!
-  return rack !== '' && racks !== null && !racks[p]!.includes(rack)
+export function isOffRack({ members, racks }: KafkaGroup, member: number, partition: number): boolean {
+  const { rack } = members[member]!
+  return rack !== '' && racks !== null && !racks[partition]!.includes(rack)
 }

@@ -17,31 +17,31 @@ export class PartitionMovements {
   ) {}
 
   /** Chooses the partition to move to member `to`: one whose move undoes an earlier opposite move, or else `p` itself. */
-  substitute(p: number, holder: number, to: number): number {
-    const back = this.byPair.get(this.pairKey(p, to, this.origins.get(p) ?? holder))
-    if (!back) return p
-    const t = this.topicOf[p]!
-    const hashCodeOf = (other: number) => partitionHashCode(this.group.topics[t]!, other - this.group.start[t]!)
+  substitute(partition: number, holder: number, to: number): number {
+    const back = this.byPair.get(this.pairKey(partition, to, this.origins.get(partition) ?? holder))
+    if (!back) return partition
+    const topic = this.topicOf[partition]!
+    const hashCodeOf = (other: number) => partitionHashCode(this.group.topics[topic]!, other - this.group.start[topic]!)
     return hashOrder([...back.partitions], hashCodeOf, back.peakSize)[0]!
   }
 
-  record(p: number, from: number, to: number): void {
-    const origin = this.origins.get(p) ?? from
-    if (this.origins.delete(p)) {
-      const oldKey = this.pairKey(p, origin, from)
+  record(partition: number, from: number, to: number): void {
+    const origin = this.origins.get(partition) ?? from
+    if (this.origins.delete(partition)) {
+      const oldKey = this.pairKey(partition, origin, from)
       const { partitions } = this.byPair.get(oldKey)!
-      partitions.delete(p)
+      partitions.delete(partition)
       if (partitions.size === 0) this.byPair.delete(oldKey)
     }
     if (origin === to) return
-    this.origins.set(p, origin)
-    const key = this.pairKey(p, origin, to)
+    this.origins.set(partition, origin)
+    const key = this.pairKey(partition, origin, to)
     const { partitions = new Set<number>(), peakSize = 0 } = this.byPair.get(key) ?? {}
-    partitions.add(p)
+    partitions.add(partition)
     this.byPair.set(key, { partitions, peakSize: Math.max(peakSize, partitions.size) })
   }
 
-  private pairKey(p: number, from: number, to: number): string {
-    return `${this.topicOf[p]} ${from} ${to}`
+  private pairKey(partition: number, from: number, to: number): string {
+    return `${this.topicOf[partition]} ${from} ${to}`
   }
 }
