@@ -1,4 +1,4 @@
-// Builds each page into one self-contained file in lab/dist.
+// Builds the two pages of the `lab` command into lab/dist. Each becomes one HTML file with its scripts and styles inlined.
 import { join } from 'node:path'
 import { build } from 'vite'
 import { viteSingleFile } from 'vite-plugin-singlefile'

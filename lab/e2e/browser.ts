@@ -1,4 +1,7 @@
-/** Gives each test of the importing file a real Chromium, and fails the test on console errors or external requests. */
+/**
+ * Helpers for tests that drive the lab's pages in a real Chromium. Importing this file also registers an `afterEach`
+ * hook, which fails a test if its page logged an error or warning, or requested a URL outside the page's own address.
+ */
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,7 +15,7 @@ const executablePath = process.env.CHROMIUM || paths.find(existsSync) || ''
 
 /** Like `test`, but skipped if there is no Chromium. */
 export const browserTest = executablePath ? test : test.skip
-/** The page that was opened last. */
+/** The browser tab that the last call of `open` created. */
 export let page: Page
 let browser: Browser | undefined
 const errors: string[] = []
@@ -24,7 +27,10 @@ afterEach(async () => {
 })
 afterAll(async () => browser?.close())
 
-/** Opens a URL. A bare fragment opens the built page from disk. */
+/**
+ * Opens a URL in a new tab. If `url` is empty or only a fragment such as `#preset=fleet`, lab/dist/index.html is opened
+ * from disk.
+ */
 export async function open(url: string, options: BrowserContextOptions = {}): Promise<void> {
   const { href } = new URL(url, pathToFileURL(join(root, 'lab/dist/index.html')))
   browser ??= await chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
@@ -38,9 +44,13 @@ export async function open(url: string, options: BrowserContextOptions = {}): Pr
 export const screenshot = (name: string) =>
   page.screenshot({ path: join(root, `build/lab/${name}.png`), fullPage: true })
 
+/** Locates a board, which is the card that shows one assignment, by its label: a strategy's name, or `Members` on the live page. */
 export const board = (name: string) => page.getByLabel(name, { exact: true })
 
-/** Maps each `topic-partition` to the consumer in whose row the named board shows it. */
+/**
+ * Reads the assignment that a board shows, as a map from `topic-partition` to consumer id. `chips` is a CSS selector
+ * for the partition buttons to read. By default it excludes withheld partitions.
+ */
 export const ownersOn = (name: string, chips = '.chip:not(.waiting)'): Promise<Record<string, string>> =>
   board(name)
     .locator(chips)
@@ -50,5 +60,8 @@ export const ownersOn = (name: string, chips = '.chip:not(.waiting)'): Promise<R
       ),
     )
 
-/** Reads the figures of a board: moved partitions, stopped partitions, partitions per consumer, and idle consumers. */
+/**
+ * Reads the numbers at the top of a board: moved partitions, stopped partitions, partitions per consumer, idle
+ * consumers and, if the scenario has racks, partitions fetched from another rack.
+ */
 export const figuresOn = (name: string) => board(name).locator('dd').allTextContents()

@@ -1,4 +1,4 @@
-/** The page in a browser: mouse, keyboard, screen sizes and shared URLs. */
+/** Tests the page that compares strategies in a real browser: mouse, keyboard, screen sizes and shared URLs. */
 
 import { expect } from '@jest/globals'
 import { planRequest } from '../../src/tools/plan/plan-request'
@@ -10,7 +10,7 @@ const press = (key: string) => page.keyboard.press(key)
 const untilAt = (name: string | RegExp) => page.getByRole('heading', { name }).waitFor()
 const note = () => page.getByRole('alert').textContent()
 const focused = () => page.evaluate(() => document.activeElement?.ariaLabel ?? '')
-/** The titles of the steps after the start. */
+/** Reads the titles of the scenario's steps from their buttons, such as `api-4 joins`. Step 0, the start, is left out. */
 const steps = () => page.locator('.step').evaluateAll(all => all.slice(1).map(step => step.getAttribute('title')))
 
 async function click(...names: string[]): Promise<void> {
@@ -105,7 +105,8 @@ browserTest('editing the start keeps the steps that remain possible', async () =
   for (const label of ['every topic', 'orders', 'payments']) await field(label).uncheck()
   await click('Apply')
   expect(await steps()).toHaveLength(2)
-  // api-1 now has all three partitions of audit, and two of them are in other racks.
+  // api-1 is in rack r2 and now has all three partitions of audit. Two of these are in the racks r1 and r3, so the last
+  // of the board's numbers (partitions per consumer, idle consumers, partitions in another rack) is 2.
   expect((await figuresOn('sticky')).slice(2)).toEqual(['3–6', '0', '2'])
   await click('api-3', 'Remove')
   expect(await steps()).toEqual([])
@@ -158,7 +159,8 @@ browserTest.each([
   ['reduce', { animatedBoards: 0, waiting: 0 }],
 ] as const)('with prefers-reduced-motion: %s, a step begins with %j', async (reducedMotion, expected) => {
   await open('#preset=fleet&step=0', { reducedMotion })
-  // Read inside the page, right after the click, so that a slow test process cannot miss the animation.
+  // The click and the check run in one script inside the browser. With separate calls from a slow test process, the
+  // animation could be over before the check.
   const seen = await button('Step forward').evaluate((forward: HTMLElement) => {
     forward.click()
     const moves = document.getAnimations().filter(animation => !(animation instanceof CSSTransition))

@@ -1,6 +1,9 @@
 import { type Action, apply, type Scenario, type Start, startOf } from '../../src/tools/scenario/scenario'
 
-/** Applies actions to the scenario's start. Drops later actions that become impossible, and steps that become empty. */
+/**
+ * Returns the scenario with its initial topics and consumers changed by `actions`. Actions of later steps that become impossible
+ * are dropped, such as the crash of a consumer that was removed. A step without any remaining action is dropped too.
+ */
 export function editStart({ start: before, steps }: Scenario, actions: readonly Action[]): Scenario {
   const start = withoutStrayClaims(actions.reduce(applyToStart, before))
   let group = startOf(start)
@@ -17,7 +20,10 @@ export function editStart({ start: before, steps }: Scenario, actions: readonly 
   return { start, steps: possible.filter(({ length }) => length > 0) }
 }
 
-/** Applies an action to the scenario's start. Unlike in a step, a topic or consumer that already exists is replaced. */
+/**
+ * Applies one action to the initial topics and consumers. Adding a topic or consumer whose name already exists replaces
+ * the existing one, which is how the page's forms edit them.
+ */
 function applyToStart(start: Start, action: Action): Start {
   if (action.do === 'topic') return { ...start, topics: upsert(start.topics, action.topic, 'topic') }
   if (action.do === 'join') return { ...start, consumers: upsert(start.consumers, action.consumer, 'id') }
@@ -43,7 +49,7 @@ function withoutStrayClaims({ topics, consumers, owned }: Start): Start {
   return { topics, consumers, owned: Object.fromEntries(left) }
 }
 
-/** Generates unused consumer names by continuing the last name's numbering: c3, then c4, c5, … */
+/** Generates `count` unused consumer names by continuing the numbering of the last name in `taken`: c3 is followed by c4, c5, … */
 export function nextNames(taken: readonly string[], count: number): string[] {
   const stem = taken.at(-1)?.replace(/\d+$/, '') ?? 'c'
   const numbers = taken.filter(name => name.startsWith(stem)).map(name => Number(name.slice(stem.length)) || 0)

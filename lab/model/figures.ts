@@ -1,9 +1,9 @@
-/** Figures that the page shows beside a board, which is the drawing of one strategy's assignment (view/board.tsx). */
+/** Computes the numbers that the page shows with each strategy's assignment (view/board.tsx), such as the idle consumers. */
 
 import { type Group, topicSpec } from '../../src/tools/scenario/scenario'
 import { countsOf, type Outcome, type Owners, running, subscription } from '../../src/tools/scenario/simulate'
 
-/** Running consumers that have a subscription but no partitions. */
+/** Returns the ids of the idle consumers: those that are running and subscribe to an existing topic, but have no partitions. */
 export function idleOf(group: Group, owners: Owners): string[] {
   const counts = countsOf(group, owners)
   return running(group).flatMap(member =>
@@ -11,7 +11,10 @@ export function idleOf(group: Group, owners: Owners): string[] {
   )
 }
 
-/** Whether a partition stayed with its owner. One that returns to a restarted consumer counts as moved. */
+/**
+ * Whether `owner` kept the partition through this step's rebalance. A consumer that restarted in this step claims
+ * nothing (its generation is null), so a partition that it gets back counts as moved.
+ */
 export function hasStayed(
   { before, rounds }: Outcome,
   topic: string,
@@ -22,7 +25,10 @@ export function hasStayed(
   return !rounds[0]?.request.members.some(({ memberId, generation }) => memberId === owner && generation === null)
 }
 
-/** Counts partitions whose owner is in none of their replicas' racks (KIP-881). Undefined where racks do not matter. */
+/**
+ * Counts the partitions that are fetched across racks, because their owner's rack has none of their replicas (KIP-881).
+ * Returns undefined if no topic or no consumer has a rack.
+ */
 export function otherRackOf(group: Group, owners: Owners): number | undefined {
   const rackOf = new Map(running(group).map(({ id, rackId }) => [id, rackId || undefined]))
   const withRacks = group.topics.filter(({ racks }) => racks?.length)
@@ -38,7 +44,7 @@ export function otherRackOf(group: Group, owners: Owners): number | undefined {
   return count
 }
 
-/** Formats the range of the counts: `3` or `2–4`. */
+/** Formats the lowest and highest of the counts as `2–4`, or as `3` if all counts are equal. */
 export function formatRange(counts: readonly number[]): string {
   const [min, max] = [Math.min(...counts), Math.max(...counts)]
   return counts.length === 0 ? '–' : min === max ? String(min) : `${min}–${max}`

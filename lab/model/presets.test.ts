@@ -17,15 +17,18 @@ test.each<[string, Strategy, object]>([
   expect(compareStrategies(simulate(presetOf(key), [strategy])).steps.at(-1)!.results).toMatchObject([result])
 })
 
-test.each(['deploy', 'one-crashes', 'fleet', 'there-and-back'])('the member ids of %s favour no strategy', key => {
-  const withRandomIds = Array.from({ length: 60 }, (_, i) =>
-    JSON.parse(JSON.stringify(presetOf(key)), (field, value) => (field === 'id' ? hash(`${i} ${value}`) : value)),
-  )
-  const [shown, ...others] = [presetOf(key), ...withRandomIds].map(each =>
-    compareStrategies(simulate(each, strategies)),
-  )
-  for (const [s, { moved }] of shown!.totals.entries()) {
-    const average = others.reduce((sum, { totals }) => sum + totals[s]!.moved, 0) / others.length
-    expect(Math.abs(moved - average)).toBeLessThan(0.2 * average)
-  }
-})
+test.each(['deploy', 'one-crashes', 'fleet', 'there-and-back'])(
+  'preset %s moves about as many partitions as with random ids',
+  key => {
+    const withRandomIds = Array.from({ length: 60 }, (_, i) =>
+      JSON.parse(JSON.stringify(presetOf(key)), (field, value) => (field === 'id' ? hash(`${i} ${value}`) : value)),
+    )
+    const [shown, ...others] = [presetOf(key), ...withRandomIds].map(each =>
+      compareStrategies(simulate(each, strategies)),
+    )
+    for (const [s, { moved }] of shown!.totals.entries()) {
+      const average = others.reduce((sum, { totals }) => sum + totals[s]!.moved, 0) / others.length
+      expect(Math.abs(moved - average)).toBeLessThan(0.2 * average)
+    }
+  },
+)

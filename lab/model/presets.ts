@@ -1,12 +1,21 @@
-/** Scenarios in which strategies differ most. A test checks that the chosen member ids favour no strategy. */
+/**
+ * The presets are the built-in scenarios of the page's menu, chosen to show how the strategies differ. Assignments depend on the
+ * order of member ids, so presets.test.ts checks that the ids used here move about as many partitions as random ids do.
+ */
 
 import { readScenario } from '../../src/tools/scenario/json'
 
-/** These ids start with random characters, so that old and new members interleave when sorted, as real ones do. */
+/**
+ * The member ids before and after the rolling deploy. They start with random characters, so that old and new members
+ * interleave when the strategies sort them by id, as they do in a real group.
+ */
 const oldIds = ['088-v1', '110-v1', 'cd3-v1', 'f62-v1']
 const newIds = ['b3f-v2', '93f-v2', 'a83-v2', '9c9-v2']
 
-/** Scenarios are written as for `compare --scenario`. A preset opens at `initialStep`, or else at its last step. */
+/**
+ * Each preset is a scenario in the JSON format of docs/compare.md, plus a `key` for the URL and texts for the page. The
+ * page first shows the step `initialStep`, or the last step if that is missing.
+ */
 export const presets = [
   {
     key: 'deploy',
@@ -20,7 +29,8 @@ export const presets = [
   {
     key: 'one-crashes',
     title: 'One of three crashes',
-    about: 'When a consumer crashes, roundrobin reassigns everything. sticky moves only its partitions.',
+    about:
+      'When a consumer crashes, roundrobin reassigns everything. sticky moves only the partitions of that consumer.',
     topics: { orders: 6, payments: 6 },
     consumers: ['api-1', 'api-2', 'api-3'],
     steps: [{ crash: 'api-3' }, { restart: 'api-3' }],
@@ -46,7 +56,7 @@ export const presets = [
     key: 'worked-trace',
     title: 'A worked example: W crashes, Z joins',
     about:
-      'W owned 0–2, X 3–6 and Y 7–8. With sticky, X gives up its highest partition, and each free partition goes to the consumer with the fewest. Four move.',
+      'W owned partitions 0–2, X 3–6 and Y 7–8. With sticky, X gives up its highest partition, and each free partition goes to the consumer with the fewest. Four partitions move.',
     topics: { t: 9 },
     consumers: ['W', 'X', 'Y'],
     owned: { W: { t: [0, 1, 2] }, X: { t: [3, 4, 5, 6] }, Y: { t: [7, 8] } },

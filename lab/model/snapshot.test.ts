@@ -21,7 +21,7 @@ test('finds who joined and left between two snapshots, and what moved', () => {
   expect(Object.fromEntries(change!.moved)).toStrictEqual({ 't-1': 'a', 't-2': 'b', 'u-1': undefined })
 })
 
-test('a scenario leaves out nonexistent partitions and second owners, which the lab would reject', () => {
+test('a scenario made from a faulty assignment has only existing partitions, with one owner each', () => {
   const faulty = snapshot({ a: { topics: ['t'], assigned: { t: [0, 1] } }, b: { assigned: { t: [1, 3] } } })
   expect(scenarioOf(faulty).start.owned).toEqual({ a: { t: [0] }, b: { t: [1] } })
 })

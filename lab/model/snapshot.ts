@@ -1,14 +1,14 @@
-/** Compares two snapshots of a live group. */
+/** Functions on the snapshots of a live group that the server sends: finding what changed, and converting one to a scenario. */
 
 import type { Snapshot } from '../../src/tools/lab/poller'
 import { partitionsOf, type Scenario, type Topic } from '../../src/tools/scenario/scenario'
 
-/** The difference between two snapshots. Intermediate moves are not visible. */
+/** What changed between two snapshots of a group. A partition that moved several times in between counts as one move at most. */
 export interface Change extends Pick<Snapshot, 'at'> {
   readonly joined: readonly string[]
   readonly left: readonly string[]
   readonly kept: number
-  /** The previous owner, if any, of each moved `topic-partition`. */
+  /** Maps each moved partition, such as `orders-3`, to the member id of its previous owner, or to undefined if it had none. */
   readonly moved: ReadonlyMap<string, string | undefined>
   /** The number of moved partitions whose previous owner is still in the group. */
   readonly transferred: number
@@ -16,7 +16,7 @@ export interface Change extends Pick<Snapshot, 'at'> {
   readonly dropped: number
 }
 
-/** Returns undefined if members and assignment are unchanged. */
+/** Compares two snapshots of a group. Returns undefined if both have the same members and the same assignment. */
 export function changeBetween(before: Snapshot, after: Snapshot): Change | undefined {
   const idsBefore = new Set(before.members.map(({ memberId }) => memberId))
   const ids = new Set(after.members.map(({ memberId }) => memberId))
@@ -31,7 +31,7 @@ export function changeBetween(before: Snapshot, after: Snapshot): Change | undef
   return { at: after.at, joined, left, kept: owners.size - moved.size, moved, transferred, dropped }
 }
 
-/** The owner's member id by `topic-partition`. */
+/** Maps each assigned partition, such as `orders-3`, to the id of the member that has it. */
 export function ownersOf({ members }: Snapshot): Map<string, string> {
   const owners = new Map<string, string>()
   for (const { memberId, assigned } of members)
@@ -40,7 +40,7 @@ export function ownersOf({ members }: Snapshot): Map<string, string> {
   return owners
 }
 
-/** Converts a snapshot into the start of a scenario. */
+/** Converts a snapshot into a scenario without steps, which starts with the live group's topics, members and assignment. */
 export function scenarioOf(snapshot: Snapshot): Scenario {
   const { members } = snapshot
   const isRead = (topic: string) => members.some(({ subscription }) => subscription.topics.includes(topic))
@@ -53,7 +53,8 @@ export function scenarioOf(snapshot: Snapshot): Scenario {
       rackId: subscription.rackId ?? undefined,
     }
   })
-  // A live assignment can name a partition twice, or one that does not exist. A scenario cannot.
+  // A faulty leader can assign a partition to two members, or assign a partition that does not exist. `readScenario`
+  // rejects both, so `owned` is built from the existing partitions, with at most one owner for each.
   const owners = ownersOf(snapshot)
   const owned = Object.fromEntries(members.map(({ memberId }) => [memberId, Object.create(null)]))
   for (const { topic, partition } of partitionsOf(topics)) {
@@ -63,6 +64,6 @@ export function scenarioOf(snapshot: Snapshot): Scenario {
   return { start: { topics, consumers, owned }, steps: [] }
 }
 
-/** The group's topics that exist. */
+/** Returns the group's topics with their partition counts. Topics that do not exist, which have the count 0, are left out. */
 export const topicsOf = ({ topics }: Snapshot): Topic[] =>
   Object.entries(topics).flatMap(([topic, partitions]) => (partitions > 0 ? { topic, partitions } : []))

@@ -1,16 +1,19 @@
-/** Stores the scenario in the URL fragment: `preset=KEY` or `group=BASE64` of its JSON, plus `step=N`. */
+/**
+ * Stores the page's scenario in the URL fragment, so that a link shares it. A built-in scenario (presets.ts) is stored
+ * as `#preset=KEY&step=N`, and any other as `#group=BASE64&step=N`, with the base64 of its JSON.
+ */
 
 import { readScenario, writeScenario } from '../../src/tools/scenario/json'
 import { groupsOf, partitionCount, type Scenario } from '../../src/tools/scenario/scenario'
 import { presets } from './presets'
 
-/** A scenario and the step of it that is shown. */
+/** What the page shows: a scenario, and the number of the current step in it. Step 0 is the start. */
 export interface Position {
   readonly scenario: Scenario
   readonly step: number
 }
 
-/** The largest scenario that the page draws. Use the commands `plan` and `compare` for larger ones. */
+/** The size limits of a scenario that the page can draw. Larger ones need the commands `plan` and `compare`. */
 export const limits = { topics: 24, partitions: 400, consumers: 64, steps: 100 } as const
 
 export function encode({ scenario, step }: Position): string {
@@ -21,7 +24,10 @@ export function encode({ scenario, step }: Position): string {
   return `#group=${encodeURIComponent(base64)}&step=${step}`
 }
 
-/** Parses a URL fragment. An empty one gives the first preset. Throws an Error that says what is invalid. */
+/**
+ * Reads the scenario and step from a URL fragment. An empty fragment gives the first built-in scenario. Throws an Error
+ * that says what is invalid.
+ */
 export function decode(hash: string): Position {
   const parameters = new URLSearchParams(hash.slice(1))
   const group = parameters.get('group')
@@ -43,7 +49,10 @@ function parseBase64Json(base64: string): unknown {
   }
 }
 
-/** Says which limit a scenario exceeds, if any. Throws like `groupsOf` if a step is impossible. */
+/**
+ * Returns a message for the user if the scenario exceeds one of the `limits`, and undefined if it fits. Throws a
+ * StickyAssignorError if a step is impossible.
+ */
 export function tooLarge(scenario: Scenario): string | undefined {
   const groups = groupsOf(scenario)
   const sizes = {

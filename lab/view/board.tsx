@@ -1,4 +1,7 @@
-/** One board for each strategy: who owns what, with the partitions that have just moved standing out. */
+/**
+ * Draws a board for each strategy. A board is a card that shows which consumer has which partitions at the current
+ * step, and highlights the partitions that moved in this step.
+ */
 
 import { type Strategy, strategies } from '../../src/tools/kafka-sticky'
 import { partitionsOf } from '../../src/tools/scenario/scenario'
@@ -9,13 +12,17 @@ import { descriptions, isSticky } from './descriptions'
 import { type Chip, Rows } from './rows'
 import { group, outcomeOf, showRound, state, update } from './state'
 
-/** Up to this many partitions are drawn beside the consumer's name; more go below it. */
+/**
+ * If no consumer has more than this many partitions, they are drawn beside the consumer's name. Otherwise they are
+ * drawn below it.
+ */
 const BESIDE_NAME = 4
-/** If a consumer has more partitions than this, partition numbers are hidden so that the board fits the screen. */
+/** If any consumer has more than this many partitions, they are all drawn without their ids, so that the boards fit the screen. */
 const WITH_NUMBERS = 10
 
 export function Boards() {
-  // All boards share one grid so that their rows line up. The last row holds unassigned partitions.
+  // All boards share one CSS grid, so that a consumer's row is at the same height on every board. The grid has a row
+  // for each consumer, and one more for unassigned partitions.
   const rows = group().consumers.length + 1
   const shares = strategies.flatMap(strategy => [...countsOf(group(), outcomeOf(strategy).owners).values()])
   const most = Math.max(0, ...shares)
@@ -71,7 +78,10 @@ function Board({ strategy }: { strategy: Strategy }) {
   )
 }
 
-/** Returns a partition's chip (its button, see rows.tsx) after a round, and the consumer in whose row the chip belongs. */
+/**
+ * Describes the chip, which is the small button that stands for a partition (rows.tsx), as it looks after `round`. The
+ * field `to` is the consumer in whose row the chip is drawn: the owner, or the future owner of a withheld partition.
+ */
 function chipOf(outcome: Outcome, round: Round | undefined, topic: string, partition: number) {
   const from = outcome.before.get(topic)?.[partition] ?? null
   const owner = (round ?? outcome).owners.get(topic)![partition] ?? null

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 
-/** Copies the result of `text` to the clipboard. Disabled without `text`. */
+/** A button that copies the string that `text()` returns to the clipboard. The button is disabled if `text` is undefined. */
 export function CopyButton({ label, text }: { label: string; text: (() => string) | undefined }) {
   const [isCopied, setCopied] = useState(false)
   const copy = async () => {
@@ -9,7 +9,8 @@ export function CopyButton({ label, text }: { label: string; text: (() => string
       setCopied(true)
       setTimeout(setCopied, 1600, false)
     } catch {
-      // Browsers offer no clipboard to a page served over plain HTTP. Open the text in a tab, to be copied by hand.
+      // Writing to the clipboard failed, as it does on a page that another machine serves over plain HTTP. The text is
+      // opened in a new tab instead, where the user can copy it.
       open(URL.createObjectURL(new Blob([text!()], { type: 'text/plain;charset=utf-8' })))
     }
   }
@@ -23,12 +24,12 @@ export function CopyButton({ label, text }: { label: string; text: (() => string
 interface SwitchProps {
   readonly name: string
   readonly options: readonly string[]
-  /** The index of the pressed option. */
+  /** The index in `options` of the button that is currently selected. */
   readonly value: number
   readonly onChange: (index: number) => void
 }
 
-/** A row of buttons of which one is pressed. */
+/** A row of buttons, one for each option, of which exactly one is selected, as with radio buttons. */
 export const Switch = ({ name, options, value, onChange }: SwitchProps) => (
   <fieldset class="switch" name={name} aria-label={name}>
     {options.map((option, i) => (

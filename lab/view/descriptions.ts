@@ -1,9 +1,9 @@
 import type { Strategy } from '../../src/tools/kafka-sticky'
 
-/** Whether a strategy considers the previous assignment. */
+/** Whether a strategy tries to keep partitions with their previous owners. Only such strategies give a reason for each move. */
 export const isSticky = (strategy: Strategy): boolean => strategy !== 'range' && strategy !== 'roundrobin'
 
-/** The subtitle and description of each strategy. */
+/** The texts that the page shows for each strategy: a `subtitle` below its name, and the `rule` by which it assigns partitions. */
 export const descriptions: Record<Strategy, { subtitle: string; rule: string }> = {
   range: {
     subtitle: 'Kafka’s, eager',
@@ -23,6 +23,6 @@ export const descriptions: Record<Strategy, { subtitle: string; rule: string }> 
   },
   'cooperative-sticky': {
     subtitle: 'this package, cooperative',
-    rule: 'The plan of sticky in two rounds: moving partitions are revoked first, and the others keep being consumed.',
+    rule: 'The same plan as sticky, in two rounds: moving partitions are revoked first, and the others keep being consumed.',
   },
 }

@@ -1,4 +1,7 @@
-/** A panel at the bottom of the page that shows the selected partition under every strategy. */
+/**
+ * A panel that opens at the bottom of the page when the user clicks a partition. For each strategy it says whether the
+ * partition moved in the current step, between which consumers, and why.
+ */
 
 import { strategies } from '../../src/tools/kafka-sticky'
 import { type Outcome, running } from '../../src/tools/scenario/simulate'
@@ -42,12 +45,15 @@ function Path({ outcome, topic, partition }: { topic: string; partition: number;
   )
 }
 
-/** Explains a move with the planner's reason or, for a strategy that is not sticky, with its general rule. */
-function explain({ strategy, rounds }: Outcome, name: string, from: string | null, to: string | null): string {
+/**
+ * Explains why a partition moved. For a sticky strategy, this is the planner's reason line that starts with `prefix`,
+ * such as `orders-3: `. For range and roundrobin, it is the strategy's general rule.
+ */
+function explain({ strategy, rounds }: Outcome, prefix: string, from: string | null, to: string | null): string {
   if (to === null) return 'no consumer subscribes to its topic'
   if (!isSticky(strategy)) return descriptions[strategy].rule
   const reasons = rounds.flatMap(({ plan }) => plan.reasons())
-  const reason = reasons.find(line => line.startsWith(name))?.slice(name.length) ?? ''
+  const reason = reasons.find(line => line.startsWith(prefix))?.slice(prefix.length) ?? ''
   const path = [`${from} → ${to}, `, `→ ${to}, `].find(start => reason.startsWith(start)) ?? ''
   const gone = from !== null && !running(group()).some(({ id }) => id === from)
   return `${gone ? `${from} is gone: ` : ''}${reason.slice(path.length)}`

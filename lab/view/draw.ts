@@ -4,7 +4,7 @@ import './styles.css'
 
 export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
 
-/** Renders the page, and animates each partition from its previous position to its new one. */
+/** Renders the page. The button of each partition that has changed its place slides from its old position to the new one. */
 export function draw(page: VNode): void {
   const before = chipPositions()
   render(page, document.body)
@@ -18,7 +18,10 @@ export function draw(page: VNode): void {
   }
 }
 
-/** Finds each partition's chip (rows.tsx) and its layout offsets, which animations and scrolling do not affect. */
+/**
+ * Finds the button of each partition (the class `chip`) and its position in pixels. It reads `offsetLeft` and
+ * `offsetTop`, because scrolling and running animations do not change them.
+ */
 function chipPositions() {
   const chips = [...document.querySelectorAll<HTMLElement>('.chip')]
   return new Map(chips.map(chip => [chip.dataset.key, { chip, left: chip.offsetLeft, top: chip.offsetTop }]))

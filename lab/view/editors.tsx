@@ -1,4 +1,7 @@
-/** Forms that edit a topic or a consumer, at the current step or at the start. */
+/**
+ * The forms with which the user adds or changes topics and consumers. A change becomes a new step of the scenario or,
+ * if `state.editsStart` is set, modifies the scenario's initial group.
+ */
 
 import type { ComponentChildren, ComponentProps } from 'preact'
 import type { Action, Consumer, Member, Topic } from '../../src/tools/scenario/scenario'
@@ -8,7 +11,8 @@ import { edit, state, update } from './state'
 
 /** A form that edits `topic`, or creates a new topic if `topic` is undefined. */
 export function TopicEditor({ topic }: { topic: Topic | undefined }) {
-  // In a running group a topic can only grow.
+  // Kafka cannot remove partitions, so a step must raise an existing topic's count. A new topic, or one in the
+  // scenario's initial group, can have any count from 1.
   const min = topic && !state.editsStart ? topic.partitions + 1 : 1
   const initial = Math.max(min, topic?.partitions ?? 6)
   const read = (form: FormData): Topic => ({
@@ -85,7 +89,10 @@ function Form(props: { title: string; actionsOf: (form: FormData) => Action[]; c
   )
 }
 
-/** A button that adds each of its actions as a separate step. */
+/**
+ * A button that adds each action in `steps` to the scenario as a step of its own. If the form's checkbox "in the same
+ * rebalance" is ticked, the first action is added to the current step instead.
+ */
 function ActionButton({ label, steps }: { label: string; steps: readonly Action[] }) {
   const click = (event: MouseEvent) => {
     const sameRebalance = new FormData((event.target as HTMLButtonElement).form!).has('sameRebalance')

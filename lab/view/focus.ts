@@ -1,4 +1,7 @@
-/** Gives each board a single tab stop: the partition that last had the focus, or else the first. */
+/**
+ * Makes sure that the Tab key stops at one partition button (the class `chip`) in each assignment, instead of at all of
+ * them. If no button of an assignment has `tabIndex` 0 after a redraw, its first button gets that value.
+ */
 export function keepTabStops(): void {
   for (const rows of document.querySelectorAll('.rows')) {
     const chips = rows.querySelectorAll<HTMLElement>('.chip')
@@ -6,12 +9,13 @@ export function keepTabStops(): void {
   }
 }
 
+/** Makes the partition button that has just got the focus the only one in its assignment at which the Tab key stops. */
 export function moveTabStop(event: FocusEvent & { currentTarget: HTMLElement }): void {
   for (const chip of event.currentTarget.querySelectorAll<HTMLElement>('.chip'))
     chip.tabIndex = chip === event.target ? 0 : -1
 }
 
-/** Inside a board arrow keys go from partition to partition. */
+/** Handles the arrow keys, Home and End on a partition button, by moving the focus to another partition of the same assignment. */
 export function moveFocus(event: KeyboardEvent & { currentTarget: HTMLElement }): void {
   const chips = [...event.currentTarget.querySelectorAll<HTMLElement>('.chip')]
   const current = event.target as HTMLElement
@@ -30,7 +34,10 @@ export function moveFocus(event: KeyboardEvent & { currentTarget: HTMLElement })
   next.focus()
 }
 
-/** Finds the line of `others` nearest to `from`, and returns the horizontally closest chip (rows.tsx) in that line. */
+/**
+ * Returns the button in `others` that is vertically closest to the button `from`. In a tie, the horizontally closest
+ * one is chosen.
+ */
 function nearest(from: HTMLElement, others: HTMLElement[]): HTMLElement | undefined {
   const rows = (chip: HTMLElement) => Math.abs(chip.offsetTop - from.offsetTop)
   const columns = (chip: HTMLElement) => Math.abs(chip.offsetLeft - from.offsetLeft)

@@ -1,4 +1,4 @@
-/** Lists the group's topics and consumers. A click on one opens its editor. */
+/** Shows a button for each topic and consumer of the scenario's group. Clicking one opens a form that edits it (editors.tsx). */
 
 import { nextNames } from '../model/edit'
 import { Switch } from './controls'
@@ -47,7 +47,7 @@ export function GroupStrip() {
   )
 }
 
-/** A button that opens or closes an editor. */
+/** A button that opens or closes a form. `opens` identifies the form, and is stored in `state.editor` while the form is open. */
 const Token = ({ opens, kind, label, style }: { opens: string; kind: string; label: string; style?: string }) => (
   <button
     type="button"

@@ -1,4 +1,4 @@
-/** The page that shows a live group. */
+/** The entry point of live.html, which `lab --group` serves. The page shows a real group's assignment and logs its changes. */
 
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
 import { enumerate, partitionsOf } from '../../src/tools/scenario/scenario'
@@ -10,12 +10,15 @@ import { type Chip, hueOf, Rows, topicLabel } from './rows'
 const MAX_CHANGES = 200
 
 let latest: Snapshot | undefined
-/** The latest snapshot with assignments. Brokers return none during a rebalance. */
+/**
+ * The latest snapshot that was not taken during a rebalance. The page draws the assignment from this one, because
+ * brokers return no assignments while a group is rebalancing.
+ */
 let stable: Snapshot | undefined
-/** The changes seen so far, the newest first. */
+/** The changes of members and assignment that the page has seen since it was opened, the newest first. */
 let changes: Change[] = []
 
-/** Polls the server and redraws, as long as the page is open. */
+/** Requests the group's latest snapshot from the server, redraws the page, and schedules the next request. */
 async function poll(): Promise<void> {
   const { snapshot, problem, nextInMs }: Partial<PollResponse> = await fetch('live')
     .then(response => response.json())
@@ -81,7 +84,10 @@ function describeState({ at, state, protocol, members, topics }: Snapshot): stri
 
 const timeOf = (at: number): string => new Date(at).toLocaleTimeString()
 
-/** A link that opens this group in the lab, with one added consumer as a first step. */
+/**
+ * A link to the page that compares strategies. Its scenario starts with the live group's current assignment, and has
+ * one step in which a further consumer joins.
+ */
 function LabLink({ snapshot }: { snapshot: Snapshot }) {
   const steps = [[{ do: 'join' as const, consumer: { id: 'one-more', topics: null } }]]
   const scenario = { ...scenarioOf(snapshot), steps }

@@ -61,6 +61,7 @@ function screenReaderSummary(): string {
 
 addEventListener('statechange', () => draw(<App />))
 addEventListener('keydown', handleShortcut)
-// popstate fires both for the Back button and for a changed URL fragment.
+// Browsers fire popstate both for the Back button and when the URL fragment changes, so this one listener loads the
+// scenario from the URL in both cases.
 addEventListener('popstate', loadUrl)
 loadUrl()

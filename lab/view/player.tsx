@@ -1,4 +1,4 @@
-/** Playback controls: a button for each step, play/pause, and their keyboard shortcuts. */
+/** The controls that go through a scenario: a button for each step, back, forward and play/pause, and their keyboard shortcuts. */
 
 import { goTo, lastStep, state, stepTitle, togglePlayback, update } from './state'
 

@@ -1,4 +1,7 @@
-/** Draws an assignment on both pages: a row for each consumer, and in it a small button, a chip, for each partition. */
+/**
+ * Draws an assignment, for the page that compares strategies and for the live page. Each consumer has a row, and each
+ * of its partitions is a small button in that row, called a chip.
+ */
 
 import type { ComponentChildren } from 'preact'
 import type { Topic } from '../../src/tools/scenario/scenario'
@@ -8,7 +11,10 @@ export interface Chip {
   readonly key: string
   readonly topic: string
   readonly partition: number
-  /** `waiting`: planned for the consumer, but not yet revoked by its previous owner. */
+  /**
+   * What happened to the partition in the last rebalance. `waiting` means that it is withheld: it is drawn in the row
+   * of its future owner, but the previous owner has not revoked it yet.
+   */
   readonly status: 'kept' | 'moved' | 'waiting'
   readonly description: string
   readonly isSelected?: boolean
@@ -16,10 +22,10 @@ export interface Chip {
 }
 
 interface Row {
-  /** Undefined for the row of unassigned partitions. */
+  /** The consumer's id. Undefined for the extra row that shows unassigned partitions. */
   readonly id?: string
   readonly name: ComponentChildren
-  /** The partition count, or a word such as `idle`. */
+  /** The text at the end of the row: the consumer's partition count, or a word such as `idle` or `down`. */
   readonly summary: string | number
   readonly chips: readonly Chip[]
 }
@@ -66,7 +72,10 @@ const chipButton = ({ key, topic, partition, status, description, isSelected, on
 const hues = [250, 155, 55, 320, 195, 105, 285, 20]
 export const hueOf = (topicIndex: number): string => `--hue:${hues[topicIndex % hues.length]}`
 
-/** The letter that stands for a topic in its chips. A single topic needs none. */
+/**
+ * Returns the letter that marks a topic's partitions, so that partition 3 of the first topic is labelled A3. If the
+ * group has only one topic, the result is empty.
+ */
 const letterOf = (index: number, topics: readonly Topic[]) =>
   topics.length > 1 ? String.fromCharCode(65 + (index % 26)) : ''
 

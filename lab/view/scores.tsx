@@ -1,18 +1,21 @@
-/** What each strategy has cost up to the step that is shown: partitions that moved, and partitions that stopped. */
+/** A table with bars that shows, for each strategy, how many partitions moved and how many paused up to the current step. */
 
 import { type Strategy, strategies } from '../../src/tools/kafka-sticky'
 import { sumOf } from '../../src/tools/scenario/simulate'
 import { lastStep, simulation, state } from './state'
 
 const isCooperative = (strategy: Strategy): boolean => strategy === 'cooperative-sticky'
-/** A partition stops for up to one heartbeat interval, until the last member has noticed the rebalance. */
+/**
+ * The longest pause of a partition in a rebalance, in seconds. The pause lasts until every member has learned of the rebalance
+ * from a heartbeat, and the default heartbeat interval is 1 s with cooperativeStickyAssignor and 3 s otherwise.
+ */
 const maxStopSeconds = (strategy: Strategy): number => (isCooperative(strategy) ? 1 : 3)
 
 export function Scores() {
   const { step } = state
   const sumAt = (strategy: Strategy, at: number) => sumOf(simulation.outcomes.get(strategy)!.slice(0, at + 1))
   const secondsOf = (strategy: Strategy, stopped: number) => stopped * maxStopSeconds(strategy)
-  // Scale the bars to the totals of the last step, so that the scale stays fixed during playback.
+  // A full bar stands for the highest total at the scenario's last step, so that the scale does not change from step to step.
   const ends = strategies.map(strategy => ({ strategy, ...sumAt(strategy, lastStep()) }))
   const mostMoved = Math.max(1, ...ends.map(({ moved }) => moved))
   const mostSeconds = Math.max(1, ...ends.map(({ strategy, stopped }) => secondsOf(strategy, stopped)))

@@ -1,4 +1,4 @@
-/** The page's state, and the operations on it. */
+/** The state of the page that compares strategies, and the functions that change it: going to a step, playback and editing. */
 
 import { type Strategy, strategies } from '../../src/tools/kafka-sticky'
 import { type Action, describeStep, type Group } from '../../src/tools/scenario/scenario'
@@ -8,25 +8,32 @@ import { decode, encode, type Position, tooLarge } from '../model/url'
 import { reducedMotion } from './draw'
 
 interface State extends Position {
-  /** The board that a narrow screen shows. */
+  /** The strategy whose assignment is shown on a narrow screen, which has room for only one. */
   frontBoard: Strategy
-  /** Whether a cooperative rebalance is shown after its first round instead of its last. */
+  /**
+   * A cooperative rebalance can take two rounds. True if the page shows the assignment after the first, false for the final one.
+   */
   showsFirstRound?: boolean
   isPlaying?: boolean
-  /** True if edits apply to the scenario's start, false if they apply at the current step. */
+  /** True if the user's edits change the scenario's initial group, false if they add a step after the current one. */
   editsStart: boolean
-  /** A notice for the user, shown until the next edit. */
+  /**
+   * A message at the top of the page, such as why an edit was impossible. It stays until it is dismissed or the scenario changes.
+   */
   note?: string | undefined
-  /** The partition whose details are shown. */
+  /** The partition that the user clicked. The panel of details.tsx explains what happened to it. */
   selected?: { topic: string; partition: number } | undefined
-  /** The open form: `topic-NAME`, `consumer-ID`, `new-topic` or `new-consumer`. */
+  /** Which form of editors.tsx is open, if any: `topic-NAME`, `consumer-ID`, `new-topic` or `new-consumer`. */
   editor?: string | undefined
 }
 
 export let state: Readonly<State> = { ...decode(''), frontBoard: 'cooperative-sticky', editsStart: false }
 export let simulation: Simulation = simulate(state.scenario, strategies)
 
-/** Changes the state and fires `statechange`, on which the page is redrawn. */
+/**
+ * Merges `changes` into the state, and simulates the scenario again if it has changed. Then fires the event
+ * `statechange`, on which main.tsx redraws the page.
+ */
 export function update(changes: Partial<State>): void {
   state = { ...state, ...changes }
   if (simulation.scenario !== state.scenario) simulation = simulate(state.scenario, strategies)
@@ -44,7 +51,10 @@ const STEP_MS = 2400
 let roundTimer: number | undefined
 let stepTimer: number | undefined
 
-/** Shows a step and ends playback. With `animateRounds`, both rounds of a cooperative rebalance appear in turn. */
+/**
+ * Applies `changes`, such as a new step, to the state, and cancels the timers of playback and animation. With
+ * `animateRounds`, a cooperative rebalance is shown after its first round for `ROUND_MS`, and then after its second.
+ */
 function show(changes: Partial<State>, animateRounds = false): void {
   clearTimeout(stepTimer)
   clearTimeout(roundTimer)
@@ -71,7 +81,10 @@ export function togglePlayback(): void {
   if (state.isPlaying) stepTimer = window.setTimeout(advance, STEP_MS / 3)
 }
 
-/** Applies actions to the scenario. Each edit is an entry in the browser's history, so that Back undoes it. */
+/**
+ * Applies a user's edit to the scenario, or shows a message if the edit is impossible. Each edit adds an entry to the
+ * browser's history, so that the Back button undoes it.
+ */
 export function edit(actions: readonly Action[], sameRebalance = false): void {
   try {
     const { dropped, ...position } = state.editsStart ? withStart(actions) : withStep(actions, sameRebalance)
@@ -90,7 +103,10 @@ function withStart(actions: readonly Action[]) {
   return { scenario, step: Math.min(state.step, scenario.steps.length), dropped: lastStep() - scenario.steps.length }
 }
 
-/** Adds a step after the current one or, with `sameRebalance`, extends the current step. Drops later steps. */
+/**
+ * Returns the scenario with `actions` as a new step after the current one or, with `sameRebalance`, appended to the
+ * current step. All later steps are removed, and `dropped` is their number.
+ */
 function withStep(actions: readonly Action[], sameRebalance: boolean) {
   const steps = state.scenario.steps.slice(0, state.step)
   steps.push(sameRebalance ? [...steps.pop()!, ...actions] : actions)

@@ -1,4 +1,4 @@
-/** Where a command reads and writes. */
+/** The standard streams of a command: those of the process, or in-memory streams in tests. */
 export interface Io {
   readonly stdin: AsyncIterable<Uint8Array | string>
   readonly stdout: NodeJS.WritableStream
@@ -6,21 +6,23 @@ export interface Io {
 }
 
 export interface Command {
-  /** One line for the list of commands. */
+  /** A one-line description, which the program's `--help` prints next to the command's name. */
   readonly summary: string
-  /** The whole help text. Its first paragraph is the usage. */
+  /**
+   * The text that the command's `--help` prints. Its first paragraph must be the usage, which is also printed after a UsageError.
+   */
   readonly help: string
-  /** Returns the exit status. Throws UsageError for flags and arguments that it does not understand. */
+  /** Runs the command with the arguments after its name, and returns the exit status. Throws a UsageError for invalid arguments. */
   run(args: string[], io: Io): Promise<number>
 }
 
-/** Wrong flags or arguments: the usage is shown, and the exit status is 2. */
+/** Thrown for invalid flags or arguments. The program prints the message and the command's usage, and exits with status 2. */
 export class UsageError extends Error {}
 
-/** The command failed. The user gets the message without a stack trace, and exit status 1. */
+/** Thrown for an expected failure, such as an unreachable broker. The program prints only the message, and exits with status 1. */
 export class CommandError extends Error {
   constructor(
-    /** Identifies the failure in the output of `inspect --format json`. */
+    /** A machine-readable name of the failure, such as STICKY_ERR_TIMEOUT. `inspect --format json` prints it. */
     readonly code: `STICKY_ERR_${string}`,
     message: string,
     options?: ErrorOptions,
@@ -44,7 +46,10 @@ export function integerFlag(flag: string, unit: string, value: string, min: numb
   throw invalidFlag(flag, `${unit} from ${min} to ${max}`, value)
 }
 
-/** Writes `text` and waits until the stream has taken it. On failure, rejects with a CommandError caused by the error. */
+/**
+ * Writes `text` and resolves when the stream has flushed it. If the write fails, rejects with a CommandError whose
+ * `cause` is the stream's error.
+ */
 export function write(stream: NodeJS.WritableStream, text: string): Promise<void> {
   const failed = (cause: Error) =>
     new CommandError('STICKY_ERR_FILE', `cannot write the output: ${cause.message}`, { cause })

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { type ClusterSettings, saslMechanisms } from './cluster/connection'
 import { integerFlag, invalidFlag, oneOf, UsageError } from './command'
 
-/** Flags of every command that reads a live cluster, for node:util's parseArgs. */
+/** The flags of all commands that connect to a cluster, in the format that `parseArgs` of node:util takes. */
 export const connectionFlags = {
   brokers: { type: 'string' },
   ssl: { type: 'boolean' },
@@ -18,12 +18,12 @@ export const connectionFlags = {
 export const connectionHelp = `Connection (a missing flag is read from the environment variable in brackets):
   --brokers host:port,…     bootstrap brokers [KAFKA_BROKERS]
   --ssl                     TLS [KAFKA_SSL=true]
-  --ssl-ca FILE             PEM of the authority that signed the brokers' certificates [KAFKA_SSL_CA]
+  --ssl-ca FILE             PEM of the CA that signed the brokers' certificates [KAFKA_SSL_CA]
   --ssl-cert FILE           PEM of the client's certificate [KAFKA_SSL_CERT]
-  --ssl-key FILE            PEM of its key [KAFKA_SSL_KEY]
+  --ssl-key FILE            PEM of the client's private key [KAFKA_SSL_KEY]
   --sasl-mechanism NAME     ${saslMechanisms.join(', ')} [KAFKA_SASL_MECHANISM]
   --sasl-username NAME      [KAFKA_SASL_USERNAME]
-  --sasl-password SECRET    prefer the variable: other users can see a command line [KAFKA_SASL_PASSWORD]
+  --sasl-password SECRET    prefer the variable, because other users can see a command line [KAFKA_SASL_PASSWORD]
   --timeout MS              total timeout; default: 10000 [KAFKA_TIMEOUT]
 `
 

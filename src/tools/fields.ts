@@ -1,4 +1,4 @@
-/** Validation of JSON input. Each error names the field, the expected value and the actual one. */
+/** Helpers that validate the JSON input of the commands. Each error names the field, the expected value and the actual value. */
 import { StickyAssignorError } from '../errors'
 
 export function invalid(field: string, expected: string, value: unknown): StickyAssignorError {
@@ -15,12 +15,15 @@ export function parseJson(json: string | Uint8Array, field: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    // V8's message quotes the input, including line feeds. Keep the error on one line.
+    // The message of JSON.parse quotes part of the input, which may contain line feeds. They are replaced by spaces, so
+    // that the error stays on one line.
     throw fieldError(field, `expected JSON (${(error as Error).message.replace(/\s+/g, ' ')})`)
   }
 }
 
-/** Builds a field path for an error message: `topics.orders`, `topics["my topic"]`. */
+/**
+ * Appends `name` to the field path `parent`, for an error message: `topics.orders`, or `topics["my topic"]` for an unusual name.
+ */
 export function fieldOf(parent: string, name: string): string {
   return /^[A-Za-z_][A-Za-z0-9_]*$/.test(name) ? `${parent}.${name}` : `${parent}[${JSON.stringify(shorten(name))}]`
 }
@@ -29,7 +32,7 @@ export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** A list of names, such as those of topics. */
+/** Returns `value` if it is a list of strings. Otherwise throws an error that names `field` and says what was `expected`. */
 export function readNames(value: unknown, field: string, expected: string): string[] {
   if (!Array.isArray(value)) throw invalid(field, expected, value)
   value.forEach((name, i) => {

@@ -10,8 +10,8 @@ export const leaveCommand: Command = {
   summary: 'remove a stopped static member from its group',
   help: `Usage: kafkajs-sticky-assignor leave --brokers host:port,… --group ID --instance ID [options]
 
-A member with a groupInstanceId stays in its group when it stops, and its partitions wait for it until its session ends.
-After scaling down this ends the wait: the group rebalances at once.
+A member with a groupInstanceId stays in its group when it stops, and its partitions wait for it until its session times out.
+Run this command after scaling down: it removes the stopped member, so that the group rebalances at once.
 
 ${connectionHelp}`,
   async run(args, io) {

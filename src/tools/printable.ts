@@ -1,15 +1,17 @@
 /**
- * Escapes control characters, direction overrides and lone surrogates. Names from a group are untrusted and could
- * otherwise move the terminal's cursor or imitate another name.
+ * Escapes characters that are unsafe to print in a terminal: control characters, Unicode direction overrides, lone
+ * surrogates and the like. Any client of a group can choose its ids and topic names, and could otherwise move the
+ * terminal's cursor or imitate another name.
  */
 export function printable(name: string): string {
   return name.replace(unprintable, character => `\\u{${character.codePointAt(0)!.toString(16)}}`)
 }
 
-/** Formats JSON, escaping the same characters as `printable`. */
+/** Formats a value as indented JSON, in which the characters that `printable` would escape are written as `\uXXXX`. */
 export function printableJson(value: unknown): string {
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
-  // Keep line feeds: JSON.stringify has escaped those inside strings, so the remaining ones only lay out the JSON.
+  // Line feeds are not escaped. JSON.stringify has already escaped those inside strings, so the remaining ones are line
+  // breaks between the fields.
   return JSON.stringify(value, null, 2).replace(unprintable, text =>
     text === '\n' ? text : text.split('').map(escaped).join(''),
   )

@@ -24,7 +24,7 @@ Options:
   --version  show the version
 `
 
-/** Runs a command line without the program's name; returns the exit status. */
+/** Runs the command that `args` names, and returns the exit status. `args` is the command line after the program's name. */
 export async function runProgram(args: readonly string[], io: Io): Promise<number> {
   const [name = '', ...rest] = args
   const command = commands.get(name)
@@ -36,13 +36,14 @@ export async function runProgram(args: readonly string[], io: Io): Promise<numbe
     else throw new UsageError(name === '' ? 'the command is missing' : `unknown command ${JSON.stringify(name)}`)
     return 0
   } catch (error) {
-    // A closed pipe is normal, as with `… | head`.
+    // EPIPE means that the reader of stdout has stopped reading, as `head` does in `inspect … | head`. That is not a failure.
     if (codeOf((error as Error).cause) === 'EPIPE') return 0
     if (error instanceof CommandError || error instanceof StickyAssignorError) {
       io.stderr.write(`${name}: ${printable(error.message)}\n`)
       return error instanceof CommandError ? 1 : 2
     }
-    // node:util's parseArgs throws errors whose code starts with ERR_PARSE_ARGS_ for unknown and incomplete flags.
+    // For an unknown or incomplete flag, parseArgs throws an error whose code starts with ERR_PARSE_ARGS_, which is
+    // treated like a UsageError. Any other error is a bug, and is rethrown so that its stack trace is printed.
     if (!(error instanceof UsageError) && !codeOf(error).startsWith('ERR_PARSE_ARGS_')) throw error
     // Show only a command's usage paragraph, because its whole help would scroll the error message out of sight.
     const usage = command ? `${command.help.split('\n\n')[0]}\n\n--help lists all options.\n` : help

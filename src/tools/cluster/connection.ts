@@ -10,34 +10,39 @@ import { within } from '../../timing'
 import { CommandError } from '../command'
 import { clusterError } from './failure'
 
-/** How to reach a cluster. */
+/** The settings with which a command connects to a Kafka cluster. connection-flags.ts reads them from flags and environment. */
 export interface ClusterSettings {
-  /** `host:port`, at least one. */
+  /** The bootstrap brokers as `host:port`. There is at least one. */
   readonly brokers: readonly string[]
-  /** Enables TLS: true to use Node's default certificate authorities, or the contents of PEM files. */
+  /** Enables TLS. With `true`, Node's default certificate authorities are used. An object holds the contents of PEM files. */
   readonly ssl?: true | Pick<SecureContextOptions, 'ca' | 'cert' | 'key'> | undefined
   readonly sasl?: SASLOptions | undefined
-  /** The total timeout in milliseconds for connecting and reading. */
+  /** How many milliseconds a command may take in total to connect and get its responses (the flag `--timeout`). */
   readonly timeoutMs: number
 }
 
 export const saslMechanisms = ['plain', 'scram-sha-256', 'scram-sha-512'] as const
 
-/** The internal topic in which coordinators store their groups. */
+/** Kafka's internal topic in which coordinators store the state and the committed offsets of groups. */
 export const offsetsTopic = '__consumer_offsets'
 
-/** Sends requests about a group, with the same failover between brokers as a consumer. Never creates topics. */
+/**
+ * The connection of a command-line tool to the brokers and to one group's coordinator. It uses the same classes as a
+ * consumer, so it switches to another broker in the same way when one fails. Its requests never auto-create topics.
+ */
 export class GroupConnection {
   readonly cluster: Cluster
   readonly coordinator: Coordinator
 
-  /** @throws CommandError if kafkajs is missing. */
+  /** @throws CommandError if the kafkajs package is not installed. */
   constructor(
     readonly settings: ClusterSettings,
     groupId: string,
   ) {
     const kafkajs = clusterOf(settings, groupId)
-    // If a broker does not respond within a sixth of the timeout, at most 5 s, another broker is tried.
+    // Among other things, `repair` closes a connection whose broker sends no response for a third of the session
+    // timeout (at most 5 s). A tool has no session, so it passes half of `--timeout` instead. A hung broker then takes
+    // at most a sixth of `--timeout`, which leaves time to try other brokers.
     repair(kafkajs, () => settings.timeoutMs / 2)
     this.cluster = new Cluster(connectionsOf(kafkajs), settings.timeoutMs)
     this.cluster.open([offsetsTopic])
@@ -46,9 +51,10 @@ export class GroupConnection {
   }
 
   /**
-   * Connects if necessary and returns the result of `work`. `ms` is the timeout for both together.
+   * Connects to the cluster if necessary, then calls `work` and returns its result.
    *
-   * @throws CommandError
+   * @param ms the timeout in milliseconds for connecting and `work` together
+   * @throws CommandError with a one-line explanation, if connecting or `work` fails or times out.
    */
   async run<Result>(work: () => Promise<Result>, ms = this.settings.timeoutMs): Promise<Result> {
     const { coordinator, settings } = this
@@ -64,7 +70,8 @@ export class GroupConnection {
     } catch (error) {
       const failure = clusterError(error, groupId, settings)
       if (failure.code !== 'STICKY_ERR_UNREACHABLE' || settings.brokers.length === 1) throw failure
-      // Only bootstrap() fails with STICKY_ERR_UNREACHABLE. Later connection errors are retried until the timeout.
+      // A connection error can only come from bootstrap(), because later ones are retried until the timeout. bootstrap() has
+      // tried all bootstrap brokers but throws only the last error, so the message says that all of them failed.
       throw new CommandError(failure.code, `none of the brokers can be reached; the last one tried: ${failure.message}`)
     }
     const { lastFailure } = coordinator
@@ -75,7 +82,7 @@ export class GroupConnection {
     )
   }
 
-  /** Loads the cluster's metadata, trying each bootstrap broker once. */
+  /** Loads the cluster's metadata unless its brokers are already known. Gives up after one attempt per bootstrap broker. */
   private async bootstrap(): Promise<void> {
     for (let attempts = 1; this.cluster.brokers.size === 0; attempts++) {
       try {
@@ -92,7 +99,10 @@ export class GroupConnection {
   }
 }
 
-/** Obtains the internal Cluster object of kafkajs. kafkajs passes that object only to a consumer's assigners. */
+/**
+ * Creates a kafkajs client and returns its internal Cluster object. kafkajs exposes that object only to the assigners
+ * of a consumer, so this function creates a consumer that never connects, with an assigner that captures the object.
+ */
 function clusterOf({ brokers, ssl, sasl, timeoutMs }: ClusterSettings, groupId: string): KafkaJSCluster {
   const { Kafka, logLevel, PartitionAssigners } = loadKafkajs()
   const kafka = new Kafka({
@@ -113,7 +123,7 @@ function clusterOf({ brokers, ssl, sasl, timeoutMs }: ClusterSettings, groupId: 
   return cluster as KafkaJSCluster
 }
 
-/** Loads kafkajs on demand, so that commands without a broker work if it is not installed. */
+/** Loads kafkajs only when a command connects, so that `plan` and `compare` also work where kafkajs is not installed. */
 function loadKafkajs(): typeof import('kafkajs') {
   try {
     return require('kafkajs') as typeof import('kafkajs')

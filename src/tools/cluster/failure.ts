@@ -1,22 +1,23 @@
 import { CommandError } from '../command'
 
+/** An error of kafkajs or Node, with the optional fields that help to explain it to the user. */
 interface Failure extends Error {
-  /** The name of Kafka's error code. */
+  /** The name of the error code in the broker's response, such as `GROUP_AUTHORIZATION_FAILED`. */
   readonly type?: string
   /** A system or OpenSSL error code, or Kafka's numeric error code. */
   readonly code?: string | number
-  /** The `host:port` of a failed connection. */
+  /** For a connection error, the `host:port` of the broker. */
   readonly broker?: string
 }
 
-/** The original error inside the wrappers that kafkajs adds when it retries. */
+/** Returns the original error. When its retries run out, kafkajs wraps that error in another one, as the `cause`. */
 export function rootCause(thrown: unknown): Failure {
   const error = thrown as Error | undefined
   if (error?.cause instanceof Error) return rootCause(error.cause)
   return error?.name ? error : new Error(String(thrown))
 }
 
-/** Says in a few words why a connection failed. */
+/** Returns a short reason for a failed connection, such as `connection refused`. `tls` says whether the connection used TLS. */
 export function connectionReason(failure: Failure, tls: boolean): string {
   const message = failure.message.replace(/^(Connection error|Failed to connect): /, '')
   const code = String(failure.code)

@@ -28,7 +28,10 @@ const refuse = (code: number) => async () => {
   throw createErrorFromCode(code)
 }
 
-/** A fake cluster whose describeGroups returns or throws `responses` in order, repeating the last one. */
+/**
+ * Returns a connection to a fake broker. Its describeGroups returns the `responses` one after another (an Error is
+ * thrown), and then repeats the last one. `changes` replaces other methods of the broker.
+ */
 function connection(responses: (object | Error)[], changes: Partial<Broker> = {}, timeoutMs = 4000) {
   const connection = new GroupConnection({ brokers: ['a:1'], timeoutMs }, 'g')
   let requests = 0
@@ -75,7 +78,8 @@ describe('readGroup', () => {
   test('retries while a new coordinator reports the group as Dead', async () => {
     expect(await readGroup(connection([dead, dead, stable]))).toMatchObject({ state: 'Stable' })
 
-    // The retries end as soon as all replicas are in sync.
+    // A replica of the offsets topic is out of sync at the first two checks, so readGroup keeps retrying. At the third check all
+    // replicas are in sync, so readGroup accepts the state Dead and fails before it gets the `stable` response.
     const late = connection([...Array(7).fill(dead), stable], {}, 20_000)
     let checks = 0
     late.cluster.partitions = () => [{ ...partitions(2)[0]!, isr: ++checks < 3 ? [2] : [1, 2] }]
@@ -117,12 +121,12 @@ describe('readGroup', () => {
     const illegal = ['', '.', '..', 'a b', '\u001b', 'x'.repeat(250)]
     const { topics, extraTopics } = await readGroup(connection([stable], { metadata }), [...illegal, 't'])
     expect(requests).toEqual([['t']])
-    // Extra topics are listed apart from the group's own.
+    // The group subscribes to t, so t is in `topics` although it was also requested as an extra topic.
     expect(topics.map(({ topic }) => topic)).toEqual(['t'])
     expect(extraTopics.map(({ topic, partitions }) => [topic, partitions])).toEqual(
       illegal.sort().map(name => [name, 0]),
     )
-    // With only illegal names no request is sent, because an empty list means all topics.
+    // If all names are illegal, no further Metadata request is sent, because one with an empty list would return all topics.
     await readGroup(connection([{ ...stable, members: [] }], { metadata, offsetFetch: refuse(30) }), illegal)
     expect(requests).toHaveLength(1)
   })

@@ -26,17 +26,26 @@ import { connectionReason, rootCause } from './failure'
 /** A snapshot of a consumer group, as read from the cluster. */
 export interface LiveGroup {
   readonly groupId: string
-  /** In any state but `Stable` or `Empty` the group is rebalancing, and brokers omit subscriptions and assignments. */
+  /**
+   * The group state as the broker names it. In any state but `Stable` and `Empty` the group is rebalancing, and the
+   * broker returns the members without their subscriptions and assignments.
+   */
   readonly state: string
-  /** The protocol that the members agreed on, which may be another assignor's. Empty until they have agreed. */
+  /**
+   * The name of the assignor that the group uses, such as `sticky`. It need not be an assignor of this package. The
+   * name is empty while the group has not chosen one.
+   */
   readonly protocol: string
-  /** Ascending by id. */
+  /** The members of the group, sorted by member id. */
   readonly members: readonly LiveMember[]
-  /** The subscribed or assigned topics, sorted by name. For an empty group, the topics with committed offsets. */
+  /**
+   * The topics that the members subscribe to or are assigned, sorted by name. For a group without members, the topics
+   * for which it has committed offsets.
+   */
   readonly topics: readonly LiveTopic[]
-  /** Requested topics that the group does not use, sorted by name. */
+  /** The additional topics that the caller of `readGroup` asked for, without those that are in `topics`. Sorted by name. */
   readonly extraTopics: readonly LiveTopic[]
-  /** Warnings about data that is unreadable or unexpected. */
+  /** Warnings for the user about what could not be read, such as `topic orders does not exist`. */
   readonly notes: readonly string[]
 }
 
@@ -47,7 +56,7 @@ export interface LiveMember {
   readonly instanceId: string | null
   /** The client's address as the broker reports it, such as `/10.0.0.1`. */
   readonly host: string
-  /** What the member sent in its last JoinGroup, raw and decoded. */
+  /** The subscription bytes that the member sent in its last JoinGroup. `subscription` and `claims` are decoded from them. */
   readonly metadata: Uint8Array
   readonly subscription: Subscription
   readonly claims: MemberClaims
@@ -57,18 +66,27 @@ export interface LiveMember {
 
 export interface LiveTopic {
   readonly topic: string
-  /** 0 if the topic does not exist. Inferred from the assignments if there is no permission to describe the topic. */
+  /**
+   * The number of partitions, or 0 if the topic does not exist. Without permission to describe the topic, the number is
+   * inferred from the highest partition id that any member is assigned.
+   */
   readonly partitions: number
-  /** Records still to read, by partition; null where the group has committed nothing. Null if offsets cannot be read. */
+  /**
+   * For each partition, the number of records that the group has yet to read, or null if the group has committed no
+   * offset for the partition. The whole list is null if the topic's offsets cannot be read.
+   */
   readonly lag: readonly (number | null)[] | null
 }
 
 /**
- * Reads a group of the classic protocol with its topics, `extraTopics` and offsets. Retries while the coordinator is
- * unreachable. Waits up to half of the remaining time for a rebalance to end, then returns the group as it is.
+ * Reads a group's members, topics and lag from the cluster. The group must use the classic protocol, not that of
+ * KIP-848. Requests are retried while the coordinator is unreachable. If the group is rebalancing, this function waits
+ * up to half of the remaining time for it to become stable, and then returns the group in whatever state it is.
  *
- * @throws CommandError if the group does not exist or cannot be read within `ms`. Unreadable topics and offsets are
- *   only listed in `notes`.
+ * @param extraTopics further topics whose partition counts the caller needs, even if the group does not use them
+ * @param ms the timeout in milliseconds
+ * @throws CommandError if the group does not exist or cannot be read in time. Topics and offsets that cannot be read
+ *   cause no error, only a line in `notes`.
  */
 export function readGroup(
   connection: GroupConnection,
@@ -79,7 +97,10 @@ export function readGroup(
   return connection.run(async () => readDetails(connection, await describeWhenStable(connection, end), extraTopics), ms)
 }
 
-/** How often DescribeGroups is tried before the state `Dead` is believed. These attempts take about a second. */
+/**
+ * Brokers report the state `Dead` for a group that does not exist, but also for a short time after a coordinator failover. So
+ * DescribeGroups is sent at least this many times, over about one second, before `Dead` is accepted as true.
+ */
 const minAttemptsIfDead = 5
 
 async function describeWhenStable({ cluster, coordinator }: GroupConnection, end: number): Promise<GroupDescription> {
@@ -88,7 +109,8 @@ async function describeWhenStable({ cluster, coordinator }: GroupConnection, end
   for (let attempts = 1; ; attempts++) {
     const { groups } = await coordinator.sendWithRetries(broker => broker.describeGroups({ groupIds }))
     const { state } = groups[0]!
-    // After a failover, the new coordinator reports Dead until the remaining replicas agree on what was committed.
+    // After a failover, the new coordinator reports an existing group as Dead until the remaining replicas of __consumer_offsets
+    // agree on what was committed. So the request is repeated while any replica of that topic is out of sync.
     const mayBeWrong = () =>
       attempts < minAttemptsIfDead ||
       cluster.partitions(offsetsTopic).some(({ isr, replicas }) => isr.length < replicas.length)
@@ -114,7 +136,7 @@ async function readDetails(
   }
   const notes: string[] = []
   const members = readMembers(description)
-  // An empty topic list fetches all offsets of the group.
+  // With an empty topic list, OffsetFetch returns the group's committed offsets for all topics.
   const committed = await coordinator
     .send(broker => broker.offsetFetch({ groupId, topics: [] }))
     .then(response => new Map(byPartition(response)))
@@ -122,7 +144,8 @@ async function readDetails(
   const own = new Set(members.flatMap(topicsOf))
   if (members.length === 0) for (const key of committed?.keys() ?? []) own.add(key.slice(0, key.lastIndexOf('-')))
   const names = new Set([...own, ...extraTopics])
-  // One illegal name fails the whole Metadata request, and an empty list would request all topics.
+  // Topic names that Kafka does not allow are left out, because one of them would fail the whole Metadata request. If
+  // no name remains, no request is sent, because an empty list would return all topics of the cluster.
   const legal = [...names].filter(name => legalName.test(name))
   const { brokers, topicMetadata } =
     legal.length === 0
@@ -157,14 +180,20 @@ async function readDetails(
   }
 }
 
-/** Offsets by `topic-partition`. Skips -1, which means that there is no offset. */
+/**
+ * Converts an OffsetFetch or ListOffsets response to pairs such as `['orders-3', 120]`. Partitions with the offset -1,
+ * which means "no offset", are left out. Throws if the response has an error for any partition.
+ */
 const byPartition = (response: OffsetsResponse): [string, number][] =>
   [...byName(response)].flatMap(([name, { offset, error }]) => {
     if (error) throw error
     return Number(offset) < 0 ? [] : [[name, Number(offset)]]
   })
 
-/** Reads end offsets with one ListOffsets request per leader. `failures` says, by topic, why some are missing. */
+/**
+ * Reads the end offset of every partition in the metadata, with one ListOffsets request per partition leader. Returns
+ * the `offsets` by `topic-partition`, and in `failures` the reason for each topic whose offsets could not all be read.
+ */
 async function readEndOffsets({ cluster }: GroupConnection, { brokers, topicMetadata }: MetadataResponse) {
   const failures = new Map<string, string>()
   const all = topicMetadata.flatMap(({ topic, partitionMetadata }) =>
@@ -192,8 +221,9 @@ const shortReason = (error: unknown): string => {
 const maxListedGroups = 20
 
 /**
- * Explains the state `Dead`. With the DescribeGroups version of kafkajs, brokers return it both for an unknown group and
- * for a newer kind of group. ListGroups, sent to every broker, tells the two apart.
+ * Builds the error for a group that DescribeGroups reports as `Dead`. With the request version that kafkajs sends,
+ * brokers report that state both for a group that does not exist and for a newer kind of group, such as one of KIP-848.
+ * To tell these cases apart, ListGroups is sent to every broker: it lists groups of all kinds.
  */
 async function explainDeadState({ cluster, coordinator: { groupId } }: GroupConnection): Promise<CommandError> {
   const responses = await Promise.allSettled(
@@ -230,10 +260,16 @@ const topicsOf = ({ subscription, assignment }: LiveMember): string[] => [
   ...assignment.partitions.map(({ topic }) => topic),
 ]
 
-/** Caps an inferred partition count, because a faulty group leader can assign any partition id. */
+/**
+ * The upper limit for a partition count that is inferred from assignments. A faulty group leader can assign any
+ * partition id, such as two billion, and arrays of that length would exhaust the memory.
+ */
 const maxPartitionCount = 200_000
 
-/** The smallest partition count with which every assigned partition of the topic would exist. */
+/**
+ * Infers a topic's partition count from the assignments, as the highest assigned partition id plus one. It is used when
+ * the user has no permission to read the topic's metadata.
+ */
 function impliedPartitionCount(topic: string, members: readonly LiveMember[]): number {
   const lists = members.flatMap(({ assignment }) => assignment.partitions.filter(each => each.topic === topic))
   const highestId = lists.reduce((highest, { partitions }) => Math.max(highest, partitions.at(-1)!), -1)
@@ -260,8 +296,9 @@ export function readMembers({ members, protocol }: GroupDescription): LiveMember
 }
 
 /**
- * Infers the instance id, which the DescribeGroups version of kafkajs omits. A member id is the instance id, or else the
- * client id, followed by a UUID.
+ * Infers a member's `group.instance.id`, which is missing in the version of DescribeGroups that kafkajs sends. The
+ * broker builds a member id as `<instance id>-<UUID>` for a static member, and as `<client id>-<UUID>` for any other.
+ * So a prefix that differs from the client id is the instance id. Otherwise the result is null.
  */
 function instanceIdOf(memberId: string, clientId: string): string | null {
   const [, name = clientId] = /^(.+)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.exec(memberId) ?? []

@@ -17,7 +17,7 @@ test.each(measured)('$strategy with $joins consumers of $topics assigns as measu
   expect(sorted(Object.values(steps.at(-1)!.results[0]!.assignment))).toEqual(sorted(row.shares))
 })
 
-test('sums the cost of all steps; the last consumers to join leave first', async () => {
+test('sums the moved and stopped partitions of all steps; the last consumers to join leave first', async () => {
   const { steps, totals } = await compare('--topics 3 --partitions 24 --consumers 6,8,2')
   expect(steps.slice(1).map(({ what }) => what)).toEqual(['c7 and c8 join', 'c3, c4 … c8 (6) leave'])
   expect(steps[1]!.results[0]).toMatchObject({ strategy: 'range', moved: 54, minimum: 18 })

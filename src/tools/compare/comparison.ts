@@ -6,14 +6,16 @@ import { type Cost, countsOf, type Outcome, running, type Simulation, sharesOf, 
 /** The result of running a scenario with several strategies, as `--format json` prints it. */
 export interface Comparison {
   readonly steps: readonly ComparedStep[]
-  /** Each strategy's cost, summed over all steps. */
+  /** For each strategy, the numbers of moved and stopped partitions, summed over all steps. */
   readonly totals: readonly (Cost & { readonly strategy: Strategy })[]
+  /** A legend that explains the columns. It is printed below the tables. */
   readonly note: string
 }
 
 export interface ComparedStep {
   /** The number of the step. Step 0 is the start of the scenario. */
   readonly step: number
+  /** What happens in this step, such as `c7 and c8 join`. For step 0, a description of the topics. */
   readonly what: string
   readonly consumers: number
   readonly partitions: number
@@ -24,11 +26,14 @@ interface Result extends Cost {
   readonly strategy: Strategy
   /** The number of partitions that each consumer has, in descending order. */
   readonly counts: readonly number[]
-  /** Consumers without partitions. */
+  /** The ids of the running consumers that got no partitions. */
   readonly idle: readonly string[]
-  /** The number of rounds: 2 if a cooperative group moves partitions between running members. */
+  /**
+   * The number of rebalance rounds in this step. It is usually 1, and 2 if cooperative-sticky moves a partition between
+   * two running consumers, because the old owner has to revoke the partition first.
+   */
   readonly rebalances: number
-  /** The partitions of each consumer. */
+  /** The partitions that each consumer has after this step, by consumer id and topic. */
   readonly assignment: Record<string, PartitionsByTopic>
 }
 

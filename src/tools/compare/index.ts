@@ -19,7 +19,7 @@ A group in which all consumers subscribe to all topics:
   --topics LIST      a number, or names such as orders=12,audit=3
   --partitions N     partitions of the topics that LIST gives no count for
   --consumers LIST   sizes of the group, in order: 6,8,4 begins with six, two join, the last four leave
-  --ids LIST         their member ids in the order of joining; c1,c2,… by default
+  --ids LIST         the consumers' member ids in the order of joining; c1,c2,… by default
 
 Any other group:
   --scenario FILE    JSON with joins, leaves, crashes and changed subscriptions; - reads standard input
@@ -71,7 +71,10 @@ async function loadScenarioJson(flags: Flags, { stdin }: Io): Promise<unknown> {
   return parseJson(bytes, 'scenario')
 }
 
-/** Builds scenario JSON from the flags: all consumers subscribe to all topics, and the group takes each given size. */
+/**
+ * Builds the JSON of a scenario from the flags. All consumers subscribe to all topics, and each step changes the
+ * group's size: `--consumers 6,8,4` starts with six consumers, adds two, and then removes the last four.
+ */
 function uniformScenario({ topics, partitions, consumers, ids }: Flags): unknown {
   if (topics === undefined || consumers === undefined)
     throw new UsageError('expected --topics and --consumers, or --scenario')

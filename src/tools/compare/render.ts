@@ -44,7 +44,10 @@ function assignmentRows({ results }: ComparedStep): Rows {
   return [['consumer', ...results.map(({ strategy }) => strategy)], ...rows]
 }
 
-/** Formats counts as `3/3/2`, or as `3×40 2×5` for more than eight members. */
+/**
+ * Formats the consumers' partition counts as `3/3/2`. For more than eight consumers, equal counts are grouped: `3×40
+ * 2×5` means that 40 consumers have 3 partitions each, and 5 consumers have 2.
+ */
 function formatCounts(counts: readonly number[]): string {
   if (counts.length <= 8) return counts.join('/') || '–'
   return [...new Set(counts)].map(count => `${count}×${counts.filter(other => other === count).length}`).join(' ')
@@ -65,5 +68,5 @@ function markdownTable([head, ...rows]: Rows): string {
   return [line(head!), line(head!.map(() => '---')), ...rows.map(line)].join('\n')
 }
 
-/** Escapes Markdown syntax in a name. */
+/** Escapes Markdown syntax and replaces line breaks, so that a consumer or topic name cannot break a table or heading. */
 const escapeMarkdown = (text: string): string => text.replace(/[\\|*_<>`[\]]/g, '\\$&').replace(/\r?\n/g, ' ')

@@ -29,8 +29,8 @@ Predict a rebalance, without changing the group:
   --reasons                 explain each moved partition
 
 Input and output:
-  --save FILE               save the unchanged group as a request for the command "plan"
-  --replay FILE             read such a request instead of a live group
+  --save FILE               save the group, without the changes above, as a request for the command "plan"
+  --replay FILE             read a request that --save wrote, instead of a live group
   --format text|json        default: text
 
 ${connectionHelp}`
@@ -101,7 +101,7 @@ async function inspect(flags: Flags): Promise<Report> {
       'STICKY_ERR_TIMEOUT',
       `the group is still rebalancing (${group.state}), perhaps waiting for running handlers: try again, or raise --timeout`,
     )
-  // Default to the group's own protocol, if the planner supports it.
+  // Without --strategy, the prediction uses the group's own assignor if the planner implements it, and else cooperative-sticky.
   const planned = strategy ?? strategies.find(each => each === group.protocol) ?? 'cooperative-sticky'
   const request = claims === 'joined' ? joinedRequest(group, planned) : currentRequest(group, planned)
   if (save !== undefined) await writeFile(save, `${JSON.stringify(request)}\n`).catch(fileError(`cannot write ${save}`))
@@ -139,7 +139,10 @@ function parseAdd(text: string): NewMembers {
   return { count: Number(count), topics: topics === undefined ? null : topics.split(',') }
 }
 
-/** Rejects an empty prefix, as from an unset shell variable, because it would match every member id. */
+/**
+ * Checks the value of `--remove`. An empty value, as from an unset shell variable, is rejected because it is a prefix
+ * of every member id.
+ */
 function parseRemove(text: string): string {
   if (text === '') throw invalidFlag('--remove', 'a member id or its prefix', text)
   return text

@@ -3,8 +3,9 @@ import type { LiveGroup, LiveMember } from '../cluster/group'
 import type { PlanRequest, Strategy } from '../kafka-sticky'
 
 /**
- * The plan request for the group's next rebalance: each member claims its current assignment. A member whose claims
- * were unreadable at its last join is assumed to claim nothing.
+ * Builds the planner's input for the group's next rebalance, in which each member claims its current assignment. The
+ * exception is a member whose claims could not be decoded at its last join: its next claims will probably be unreadable
+ * too, so it is planned without claims.
  */
 export function currentRequest(group: LiveGroup, strategy: Strategy): PlanRequest {
   const generation = nextGeneration(group.members)
@@ -22,7 +23,7 @@ export function currentRequest(group: LiveGroup, strategy: Strategy): PlanReques
   }
 }
 
-/** The plan request of the group's last rebalance, with the members' original JoinGroup metadata. */
+/** Rebuilds the planner's input of the group's last rebalance, from the bytes that the members sent in their last JoinGroup. */
 export function joinedRequest(group: LiveGroup, strategy: Strategy) {
   return {
     strategy,
@@ -35,7 +36,10 @@ export function joinedRequest(group: LiveGroup, strategy: Strategy) {
   }
 }
 
-/** Estimates the generation, which DescribeGroups omits: the highest generation in any subscription, plus one. */
+/**
+ * Estimates the group's current generation, which DescribeGroups does not return. The members' subscriptions carry the generation
+ * before their last join, so the estimate is the highest of those plus one. Null if no subscription carries one.
+ */
 function nextGeneration(members: readonly LiveMember[]): number | null {
   const generations = members.flatMap(({ subscription: { generationId }, claims: { generation } }) =>
     [generationId, generation].filter(each => each !== null),
@@ -43,7 +47,7 @@ function nextGeneration(members: readonly LiveMember[]): number | null {
   return generations.length === 0 ? null : generations.reduce((a, b) => Math.max(a, b)) + 1
 }
 
-/** Partition counts of existing topics, including topics named only in a what-if flag. */
+/** Returns the partition count of each existing topic: the group's own topics, and those named in `--add` or `--partitions`. */
 export function existingTopics({ topics, extraTopics }: LiveGroup): Record<string, number> {
   const existing = [...topics, ...extraTopics].filter(({ partitions }) => partitions > 0)
   return Object.fromEntries(existing.map(({ topic, partitions }) => [topic, partitions]))

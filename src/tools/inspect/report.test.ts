@@ -42,7 +42,7 @@ test('renders a full report and escapes control characters in names', () => {
 evil\\u{1b}[2J
   Client      client-evil\\u{1b}[2J at 10.0.0.1
   Subscribes  nothing
-  Unreadable  version at byte 0: its version, count or length is negative; it is taken as owning nothing
+  Unreadable  version at byte 0: its version, count or length is negative; the member is treated as owning nothing
   Assigned    none
   Lag         0 records
 
@@ -66,15 +66,15 @@ node-2
   Before      1: orders 5; no generation, released when it last joined
   Lag         unknown
 
-Balance     2 to 4 partitions a member, not the optimum: that is 3 to 4 partitions, 2 moves away
+Balance     2 to 4 partitions per member, which is not optimal: 2 moves would give 3 to 4 partitions
 Unassigned  1: audit 1
 Unreadable  evil\\u{1b}[2J
 Lag         unknown
 Note        members have racks, but predictions ignore them because replica racks are not read
 
 What if java-1 leaves, 1 member joins and reads audit, orders? With sticky:
-Moves       3 of 11 partitions; the fewest for the best balance is 3; 8 stay
-Balance     3 to 4 partitions a member
+Moves       3 of 11 partitions; the minimum for the best balance is 3; 8 stay
+Balance     3 to 4 partitions per member
 
   evil\\u{1b}[2J  0 → 0      stays as it is
   node-1         4 → 4      stays as it is
@@ -97,7 +97,7 @@ test('renders a cooperative plan without changes, and notes a stock kafkajs grou
   const text = renderText({ group: reportOn(uneven), whatIf: plan })
   expect(text).toContain('Before      1: t 0; generation 2, held when it last joined\n')
   expect(text).toContain('What if the group rebalances as it is? With cooperative-sticky:\n')
-  expect(text).toContain('Moves       2 of 4 partitions; the fewest for the best balance is 2; 2 stay\n')
+  expect(text).toContain('Moves       2 of 4 partitions; the minimum for the best balance is 2; 2 stay\n')
   expect(text).toContain('  a  3 → 2      gives up t 2\n  b  0 → 2      gets t 2-3\n')
   expect(text).toMatch(/\n {2}t-2: a → b.*\n/)
 
@@ -152,7 +152,7 @@ test('plans start from the current assignment, or from the claims in the last Jo
   expect(planRequest(joinedRequest(group, 'sticky')).balanceBefore).toEqual({ min: 0, max: 7 })
 })
 
-test('a member with unreadable userData is planned as owning nothing, as by the leader', () => {
+test('a member with unreadable userData is planned as owning nothing, as a real leader would plan it', () => {
   const a = { metadata: '0000 00000001 0001 74 00000002 7b7d', assigned: { t: [0] } }
   expect(planRequest(currentRequest(liveGroup({ t: 1 }, { a }), 'sticky'))).toMatchObject({ kept: 0, unclaimed: 1 })
 })

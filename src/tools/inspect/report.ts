@@ -7,18 +7,21 @@ import type { PartitionsByTopic } from '../plan/plan-request'
 import { type Verdict, verdictOn } from './verdict'
 import type { WhatIf } from './what-if'
 
-/** The result of `inspect`, as `--format json` prints it. The text format is rendered from it too. */
+/** The result of the `inspect` command. `--format json` prints this object, and text.ts renders it for `--format text`. */
 export interface Report {
-  /** Null with `--replay`, which reads no live group. */
+  /** The current state of the group. Null with `--replay`, which reads a saved request instead of a live group. */
   readonly group: GroupReport | null
+  /** The predicted rebalance. Null if no flag, such as `--add`, asked for a prediction. */
   readonly whatIf: WhatIf | null
 }
 
 export interface GroupReport extends Pick<LiveGroup, 'groupId' | 'state' | 'protocol' | 'notes'> {
-  /** Partition counts; 0 for a topic that does not exist. */
+  /** The partition count of each topic of the group, by topic name. It is 0 for a topic that does not exist. */
   readonly topics: Readonly<Record<string, number>>
   readonly members: readonly MemberReport[]
-  /** Null while the group rebalances, and for an empty group. */
+  /**
+   * Whether the assignment is complete and balanced. Null if there is none to judge: the group is rebalancing or has no members.
+   */
   readonly verdict: Verdict | null
   /** The total lag over all topics, or null if offsets could not be read. */
   readonly lag: Lag | null
@@ -26,9 +29,12 @@ export interface GroupReport extends Pick<LiveGroup, 'groupId' | 'state' | 'prot
 
 export interface MemberReport extends Pick<LiveMember, 'memberId' | 'clientId' | 'host' | 'instanceId'> {
   readonly subscription: { readonly topics: readonly string[]; readonly rackId: string | null }
-  /** Why the member's metadata could not be decoded, or null. */
+  /** Why the bytes that the member sent in JoinGroup could not be decoded, or null if they could. */
   readonly unreadable: string | null
-  /** The member's claims at its last join. `held` is true if it kept consuming them during the rebalance. */
+  /**
+   * The partitions that the member claimed in its last JoinGroup. `held` is true if the member kept consuming them
+   * during the rebalance (cooperative), and false if it had released them first (eager).
+   */
   readonly claimed: {
     readonly partitions: PartitionsByTopic
     readonly generation: number | null
@@ -39,15 +45,15 @@ export interface MemberReport extends Pick<LiveMember, 'memberId' | 'clientId' |
 }
 
 export interface Lag {
-  /** The number of records between the committed offsets and the end offsets. */
+  /** The number of records that are still to be consumed: end offset minus committed offset, summed over the partitions. */
   readonly records: number
-  /** Partitions for which the group has committed nothing; they are not in `records`. */
+  /** The number of partitions for which the group has committed no offset. Their records are not counted in `records`. */
   readonly partitionsWithoutCommit: number
 }
 
 export function reportOn(group: LiveGroup): GroupReport {
   const { groupId, state, protocol, topics } = group
-  // Brokers return subscriptions and assignments only for a stable group.
+  // Brokers return subscriptions and assignments only for a stable group, so the assignment is judged only in that state.
   const isStable = state === 'Stable'
   const verdict = isStable ? verdictOn(group) : null
   const notes = [...group.notes, ...notesOn(group, isStable)]
@@ -98,7 +104,8 @@ function notesOn({ state, protocol, members }: LiveGroup, isStable: boolean): st
   const notes: string[] = []
   for (const { memberId, assignment } of members) {
     const { problem } = assignment
-    // Empty bytes are normal: a stock kafkajs leader sends them to a member without partitions.
+    // An assignment of zero bytes gets no note, because a stock kafkajs leader normally sends that to a member without
+    // partitions.
     if (problem && problem.reason !== 'empty')
       notes.push(`the assignment of ${memberId} cannot be read: ${describeProblem(problem)}`)
   }
@@ -112,7 +119,10 @@ function notesOn({ state, protocol, members }: LiveGroup, isStable: boolean): st
   return notes
 }
 
-/** Sums lags that are given by topic and partition. Null if the offsets of any topic could not be read. */
+/**
+ * Adds up the lag of all partitions. The argument has one list of partition lags per topic. Returns null if any list is
+ * null, which means that the offsets of that topic could not be read.
+ */
 function sumOfLags(lagsByTopic: readonly LiveTopic['lag'][]): Lag | null {
   if (lagsByTopic.includes(null)) return null
   const lags = lagsByTopic.flat()

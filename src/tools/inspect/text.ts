@@ -41,9 +41,9 @@ function memberLines(member: MemberReport, isStable: boolean): string[] {
   if (!isStable) return lines
   const rack = rackId === null ? '' : ` (rack ${rackId})`
   lines.push(line('Subscribes', `${topics.join(', ') || 'nothing'}${rack}`))
-  if (unreadable !== null) lines.push(line('Unreadable', `${unreadable}; it is taken as owning nothing`))
+  if (unreadable !== null) lines.push(line('Unreadable', `${unreadable}; the member is treated as owning nothing`))
   lines.push(line('Assigned', countAndList(assigned)))
-  // Show claims only if they differ from the assignment.
+  // The line "Before" shows what the member claimed at its last join. It is left out if the member got the same partitions again.
   if (sizeOf(claimed.partitions) > 0 && countAndList(claimed.partitions) !== countAndList(assigned)) {
     const generation = claimed.generation === null ? 'no generation' : `generation ${claimed.generation}`
     lines.push(
@@ -64,8 +64,8 @@ function verdictLines(verdict: Verdict, members: readonly MemberReport[]): strin
     field(
       'Balance',
       optimum
-        ? `${range(balance)} a member: the optimum, no other assignment is more even`
-        : `${range(balance)} a member, not the optimum: that is ${range(best)}, ${counted(movesToBest, 'move')} away`,
+        ? `${range(balance)} per member, which is optimal: no other assignment is more even`
+        : `${range(balance)} per member, which is not optimal: ${counted(movesToBest, 'move')} would give ${range(best)}`,
     ),
     field('Unassigned', countAndList(unassigned)),
     ...(sizeOf(assignedTwice) > 0 ? [field('Twice', countAndList(assignedTwice))] : []),
@@ -87,9 +87,9 @@ function whatIfLines({ changes, answer, members }: WhatIf): string[] {
     `What if ${changes.length === 0 ? 'the group rebalances as it is' : changes.join(', ')}? With ${strategy}:`,
     field(
       'Moves',
-      `${all} of ${counted(given + waiting, 'partition')}; the fewest for the best balance is ${minimumMoves}; ${kept} stay`,
+      `${all} of ${counted(given + waiting, 'partition')}; the minimum for the best balance is ${minimumMoves}; ${kept} stay`,
     ),
-    field('Balance', `${range(balance)} a member`),
+    field('Balance', `${range(balance)} per member`),
     ...rejectedClaims.map(({ memberId, topic, reason, count: n }) =>
       field('Rejected', `${counted(n, 'claim')} of ${memberId} on ${topic}: ${reason}`),
     ),

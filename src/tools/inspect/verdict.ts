@@ -4,20 +4,21 @@ import type { LiveGroup } from '../cluster/group'
 import type { PartitionsByTopic } from '../plan/plan-request'
 import { existingTopics } from './leader-request'
 
-/** How good the group's assignment is, by the objective of the sticky strategy: complete and balanced. */
+/** An evaluation of a group's current assignment: whether it covers every partition once, and whether it is balanced. */
 export interface Verdict {
   /** The lowest and highest partition count among members that subscribe to an existing topic. */
   readonly balance: { readonly min: number; readonly max: number }
-  /** The best balance that the subscriptions allow. */
+  /** The lowest and highest partition count of a member in the most even assignment that the subscriptions allow. */
   readonly best: { readonly min: number; readonly max: number }
-  /** Partitions that have to move, or to be assigned, for the best balance. */
+  /** How many partitions would have to move, or get their first owner, to reach the balance `best`. */
   readonly movesToBest: number
   /** True if every partition is assigned to exactly one subscriber, and no other assignment is better balanced. */
   readonly optimum: boolean
+  /** Partitions of subscribed topics that are not assigned to any subscriber. */
   readonly unassigned: PartitionsByTopic
   /** Partitions assigned to more than one member. */
   readonly assignedTwice: PartitionsByTopic
-  /** Assigned partitions that do not exist, or whose topic the member does not subscribe to. */
+  /** For each affected member, its assigned partitions that do not exist or belong to a topic that it does not subscribe to. */
   readonly stray: readonly { readonly memberId: string; readonly partitions: PartitionsByTopic }[]
 }
 

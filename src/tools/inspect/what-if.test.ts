@@ -19,7 +19,7 @@ const request = {
 
 function replay(flags: string, saved: object = request) {
   const file = join(folder, 'request.json')
-  // Some shells and editors write a byte order mark.
+  // The file starts with a byte order mark, because some shells and editors write one and `--replay` has to accept it.
   writeFileSync(file, `\ufeff${JSON.stringify(saved)}`)
   return run(`inspect --replay ${file} ${flags}`)
 }

@@ -7,25 +7,26 @@ import { claimedBy } from '../kafka-sticky/group'
 import { type PartitionsByTopic, type PlanAnswer, responseTo } from '../plan/plan-request'
 import type { DryRunRequest } from '../plan/read-request'
 
-/** Members to add. If `topics` is null, they take the group's most common subscription. */
+/** One `--add` flag: `count` members join and subscribe to `topics`, or to the group's most common subscription if that is null. */
 export interface NewMembers {
   readonly count: number
   readonly topics: readonly string[] | null
 }
 
+/** The hypothetical changes to a group whose rebalance `inspect` predicts. */
 export interface Changes {
   readonly add: readonly NewMembers[]
   /** Ids, or unique id prefixes, of the members to remove. */
   readonly remove: readonly string[]
-  /** New partition counts; 0 deletes the topic. */
+  /** The new partition count by topic name. A count of 0 deletes the topic. */
   readonly partitions: ReadonlyMap<string, number>
 }
 
 const impossible = (message: string) => new CommandError('STICKY_ERR_IMPOSSIBLE_CHANGE', message)
 
-/** The plan after hypothetical changes, compared with the current assignment. */
+/** The prediction of `inspect`: the plan for the group after hypothetical changes, and what each member would gain or give up. */
 export interface WhatIf {
-  /** A description of each change. Empty if the group is planned unchanged. */
+  /** A description of each change, such as `api-3 leaves`. Empty if the prediction is for a rebalance of the unchanged group. */
   readonly changes: readonly string[]
   readonly answer: PlanAnswer
   readonly members: readonly MemberMove[]
@@ -34,18 +35,19 @@ export interface WhatIf {
 export interface MemberMove {
   readonly memberId: string
   readonly isNew: boolean
-  /** What the member claims. */
+  /** The member's partitions before the rebalance, according to its claims. */
   readonly before: PartitionsByTopic
-  /** The member's partitions after the rebalance, including a cooperative group's second round. */
+  /** The member's partitions after the rebalance, including withheld ones that a cooperative group assigns in its second round. */
   readonly after: PartitionsByTopic
   readonly gains: PartitionsByTopic
   readonly givesUp: PartitionsByTopic
 }
 
 /**
- * Plans the group after the changes. New members get the placeholder ids new-1, new-2, …
+ * Applies the changes to a copy of the plan request, and plans the resulting group. New members get the placeholder ids
+ * new-1, new-2, and so on.
  *
- * @throws CommandError if a change does not fit the group, such as removing an unknown member.
+ * @throws CommandError if a change is impossible for this group, such as removing an unknown member.
  */
 export function whatIf({ request, reasons, metadataProblems }: DryRunRequest, changes: Changes): WhatIf {
   const descriptions: string[] = []
@@ -77,7 +79,7 @@ export function whatIf({ request, reasons, metadataProblems }: DryRunRequest, ch
   return { changes: descriptions, answer, members: moves }
 }
 
-/** Generates placeholder ids that no member has. */
+/** Generates the ids new-1, new-2, … for added members, skipping any id that an existing member has. */
 function* newIds({ members }: PlanRequest): Generator<string, never> {
   const taken = new Set(members.map(({ memberId }) => memberId))
   for (let n = 1; ; n++) if (!taken.has(`new-${n}`)) yield `new-${n}`
@@ -97,7 +99,10 @@ function moveOf(member: PlanMember, isNew: boolean, { assignment, withheld }: Pl
   }
 }
 
-/** Finds the member with this id, or else the only one whose id starts with it. */
+/**
+ * Finds the member whose id is `wanted`, or else the only member whose id starts with `wanted`. Throws if there is no
+ * such member.
+ */
 function findMember(members: readonly PlanMember[], wanted: string): PlanMember {
   const exact = members.find(({ memberId }) => memberId === wanted)
   if (exact) return exact
@@ -119,14 +124,15 @@ function resize(topics: Map<string, TopicSpec>, topic: string, count: number): s
   if (count < before) {
     throw impossible(`topic "${topic}" has ${before} partitions and cannot shrink to ${count}`)
   }
-  // The replica racks of new partitions are unknown.
+  // A topic can be given as one list of replica racks per partition. The racks of added partitions are unknown, so each
+  // of these partitions gets an empty list.
   const grown = typeof spec === 'object' ? [...spec, ...Array.from({ length: count - before }, () => [])] : count
   topics.set(topic, grown)
   const how = before === 0 ? 'appears with' : count === before ? 'keeps its' : `grows from ${before} to`
   return `topic ${topic} ${how} ${counted(count, 'partition')}`
 }
 
-/** The most common subscription. In a tie, the subscription whose topic names sort first is chosen. */
+/** Returns the set of topics that the most members subscribe to. In a tie, the set whose topic names sort first is chosen. */
 function commonTopics({ members }: PlanRequest): readonly string[] {
   const counts = new Map<string, number>()
   for (const member of members) {

@@ -2,9 +2,12 @@ import { topicsByPartition } from '../../planner/group'
 import { isOffRack, type KafkaGroup, NOBODY } from './group'
 
 /**
- * Kafka's algorithm for equal subscriptions. Members keep owned partitions up to their quota. The rest is assigned
- * round-robin, first to members below the lower quota, then to members that may have one more.
- * The lower quota is the number of partitions per member rounded down, and the higher quota is that number rounded up.
+ * The algorithm of Java's StickyAssignor for a group whose members all subscribe to the same topics. Returns the member
+ * index for each partition index.
+ *
+ * Each member gets either the lower or the higher quota, which is the number of partitions per member rounded down or up: 2 or 3
+ * for 7 partitions and 3 members. Members keep the partitions that they own, up to their quota. The remaining partitions are
+ * assigned round-robin, first to members below the lower quota, then to members that may get one more.
  */
 export function assignConstrained(group: KafkaGroup): Int32Array {
   const round = new ConstrainedRound(group)
@@ -19,11 +22,13 @@ class ConstrainedRound {
   private readonly counts: Int32Array
   private readonly lowerQuota: number
   private readonly higherQuota: number
-  /** How many members get the higher quota, and how many have it by now. */
+  /** How many members end with the higher quota: 1 if 7 partitions go to 3 members as 3, 2 and 2. */
   private readonly maxAtHigher: number
+  /** How many members have reached the higher quota so far. */
   private countAtHigher = 0
-  /** Members below the lower quota, and members at that quota that may get one more partition. keep() sorts both lists. */
+  /** Indexes of the members that have fewer partitions than the lower quota. */
   private belowQuota: number[] = []
+  /** Indexes of the members that have exactly the lower quota and can still get one more partition. */
   private mayGetOneMore: number[] = []
 
   constructor(private readonly group: KafkaGroup) {
@@ -77,8 +82,9 @@ class ConstrainedRound {
   }
 
   /**
-   * Gives each partition to a member in the rack of one of its replicas, starting with the partitions that have the
-   * fewest members in their racks. Returns the partitions that are still unassigned.
+   * Gives each partition of `rest` to a member that is in the same rack as one of the partition's replicas, and whose
+   * quota allows another partition. Partitions with the fewest members in their racks go first. Returns the partitions
+   * for which no such member was found.
    */
   assignByRack(rest: readonly number[]): number[] {
     const racks = this.group.racks!
@@ -110,7 +116,10 @@ class ConstrainedRound {
     return left
   }
 
-  /** Assigns the rest round-robin to members below the lower quota, then one each to members at that quota. */
+  /**
+   * Assigns the partitions of `rest` in turn to the members below the lower quota. When every member has reached that
+   * quota, each remaining partition goes to a different member of `mayGetOneMore`.
+   */
   assignRoundRobin(rest: readonly number[]): void {
     let position = 0
     for (const partition of rest) {
@@ -123,7 +132,10 @@ class ConstrainedRound {
     }
   }
 
-  /** Assigns p to the k-th member of `belowQuota`. Returns true if the member reached the lower quota and left the list. */
+  /**
+   * Assigns the partition to the member at `belowQuota[position]`. Returns true if that member has thereby reached the
+   * lower quota and was removed from `belowQuota`.
+   */
   private assignBelowQuota(position: number, partition: number): boolean {
     const member = this.belowQuota[position]!
     this.give(partition, member)
@@ -138,7 +150,7 @@ class ConstrainedRound {
     this.counts[member]!++
   }
 
-  /** Once enough members have the higher quota, the others stay at the lower one. */
+  /** Counts one more member with the higher quota. When `maxAtHigher` members have it, no other member may get one more. */
   private noteHigherQuotaReached(): void {
     this.countAtHigher++
     if (this.countAtHigher === this.maxAtHigher) this.mayGetOneMore.length = 0

@@ -3,9 +3,12 @@ import { isOffRack, type KafkaGroup, NO_GENERATION, NOBODY } from './group'
 import { PartitionMovements } from './partition-movements'
 
 /**
- * Kafka's algorithm for differing subscriptions: every member keeps what it owns, the rest goes to the least loaded
- * subscriber, then single partitions move from members to others that hold at least two fewer, until no such move is
- * left. Neither the balance nor the number of moves is the best possible.
+ * The algorithm of Java's StickyAssignor for a group whose members subscribe to different topics. Returns the member
+ * index for each partition index.
+ *
+ * Every member keeps what it owns, and each remaining partition goes to the subscriber with the fewest partitions. Then
+ * partitions move one at a time to subscribers that have at least two partitions fewer than the current holder, until
+ * no such move is left. This is a heuristic: neither the balance nor the number of moves is always the best possible.
  */
 export function assignGeneral(group: KafkaGroup): Int32Array {
   const state = new GeneralState(group)
@@ -24,21 +27,26 @@ export function assignGeneral(group: KafkaGroup): Int32Array {
 }
 
 class GeneralState {
+  /** The assignment that is being built: for each partition index, the index of its member, or NOBODY. */
   readonly holder: Int32Array
-  /** How many partitions each member holds. */
+  /** For each member index, how many partitions `holder` assigns to that member. */
   readonly sizes: Int32Array
-  /** All partitions, those with the fewest possible owners first. */
+  /** All partition indexes, sorted so that the partitions whose topic has the fewest subscribers come first. */
   readonly all: readonly number[]
   private readonly topicOf: Int32Array
-  /** By topic: the members that subscribe to it. */
+  /** For each topic index, the indexes of the members that subscribe to the topic. */
   private readonly subscribers: readonly ReadonlySet<number>[]
-  /** How many partitions each member could hold. */
+  /** For each member index, the most partitions that the member could get: all partitions of its subscribed topics. */
   private readonly maxSizes: readonly number[]
-  /** Members that take part in balancing, ascending. */
+  /** Indexes of the members that can still receive partitions, ascending. `setFixedMembersAside` removes the others. */
   private participants: readonly number[]
-  /** By partition: the member that claims it in an older generation. */
+  /**
+   * For each partition index, the member that claims the partition with a generation older than the group's newest, or
+   * NOBODY. If the partition has to move, `improve` tries this member first.
+   */
   private readonly previousOwner: Int32Array
   private readonly movements: PartitionMovements
+  /** The cached result of `isBalanced()`. It is reset to undefined whenever a partition is assigned. */
   private balanced: boolean | undefined
 
   constructor(private readonly group: KafkaGroup) {
@@ -59,7 +67,10 @@ class GeneralState {
     this.all = Array.from(this.holder.keys()).sort((a, b) => subscriberCount(a) - subscriberCount(b) || a - b)
   }
 
-  /** Drops claims on unsubscribed topics and on partitions in other racks. Returns whether any was dropped. */
+  /**
+   * Lets each member keep the partitions that it owns, unless it no longer subscribes to the topic, or the partition
+   * has no replica in the member's rack. Returns true if any member lost a partition for these reasons.
+   */
   keep(): boolean {
     let dropped = false
     this.holder.forEach((member, partition) => {
@@ -86,12 +97,15 @@ class GeneralState {
     }
   }
 
-  /** Whether more than one member may have the partition. */
+  /** Whether the partition's topic has at least two subscribers, so that the partition can move between members. */
   isMovable(partition: number): boolean {
     return this.subscribersOf(partition).size >= 2
   }
 
-  /** Excludes from balancing the members that hold every partition of their topics and share no topic with others. */
+  /**
+   * Removes from `participants` the members whose assignment cannot change: such a member already has every partition
+   * of its topics, and nobody else subscribes to those topics.
+   */
   setFixedMembersAside(): void {
     const withMovable = new Set(this.holder.filter((_, partition) => this.isMovable(partition)))
     this.participants = this.participants.filter(
@@ -99,11 +113,15 @@ class GeneralState {
     )
   }
 
-  /** Moves these partitions until the group is balanced or no move helps. Returns whether any moved. */
+  /**
+   * Moves the given partitions to less loaded members until the group is balanced or no move helps. Returns true if any
+   * partition moved.
+   */
   balance(partitions: readonly number[]): boolean {
     let modifiedEver = false
     let modified: boolean
-    // `movements.substitute` may pick a partition of a member other than the overloaded one, so this loop could cycle.
+    // The loop could run in a cycle, because `movements.substitute` may take a partition from a member other than the
+    // overloaded one. So every assignment is remembered in `seen`, and the loop ends when an assignment repeats.
     const seen = new Set<string>()
     do {
       seen.add(this.holder.join())
@@ -144,7 +162,10 @@ class GeneralState {
     this.balanced = undefined
   }
 
-  /** The subscriber with the fewest partitions. Ties go to the smaller id. */
+  /**
+   * Finds the least loaded member that subscribes to the partition's topic and passes `test`. In a tie, the member with
+   * the smaller id is chosen.
+   */
   private leastLoaded(partition: number, test: (member: number) => boolean = () => true): number | undefined {
     const subscribers = this.subscribersOf(partition)
     let least: number | undefined
@@ -172,7 +193,10 @@ class GeneralState {
     )
   }
 
-  /** Sum of the differences in load over all pairs of members. */
+  /**
+   * Measures how uneven the assignment is, as the sum of the differences in partition count over all pairs of
+   * participants. Members with 1, 2 and 4 partitions give 1 + 3 + 2 = 6.
+   */
   imbalance(): number {
     const loads = this.participants.map(member => this.sizes[member]!).sort((a, b) => a - b)
     return loads.reduce((sum, load, i) => sum + load * (2 * i - loads.length + 1), 0)

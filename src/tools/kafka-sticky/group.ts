@@ -4,28 +4,37 @@ import type { PlanMember, PlanRequest, TopicPartitions } from '../../planner/typ
 import { hashOrder, javaHashCode } from './java-hash'
 
 interface KafkaMember {
-  /** Empty if the member has no rack. */
+  /** The member's rack id, or the empty string if it has none. */
   readonly rack: string
   /** Indexes of the existing topics that the member subscribes to. */
   readonly topics: readonly number[]
-  /** The existing partitions that the member claims, without duplicates, in the order given. */
+  /** Indexes of the existing partitions that the member claims, without duplicates, in the order in which it listed them. */
   readonly claims: readonly number[]
-  /** Generation of its claims; -1 for none. */
+  /** The generation of the member's claims, or -1 if the member reported no generation. */
   readonly generation: number
 }
 
-/** A group as Kafka's own assignor sees it, with topics and partitions numbered as in planner/group.ts. */
+/**
+ * The input of the algorithms that reproduce Java's StickyAssignor. Members, topics and partitions are referred to by
+ * the indexes that `Group` in planner/group.ts gives them.
+ */
 export interface KafkaGroup extends Pick<Group, 'topics' | 'start'> {
   readonly members: readonly KafkaMember[]
-  /** Member indexes in the iteration order of Java's HashMap. */
+  /** The member indexes in the order in which Java iterates a HashMap of the member ids. Java's result depends on this order. */
   readonly order: readonly number[]
-  /** By partition: the distinct racks of its replicas. Null if racks do not matter (KIP-881). */
+  /**
+   * For each partition index, the distinct racks of the partition's replicas. Null if the assignment ignores racks
+   * (KIP-881), for example because no member has a rack.
+   */
   readonly racks: readonly (readonly string[])[] | null
-  /** Whether Kafka considers all subscriptions equal and chooses its simpler algorithm. */
+  /** True if Java considers all subscriptions equal. Then the algorithm of constrained.ts is used, otherwise that of general.ts. */
   readonly isUniform: boolean
-  /** By partition: the member whose claim was accepted, or NOBODY. */
+  /** For each partition index, the index of the member whose claim on the partition was accepted, or NOBODY. */
   readonly owned: Int32Array
-  /** Partitions claimed twice in one generation. In Java they stay contested even if a newer claim follows. */
+  /**
+   * Indexes of the partitions that two members claim with the same generation. Java's algorithm for equal subscriptions
+   * lets nobody keep such a partition, not even a third member with a newer claim.
+   */
   readonly contested: ReadonlySet<number>
 }
 
@@ -60,7 +69,7 @@ export function readKafkaGroup(group: Group, request: Pick<PlanRequest, 'topics'
   }
 }
 
-/** A member's owned and released claims as one list. */
+/** Returns all partitions that a member claims, both `owned` and `released`, as one list of topics with their partitions. */
 export const claimedBy = ({ owned, released }: Pick<PlanMember, 'owned' | 'released'>): TopicPartitions[] =>
   [owned, released].flatMap(claims =>
     Array.isArray(claims)
@@ -68,7 +77,10 @@ export const claimedBy = ({ owned, released }: Pick<PlanMember, 'owned' | 'relea
       : Object.entries(claims ?? {}).map(([topic, partitions]) => ({ topic, partitions })),
   )
 
-/** Converts claims to partition indexes. Drops nonexistent partitions, which Java would assign or throw on. */
+/**
+ * Converts a member's claims to partition indexes. Claims on partitions that do not exist are dropped. This differs
+ * from Java, which would assign such a partition or throw an exception.
+ */
 function numberClaims(member: PlanMember, { topics, start }: Group): number[] {
   const claims = new Set<number>()
   const find = finderOf(topics)
@@ -81,7 +93,10 @@ function numberClaims(member: PlanMember, { topics, start }: Group): number[] {
   return [...claims]
 }
 
-/** Kafka's test for equal subscriptions, including its quirk: leading empty subscriptions are ignored. */
+/**
+ * Tests whether all members subscribe to the same topics, as Java does. Java skips empty subscriptions at the start of
+ * the list, so `[[], ['a'], ['a']]` counts as equal, while `[['a'], [], ['a']]` does not.
+ */
 function looksUniform(subscriptions: readonly (readonly string[])[]): boolean {
   let known = new Set<string>()
   for (const subscription of subscriptions) {
@@ -92,7 +107,10 @@ function looksUniform(subscriptions: readonly (readonly string[])[]): boolean {
   return true
 }
 
-/** Resolves conflicting claims as Kafka's sticky assignors do. */
+/**
+ * Finds the owner of each partition, as Java does. The claim with the highest generation wins. Two claims with the same
+ * generation cancel each other, and the partition is added to `contested`.
+ */
 function resolveClaims(members: readonly KafkaMember[], order: readonly number[], partitions: number) {
   const owned = new Int32Array(partitions).fill(NOBODY)
   const claimant = new Int32Array(partitions).fill(NOBODY)
@@ -112,7 +130,7 @@ function resolveClaims(members: readonly KafkaMember[], order: readonly number[]
   return { owned, contested }
 }
 
-/** Whether the member would fetch across racks: the member has a rack, and partition p has no replica there. */
+/** Whether the member would fetch the partition across racks: the member has a rack, and the partition has no replica in it. */
 export function isOffRack({ members, racks }: KafkaGroup, member: number, partition: number): boolean {
   const { rack } = members[member]!
   return rack !== '' && racks !== null && !racks[partition]!.includes(rack)

@@ -1,4 +1,7 @@
-/** The planner's strategies plus Kafka's own sticky algorithm, for comparisons. Consumers do not load this module. */
+/**
+ * Offers the planner's strategies together with `kafka-sticky`, a port of Java's StickyAssignor that the tools use for
+ * comparisons. Consumers do not load this module.
+ */
 import { plan as planAsConsumers, planBy } from '../../planner'
 import type { Group } from '../../planner/group'
 import type { PlanRequest as ConsumerRequest, Plan } from '../../planner/types'
@@ -7,10 +10,13 @@ import { assignConstrained } from './constrained'
 import { assignGeneral } from './general'
 import { readKafkaGroup } from './group'
 
-/** A strategy by its Kafka protocol name. `kafka-sticky` reproduces Java's StickyAssignor, for comparison. */
+/**
+ * The name of an assignment strategy. The first four are Kafka's protocol names. `kafka-sticky` is a port of Java's
+ * StickyAssignor, which exists only for comparisons.
+ */
 export type Strategy = 'range' | 'roundrobin' | 'sticky' | 'cooperative-sticky' | 'kafka-sticky'
 
-/** All strategies, in display order. */
+/** All strategies, in the order in which `compare` and the lab's page show them. */
 export const strategies: readonly Strategy[] = ['range', 'roundrobin', 'kafka-sticky', 'sticky', 'cooperative-sticky']
 
 /** The planner's input: a strategy, the topics by name, and the members with their subscriptions and claims. */
@@ -19,7 +25,8 @@ export interface PlanRequest extends Omit<ConsumerRequest, 'strategy'> {
 }
 
 /**
- * Assigns partitions to members with the requested strategy. Invalid claims are reported, not thrown.
+ * Assigns partitions to members with the requested strategy. Invalid claims cause no exception: the plan lists them in
+ * `report.rejectedClaims`.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST if the strategy is unknown.
  */
@@ -29,22 +36,29 @@ export function plan(request: PlanRequest): Plan {
   return runAtOnce(planBy(request, group => kafkaSticky(group, request), false))
 }
 
-/** The fewest moves needed to reach the best balance, which is the number that `sticky` makes. */
+/**
+ * Returns the fewest partition moves that bring the group to the best balance. A plan that is proven optimal reports this number
+ * itself. For any other plan the request is planned again with `sticky`, which makes exactly that many moves.
+ */
 export function fewestMoves(request: PlanRequest, { report }: Plan): number {
   return report.spread.proven ? report.minimumMoves : plan({ ...request, strategy: 'sticky' }).report.moved
 }
 
 /**
- * Reproduces Java's StickyAssignor (3.9 and 4.3) exactly, including its dependence on hash codes and its bugs:
- * - A member can get a partition of a topic it does not subscribe to. This happens if the member has an empty
+ * Reproduces the assignments of Java's StickyAssignor (Kafka 3.9 and 4.3), including their dependence on hash codes and
+ * these bugs:
+ * - A member can get a partition of a topic that it does not subscribe to. This happens if the member has an empty
  *   subscription and is first in Java's HashMap order, or if it claimed the partition in an older generation.
- * - A tied claim stays contested even if a newer claim follows.
+ * - If two members claim a partition with the same generation, a third member with a newer claim cannot keep it
+ *   either.
  *
- * Assumes that subscriptions carry a generation, as Java's do since 3.4. For older clients Kafka accepts the last
- * claim.
+ * Every subscription is assumed to carry a generation, as those of Java clients do since 3.4. (For older clients, Java
+ * accepts the last of several claims on a partition.)
  *
- * Java throws in two cases that this code handles: claims on nonexistent partitions are dropped, and a previous owner
- * excluded from balancing gets nothing back. This code also stops balancing when an assignment repeats.
+ * In three cases in which Java can fail, this code deliberately differs:
+ * - A claim on a partition that does not exist is dropped.
+ * - A partition is not moved back to a previous owner that takes no part in balancing.
+ * - Balancing stops when an assignment repeats, so that it cannot loop for ever.
  */
 function* kafkaSticky(planned: Group, request: PlanRequest): Work<Int32Array> {
   if (planned.members.length === 0) return new Int32Array(0)

@@ -1,29 +1,32 @@
 /**
- * The order in which Java iterates a HashMap or HashSet, which decides ties in Kafka's sticky assignor. A bucket that
- * Java would turn into a tree (eight keys and more) keeps its order of insertion here.
+ * Emulates the order in which Java iterates a HashMap or HashSet, because that order decides ties in Java's
+ * StickyAssignor. One detail is not emulated: Java turns a hash bucket with eight or more keys into a tree, while this
+ * code keeps the keys of every bucket in insertion order.
  */
 
-/** `String.hashCode()`: an int32 over UTF-16 code units. */
+/** Computes Java's `String.hashCode()`: a signed 32-bit hash of the text's UTF-16 code units. */
 export function javaHashCode(text: string): number {
   let hash = 0
   for (let i = 0; i < text.length; i++) hash = (Math.imul(31, hash) + text.charCodeAt(i)) | 0
   return hash
 }
 
-/** `TopicPartition.hashCode()`. */
+/** Computes the `hashCode()` of the class `TopicPartition` in Kafka's Java client. */
 export const partitionHashCode = (topic: string, partition: number): number =>
   (Math.imul(31, 31 + partition) + javaHashCode(topic)) | 0
 
 /**
- * Sorts keys, given in the order of their insertion, as a default HashMap iterates them.
+ * Returns the keys in the order in which a Java HashMap with default settings would iterate them.
  *
- * @param peakSize the most keys that the map has ever had. It decides the size of the table, which never shrinks
+ * @param keys the keys in the order in which they were inserted
+ * @param peakSize the most keys that the map has ever held. It decides the number of buckets, because a HashMap never
+ *   shrinks
  */
 export function hashOrder<Key>(keys: readonly Key[], hashCodeOf: (key: Key) => number, peakSize = keys.length): Key[] {
   let tableSize = 16
-  // The table doubles when it is more than three quarters full.
+  // A HashMap starts with 16 buckets, and doubles their number whenever it holds more than 0.75 keys per bucket.
   while (peakSize > 0.75 * tableSize) tableSize *= 2
-  // The high bits are mixed in, because only the low ones choose the bucket.
+  // Only the low bits of a hash select the bucket, so Java first XORs the high 16 bits into the low 16 bits.
   const bucketOf = (hash: number) => (hash ^ (hash >>> 16)) & (tableSize - 1)
   const buckets = new Map(keys.map(key => [key, bucketOf(hashCodeOf(key))]))
   return keys.toSorted((a, b) => buckets.get(a)! - buckets.get(b)!)

@@ -2,13 +2,17 @@ import type { KafkaGroup } from './group'
 import { hashOrder, partitionHashCode } from './java-hash'
 
 /**
- * Tracks moves during balancing, as Kafka does. If a partition of the same topic already moved in the opposite
- * direction between two members, that move is undone instead of making a new one.
+ * Records the partition moves that general.ts makes while balancing, so that two members do not swap partitions of one
+ * topic. If orders-1 has moved from A to B, and orders-2 is then to move from B to A, orders-1 moves back instead.
+ * Java's StickyAssignor does the same.
  */
 export class PartitionMovements {
-  /** The member that each moved partition first came from. */
+  /** For each moved partition, the member that had the partition before its first move. */
   private readonly origins = new Map<number, number>()
-  /** The moved partitions by topic, origin and present holder. Each entry stands for a HashSet in Java. */
+  /**
+   * The moved partitions, grouped by topic, original member and current member (see `pairKey`). Java keeps each group
+   * in a HashSet, whose iteration order depends on the largest size that it has had, so `peakSize` records that size.
+   */
   private readonly byPair = new Map<string, { partitions: Set<number>; peakSize: number }>()
 
   constructor(
@@ -16,7 +20,10 @@ export class PartitionMovements {
     private readonly topicOf: Int32Array,
   ) {}
 
-  /** Chooses the partition to move to member `to`: one whose move undoes an earlier opposite move, or else `p` itself. */
+  /**
+   * Chooses which partition to move when `partition` is meant to move from `holder` to `to`. If a partition of the same topic has
+   * moved in the opposite direction before, that one is returned, which undoes its move. Otherwise `partition` is returned.
+   */
   substitute(partition: number, holder: number, to: number): number {
     const back = this.byPair.get(this.pairKey(partition, to, this.origins.get(partition) ?? holder))
     if (!back) return partition

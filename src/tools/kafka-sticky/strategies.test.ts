@@ -7,7 +7,7 @@ import { plan } from './index'
 import { hashOrder, javaHashCode, partitionHashCode } from './java-hash'
 import { PartitionMovements } from './partition-movements'
 
-/** What kafka-sticky gives each member, in the order given. */
+/** Plans with kafka-sticky, and returns each member's partitions as text such as `t-0,2`, in the order of `members`. */
 function assigned(topics: Record<string, TopicSpec>, members: PlanMember[]): string[] {
   const result = plan({ strategy: 'kafka-sticky', topics, members })
   return members.map(({ memberId }) => text(result.assignment(memberId)))
@@ -44,7 +44,7 @@ describe("Java's hash order", () => {
   })
 })
 
-test('moves are undone in the order of the HashSet that holds them, also while it gets smaller', () => {
+test('moves are undone in the order of Java’s HashSet, which keeps its buckets while it shrinks', () => {
   const partitions = Array.from({ length: 13 }, (_, i) => 3 * i)
   const movements = new PartitionMovements({ topics: ['t'], start: Int32Array.of(0, 50) }, new Int32Array(50))
   for (const p of partitions) movements.record(p, 0, 1)
@@ -59,7 +59,7 @@ test('moves are undone in the order of the HashSet that holds them, also while i
 })
 
 describe("bugs of Kafka's sticky assignor", () => {
-  test('where Java throws on a claim beyond the topic, the claim is left out', () => {
+  test('a claim on a partition that does not exist is ignored, although Java throws', () => {
     const members = [
       { memberId: 'A', topics: ['t'], owned: { t: [0, 5] }, generation: 1 },
       { memberId: 'B', topics: ['t'], owned: { t: [1] }, generation: 1 },
@@ -67,7 +67,7 @@ describe("bugs of Kafka's sticky assignor", () => {
     expect(assigned({ t: 3 }, members)).toEqual(['t-0,2', 't-1'])
   })
 
-  test('where Java fails because a previous owner takes no part, the partitions are balanced among the others', () => {
+  test('a previous owner that is excluded from balancing gets nothing back, although Java throws', () => {
     const members = [
       { memberId: 'A', topics: ['u'], owned: { t: [0, 1] }, generation: 1 },
       { memberId: 'B', topics: ['t'], owned: { t: [0, 1, 2, 3] }, generation: 2 },

@@ -25,7 +25,10 @@ Options:
 
 ${connectionHelp}`
 
-/** The folder of the built pages. The path works from both src/tools/lab and dist/tools/lab. */
+/**
+ * The folder with the HTML files that `npm run build:lab` writes. The relative path is right both for the source
+ * (src/tools/lab) and for the compiled file (dist/tools/lab).
+ */
 const builtPages = join(__dirname, '../../../lab/dist')
 
 export const labCommand: Command = {
@@ -38,7 +41,8 @@ export const labCommand: Command = {
       ['/lab', await readPage('index.html')],
     ])
     try {
-      // Fail at once if the group cannot be read.
+      // The group is read once before the server starts, so that a wrong broker address or group id ends the command
+      // with an error.
       await poller?.poll()
       const server = await serve({ pages, poller }, host, port)
       await write(io.stdout, `The lab is at ${urlOf(server)} (Ctrl-C ends it)\n`)

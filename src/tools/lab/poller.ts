@@ -3,26 +3,32 @@ import { readGroup } from '../cluster/group'
 import { CommandError } from '../command'
 import { type GroupReport, reportOn } from '../inspect/report'
 
-/** A snapshot of a live group. */
+/** The state of a live group at one moment: the report that `inspect` would print, with a timestamp. */
 export interface Snapshot extends GroupReport {
   /** When the snapshot was taken, as Unix time in milliseconds. */
   readonly at: number
 }
 
-/** The response to the live page's polling request. */
+/** The JSON response to `GET /live`, which the page that shows a live group (lab/view/live.tsx) requests repeatedly. */
 export interface PollResponse {
-  /** The latest snapshot. */
+  /** The last snapshot that was read successfully. It is out of date if `problem` is set. */
   readonly snapshot: Snapshot
-  /** Why the latest attempt to read the group failed, or null. */
+  /** Why the latest attempt to read the group failed, or null if it succeeded. */
   readonly problem: string | null
   /** Milliseconds until the page should poll again. */
   readonly nextInMs: number
 }
 
-/** The timeout for a snapshot. If a rebalance has not ended after half of this time, the group is shown as it is. */
+/**
+ * The timeout for each read of the group after the first. It is short so that the page stays current: `readGroup` waits
+ * up to half of this time for a rebalance to end, and then returns the group as still rebalancing.
+ */
 const SNAPSHOT_TIMEOUT_MS = 4_000
 
-/** Reads a group on demand, at most once per interval, however many pages are polling. */
+/**
+ * Reads a group from the cluster when a browser requests it. Each result is reused for `intervalMs`, so that more open
+ * browser tabs do not cause more requests to the brokers.
+ */
 export class GroupPoller {
   private connection: GroupConnection | undefined
   private last: Snapshot | undefined
@@ -34,7 +40,12 @@ export class GroupPoller {
     private readonly intervalMs: number,
   ) {}
 
-  /** @throws CommandError if the group could never be read. */
+  /**
+   * Returns a recent snapshot. If reading fails after an earlier success, returns the previous snapshot with the reason
+   * in `problem`.
+   *
+   * @throws CommandError if reading fails and there is no previous snapshot.
+   */
   poll(): Promise<PollResponse> {
     const forget = () => {
       this.current = undefined

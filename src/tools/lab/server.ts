@@ -1,4 +1,4 @@
-/** The lab's web server. It serves pages from memory and snapshots of a live group. */
+/** The HTTP server of the `lab` command. It serves the HTML pages and, at `/live`, the state of a live group as JSON. */
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
@@ -7,13 +7,16 @@ import { CommandError } from '../command'
 import type { GroupPoller } from './poller'
 
 interface Site {
-  /** Page contents by URL path. */
+  /** The HTML of each page, by its URL path. */
   readonly pages: ReadonlyMap<string, Buffer>
-  /** Provides the response for `/live`, if a live group is watched. */
+  /** Reads the live group from the cluster when a browser requests `/live`. Undefined if `lab` was started without `--group`. */
   readonly poller?: GroupPoller | undefined
 }
 
-/** The Content-Security-Policy: pages are self-contained and connect only to this server. */
+/**
+ * The Content-Security-Policy header. Scripts and styles are inlined in the pages, so a page may load nothing else, and
+ * may send requests only to this server.
+ */
 const policy = [
   "default-src 'none'",
   "script-src 'unsafe-inline'",
@@ -25,7 +28,7 @@ const policy = [
   "frame-ancestors 'none'",
 ].join('; ')
 
-/** Starts the server. Rejects if it cannot listen. */
+/** Starts the HTTP server and resolves when it listens. Rejects with a CommandError if it cannot, as when the port is in use. */
 export async function serve(site: Site, host: string, port: number): Promise<Server> {
   const server = createServer((request, response) => respond(site, host, request, response))
   await once(server.listen(port, host), 'listening').catch(error => {
@@ -61,13 +64,14 @@ function respond(site: Site, host: string, request: IncomingMessage, response: S
     })
     response.end(page)
   } else {
-    refuse(response, 404, `There is no such page. There are ${[...site.pages.keys()].join(' ')}`)
+    refuse(response, 404, `There is no such page. The pages are: ${[...site.pages.keys()].join(' ')}`)
   }
 }
 
 /**
- * Checks the Host header against DNS rebinding, in which another site points its own name at 127.0.0.1 to read local
- * pages. A server that listens on all addresses is meant to be public and accepts any name.
+ * Checks a request's Host header to prevent DNS rebinding, an attack in which a website points its own domain at
+ * 127.0.0.1 so that its scripts can read local pages. Only IP addresses, `localhost` and the name given in `--host` are
+ * accepted. A server that listens on all interfaces is meant to be reached from other machines, so it accepts any name.
  */
 function isAllowedHost(header: string | undefined, host: string): boolean {
   if (host === '0.0.0.0' || host === '::') return true

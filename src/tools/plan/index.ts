@@ -46,7 +46,10 @@ export const planCommand: Command = {
 
 const lineFeed = 10
 
-/** Splits the input at line feeds only; node:readline also splits at carriage returns, which JSON allows. */
+/**
+ * Splits the input into lines, at line feeds only. node:readline is not used because it also splits at carriage
+ * returns, which JSON allows as white space inside a request.
+ */
 async function* linesOf(input: Io['stdin']): AsyncGenerator<Uint8Array> {
   let parts: Uint8Array[] = []
   for await (const given of input) {
@@ -61,10 +64,13 @@ async function* linesOf(input: Io['stdin']): AsyncGenerator<Uint8Array> {
   if (parts.length > 0) yield Buffer.concat(parts)
 }
 
-/** Whether a line contains only JSON white space. */
+/** Whether a line contains nothing but spaces (byte 32), tabs (9) and carriage returns (13). */
 const isBlank = (line: Uint8Array): boolean => line.every(byte => byte === 32 || byte === 9 || byte === 13)
 
-/** Returns the response line for a request. Errors become a JSON response too. */
+/**
+ * Plans one JSON request and returns the response as a line of JSON. If that fails, the line describes the error, and
+ * `failed` is true.
+ */
 function respond(bytes: Uint8Array): { text: string; failed: boolean } {
   try {
     const request = readRequest(parseJson(bytes, 'request'))
@@ -76,6 +82,7 @@ function respond(bytes: Uint8Array): { text: string; failed: boolean } {
 
 function errorFields(error: unknown): { code: string; field?: string; message: string } {
   if (error instanceof StickyAssignorError) return { code: error.code, field: error.field, message: error.message }
-  // A planner bug or an oversized request. Report it, so that `--jsonl` can continue with the next line.
+  // Any other error comes from a bug in the planner or a request that is too large. It becomes an error response
+  // instead of an exception, so that `--jsonl` can continue with the next line.
   return { code: 'STICKY_ERR_INTERNAL', message: describeError(error) }
 }

@@ -14,7 +14,7 @@ test('the example request in docs/dry-run.md gets the documented response', () =
   expect(planRequest({ ...request, reasons: true }).reasons).toHaveLength(4)
 })
 
-test('cooperative-sticky withholds what another member still holds, and names what each gives up', () => {
+test('cooperative-sticky withholds what another member still holds, and lists what each member revokes', () => {
   const response = planRequest({
     strategy: 'cooperative-sticky',
     topics: { t: 4 },
@@ -76,7 +76,7 @@ describe('members given by their metadata', () => {
     ])
   })
 
-  test('malformed metadata loses the claims, and the topics too if they are affected', () => {
+  test('a member with malformed metadata loses its claims, and also its subscription if the topic list is damaged', () => {
     const whole = encodeSubscription({ topics, ownedPartitions: owned, generationId: 3 })
     const damaged = plan('cooperative-sticky', whole.subarray(0, whole.length - 8))
     expect(damaged).toMatchObject({ kept: 0, balance: { min: 2, max: 2 } })

@@ -5,32 +5,39 @@ import { type DryRunRequest, type MetadataProblem, readRequest } from './read-re
 
 export type { MetadataProblem }
 
-/** Partitions by topic. */
+/** Partition ids by topic name, such as `{ orders: [0, 1], audit: [2] }`. */
 export type PartitionsByTopic = Record<string, readonly number[]>
 
-/** The response to a plan request. It can be serialised as JSON. */
+/** The result of `planRequest`, which the `plan` command prints as JSON. docs/dry-run.md shows an example. */
 export interface PlanAnswer extends Omit<PlanReport, 'members' | 'partitions' | 'withheld' | 'waiting' | 'changes'> {
-  /** The fewest moved and withheld partitions needed to reach the best balance, whatever the strategy. */
+  /**
+   * The fewest partitions that must be moved or withheld to reach the best balance. A strategy that leaves the group
+   * less balanced, such as `range`, may move fewer.
+   */
   readonly minimumMoves: number
-  /** By member id: the partitions assigned in this round. Every member has an entry. */
+  /** The partitions that each member is assigned in this round, by member id. Every member has an entry, possibly empty. */
   readonly assignment: Record<string, PartitionsByTopic>
-  /** By member id: partitions that the member gets once others revoke them (`cooperative-sticky`). No empty entries. */
+  /**
+   * The partitions that each member gets only in the next round, after other members have revoked them, by member id.
+   * Only `cooperative-sticky` withholds partitions. Members that wait for nothing have no entry.
+   */
   readonly withheld: Record<string, PartitionsByTopic>
-  /** By member id: partitions that it owned and does not keep. No empty entries. */
+  /** The partitions that each member owned and does not keep, by member id. Members that keep everything have no entry. */
   readonly revoked: Record<string, PartitionsByTopic>
-  /** Members whose metadata could not be read as a whole. */
+  /** The members whose `metadata` bytes could not be fully decoded, each with the reason. */
   readonly metadataProblems: readonly MetadataProblem[]
-  /** One line for each moved or withheld partition, if the request asked for it. */
+  /** A one-line explanation for each moved or withheld partition. Present only if the request has `reasons: true`. */
   readonly reasons?: readonly string[]
-  /** Milliseconds from the parsed request to the plan. */
+  /** How many milliseconds the planning took, without parsing the request and building this response. */
   readonly planMs: number
 }
 
 /**
  * Computes an assignment without a broker, like the command `kafkajs-sticky-assignor plan`.
  *
- * @param request `{ strategy, topics, members }`, as an object or as JSON text. Each member is given in fields or as
- *   its base64 JoinGroup metadata. docs/dry-run.md describes request and response.
+ * @param request `{ strategy, topics, members }`, as an object or as JSON text. Each member has either fields such as
+ *   `topics` and `owned`, or `metadata`: the base64 of the bytes that it sends in JoinGroup. docs/dry-run.md describes
+ *   the request and the response.
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST and the name of the invalid field.
  */
 export function planRequest(request: unknown): PlanAnswer {
@@ -59,7 +66,10 @@ export function responseTo({ request, reasons, metadataProblems }: DryRunRequest
   }
 }
 
-/** Builds an object by member and topic. `Object.fromEntries` is safe for names like `__proto__`. */
+/**
+ * Builds an object of the shape `{ memberId: { topic: partitions } }`. It uses `Object.fromEntries`, because assigning
+ * to a key would fail for a member or topic named `__proto__`.
+ */
 const byMember = (
   memberIds: readonly string[],
   listsOf: (memberId: string) => readonly TopicPartitions[],

@@ -3,25 +3,32 @@ import { claimsOf, decodeSubscription, describeProblem, NameTable } from '../../
 import { fieldOf, invalid, isObject, readNames } from '../fields'
 import { type PlanRequest, type Strategy, strategies } from '../kafka-sticky'
 
-/** A member whose metadata could not be fully decoded. As in a live group, planning continues. */
+/**
+ * Names a member whose `metadata` bytes could not be fully decoded, and says why. The request does not fail: as in a
+ * live group, the member is planned without claims, and also without topics if its topic list is unreadable.
+ */
 export interface MetadataProblem {
   readonly memberId: string
   readonly message: string
 }
 
-/** A validated request, with the members' metadata decoded. */
+/** A request of the `plan` command after validation, with the members' base64 metadata decoded into topics and claims. */
 export interface DryRunRequest {
   readonly request: PlanRequest
-  /** Whether each moved partition is to be explained. */
+  /** True if the response should explain why each partition moved. */
   readonly reasons: boolean
   readonly metadataProblems: readonly MetadataProblem[]
 }
 
-/** This limit is above the partition count of any real cluster. It keeps a mistyped count from exhausting memory. */
+/**
+ * The most partitions that a request or scenario may have in total. No real cluster has as many, so the limit only
+ * keeps a mistyped count from exhausting the memory.
+ */
 export const maxPartitions = 10_000_000
 
 /**
- * Validates a request's structure and decodes the members' metadata. Invalid claims are left for the planner to report.
+ * Validates the structure of a parsed JSON request, and decodes the members' metadata. Invalid claims, such as one on a
+ * partition that does not exist, pass this check: the planner lists them in `rejectedClaims`.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST, naming the field.
  */
@@ -100,7 +107,10 @@ function checkMember(member: unknown, field: string): asserts member is PlanMemb
   }
 }
 
-/** Checks only the shape of the lists. Invalid partition ids are reported in `rejectedClaims` instead. */
+/**
+ * Checks that a member's claims have the shape `{ topic: [...] }` or `[{ topic, partitions: [...] }]`. The partition
+ * ids are not checked, because the planner reports invalid ones in `rejectedClaims` without failing the request.
+ */
 function checkClaims(claims: unknown, field: string): void {
   if (isNone(claims)) return
   if (isObject(claims)) {
@@ -118,7 +128,10 @@ function checkClaims(claims: unknown, field: string): void {
   })
 }
 
-/** Decodes base64, or returns null if it is invalid. Avoids Buffer, so that it also runs in browsers. */
+/**
+ * Decodes base64 or base64url, and returns null for invalid text. It uses `atob` instead of Buffer, so that it also
+ * runs in browsers.
+ */
 function decodeBase64(text: unknown): Uint8Array | null {
   if (typeof text !== 'string' || /\s/.test(text)) return null
   try {

@@ -1,4 +1,7 @@
-/** Scenarios as JSON, for `compare --scenario` and the page's URL. docs/compare.md describes the format. */
+/**
+ * Reads and writes scenarios (scenario.ts) as JSON, for `compare --scenario` and for the URL of the lab's page.
+ * docs/compare.md describes the format.
+ */
 
 import { fieldOf, invalid, isObject, readNames } from '../fields'
 import { maxPartitions } from '../plan/read-request'
@@ -13,7 +16,11 @@ import {
   type Topic,
 } from './scenario'
 
-/** @throws StickyAssignorError that names the invalid field and the expected value. */
+/**
+ * Validates parsed JSON and converts it to a scenario.
+ *
+ * @throws StickyAssignorError that names the invalid field and the expected value.
+ */
 export function readScenario(value: unknown): Scenario {
   const fields = readFields(value, 'scenario', ['topics', 'consumers', 'owned', 'steps'])
   const topics = readTopics(fields.topics, 'topics')
@@ -59,7 +66,7 @@ function readCount(value: unknown, field: string): number {
   return value as number
 }
 
-/** Reads a list of consumers. A number n stands for the consumers c1 to cn. */
+/** Reads a list of consumers. A number can be given instead of the list: 3 stands for the consumers c1, c2 and c3. */
 function readConsumers(value: unknown, field: string): Consumer[] {
   if (typeof value === 'number')
     return Array.from({ length: readCount(value, field) }, (_, i) => ({ id: `c${i + 1}`, topics: null }))
@@ -109,7 +116,10 @@ function readOwned(value: unknown, topics: readonly Topic[], consumers: readonly
 
 const verbs = ['leave', 'crash', 'delete', 'topics', 'subscribe', 'restart', 'join'] as const
 
-/** Reads the actions that precede one rebalance, in the order of `verbs`. A step given as a list keeps its order. */
+/**
+ * Reads one step of a scenario: the actions that together cause one rebalance. The actions of an object such as `{ join: 'c3',
+ * leave: 'c1' }` are applied in the order of `verbs`. A list of such objects is applied in the list's order.
+ */
 function readStep(value: unknown, field: string): Step {
   if (Array.isArray(value)) return value.flatMap((part, i) => readStep(part, `${field}[${i}]`))
   const fields = readFields(value, field, verbs)
@@ -142,7 +152,7 @@ function oneOrMore(value: unknown, field: string, what: string): string[] {
   return typeof value === 'string' ? [value] : readNames(value, field, `${what} or a list of them`)
 }
 
-/** The inverse of `readScenario`. */
+/** Converts a scenario to the JSON value that `readScenario` reads. */
 export const writeScenario = ({ start, steps }: Scenario) => ({
   topics: writeTopics(start.topics),
   consumers: start.consumers.map(writeConsumer),

@@ -28,7 +28,8 @@ test.each(['sticky', 'cooperative-sticky'] as const)('%s runs every kind of step
     ['topic t has 8 partitions, topic v has 1 partition', 'aaaaabbbbcc'],
     ['topic u is deleted, b crashes, b restarts', 'aaaaabbbb'],
   ])
-  // In the last step only a has claims: b has restarted, and the topic of c is gone.
+  // Of the consumers a, b and c, only a claims partitions in the last step, so only a reports a generation. Consumer b
+  // has just restarted, and the only topic of consumer c has been deleted.
   const { request, generation } = outcomes.at(-1)!.rounds[0]!
   expect(request.members.map(member => member.generation)).toEqual([generation - 1, null, null])
 })

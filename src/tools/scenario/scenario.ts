@@ -1,4 +1,7 @@
-/** A group's history as plain data: how it starts, and what happens to it, step by step. */
+/**
+ * A scenario describes an imaginary consumer group as plain data: its topics and consumers at the start, and a list of
+ * steps that change them. The `compare` command and the lab's page run scenarios with simulate.ts.
+ */
 
 import type { TopicSpec } from '../../planner/types'
 import { counted } from '../../report/topics'
@@ -7,15 +10,18 @@ import { fieldError } from '../fields'
 export interface Topic {
   readonly topic: string
   readonly partitions: number
-  /** Racks of the brokers. Partition p has its replicas in the racks p, p + 1, … of this list, as Kafka places them. */
+  /**
+   * The racks of the brokers. Replicas are placed round-robin over this list: with the racks a, b, c and two replicas,
+   * partition 0 is in a and b, partition 1 in b and c, and so on.
+   */
   readonly racks?: readonly string[] | undefined
-  /** Replicas of each partition; only with `racks`. Default 1. */
+  /** The number of replicas of each partition, 1 by default. It has an effect only if `racks` is given. */
   readonly replicas?: number | undefined
 }
 
 export interface Consumer {
   readonly id: string
-  /** The subscribed topics. Null means all topics. */
+  /** The topics that the consumer subscribes to. Null means all topics, including those that later steps create. */
   readonly topics: readonly string[] | null
   readonly rackId?: string | null | undefined
 }
@@ -24,7 +30,7 @@ export type Action =
   | { readonly do: 'join'; readonly consumer: Consumer }
   /** The consumer shuts down and leaves the group. */
   | { readonly do: 'leave'; readonly id: string }
-  /** The consumer dies and its session times out. It stays listed as down, so that it can restart. */
+  /** The consumer dies and its session times out. It stays in `Group.consumers` with `down: true`, so that it can be restarted. */
   | { readonly do: 'crash'; readonly id: string }
   /** A crashed consumer rejoins as a new member that owns nothing. */
   | { readonly do: 'restart'; readonly id: string }
@@ -33,7 +39,7 @@ export type Action =
   | { readonly do: 'topic'; readonly topic: Topic }
   | { readonly do: 'delete'; readonly topic: string }
 
-/** The actions that together cause one rebalance. */
+/** One step of a scenario: a list of actions that happen together and cause a single rebalance. */
 export type Step = readonly Action[]
 
 export type Ownership = Readonly<Record<string, Readonly<Record<string, readonly number[]>>>>
@@ -41,7 +47,7 @@ export type Ownership = Readonly<Record<string, Readonly<Record<string, readonly
 export interface Start {
   readonly topics: readonly Topic[]
   readonly consumers: readonly Consumer[]
-  /** The initial assignment, by consumer and topic. Without it the group begins with a first rebalance. */
+  /** The initial assignment, by consumer id and topic. If it is missing, each strategy computes its own initial assignment. */
   readonly owned?: Ownership | undefined
 }
 
@@ -51,10 +57,11 @@ export interface Scenario {
 }
 
 export interface Member extends Consumer {
+  /** True from the consumer's crash until its restart. Meanwhile the consumer takes no part in rebalances. */
   readonly down: boolean
 }
 
-/** The group after some steps. Consumers are listed in the order in which they joined. */
+/** The topics and consumers that exist at one step of a scenario. Consumers are listed in the order in which they joined. */
 export interface Group {
   readonly topics: readonly Topic[]
   readonly consumers: readonly Member[]
@@ -72,7 +79,9 @@ export const partitionsOf = (topics: readonly Topic[]) =>
     Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
   )
 
-/** Returns the group after an action. Throws an Error that says why if the action is impossible. */
+/**
+ * Returns the group as it is after `action`. Throws an Error with the reason if the action is impossible, such as a second crash.
+ */
 export function apply({ topics, consumers }: Group, action: Action): Group {
   const find = (id: string) => {
     const found = consumers.find(consumer => consumer.id === id)
@@ -114,7 +123,10 @@ export function apply({ topics, consumers }: Group, action: Action): Group {
   }
 }
 
-/** The group at the start and after each step. Throws a StickyAssignorError that names an impossible step. */
+/**
+ * Returns the state of the group at the start (index 0) and after each step. If a step is impossible, such as the crash
+ * of an unknown consumer, throws a StickyAssignorError that names the step.
+ */
 export function groupsOf(scenario: Scenario): Group[] {
   const groups = [startOf(scenario.start)]
   scenario.steps.forEach((step, index) => {
@@ -127,7 +139,7 @@ export function groupsOf(scenario: Scenario): Group[] {
   return groups
 }
 
-/** Converts a topic to the planner's format. */
+/** Converts a topic to the planner's format: its partition count or, if it has racks, the replica racks of each partition. */
 export function topicSpec({ partitions, racks, replicas = 1 }: Topic): TopicSpec {
   if (!racks?.length) return partitions
   const copies = Math.min(replicas, racks.length)
@@ -157,7 +169,7 @@ const singular = { join: 'joins', leave: 'leaves', crash: 'crashes', restart: 'r
 export const describeTopic = ({ topic, partitions, racks }: Topic): string =>
   `${topic} has ${counted(partitions, 'partition')}${racks?.length ? ` in racks ${racks.join(', ')}` : ''}`
 
-/** `a`, `a and b`, `a, b and c`; long lists are cut short. */
+/** Joins names into a phrase such as `a, b and c`. More than five names are shortened to `a, b … z (26)`. */
 export function enumerate(names: readonly string[]): string {
   if (names.length <= 1) return names[0] ?? ''
   if (names.length > 5) return `${names[0]}, ${names[1]} … ${names.at(-1)} (${names.length})`

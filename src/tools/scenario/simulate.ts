@@ -1,11 +1,14 @@
-/** Runs a scenario with several strategies. Each strategy continues from its own last assignment, as a live group would. */
+/**
+ * Runs a scenario (scenario.ts) through the planner, once for each strategy. At every step the consumers claim what the
+ * same strategy assigned to them in the previous step, as they would in a live group.
+ */
 
 import type { Plan, TopicPartitions } from '../../planner/types'
 import { type PartitionsByTopic, sizeOf } from '../../report/topics'
 import { fewestMoves, type PlanRequest, plan, type Strategy } from '../kafka-sticky'
 import { type Group, groupsOf, type Member, type Ownership, type Scenario, type Step, topicSpec } from './scenario'
 
-/** The consumer that owns each partition, by topic and partition. Null: nobody. */
+/** An assignment, as a map from each topic to a list with the owner's id for each partition. Null marks an unassigned partition. */
 export type Owners = ReadonlyMap<string, readonly (string | null)[]>
 
 /** One rebalance round: the plan request, the plan, and the resulting owners. */
@@ -14,23 +17,26 @@ export interface Round {
   readonly request: PlanRequest
   readonly plan: Plan
   readonly owners: Owners
-  /** Partitions that nobody owns yet, and the consumer that each is meant for. */
+  /** For each partition that this round withholds, the consumer that gets it in the next round. Null for all other partitions. */
   readonly withheld: Owners
 }
 
-/** What rebalances cost, in partitions. */
+/** The cost of one rebalance, or the sum over several. Every field is a number of partitions. */
 export interface Cost {
   readonly moved: number
-  /** The fewest moves needed to reach the best balance. */
+  /** The fewest partitions that any strategy would have had to move to reach the best balance. */
   readonly minimum: number
   /** Partitions whose consumption paused, including those that returned to the same consumer. */
   readonly stopped: number
 }
 
-/** What one strategy did at one step. */
+/** The result of one step of a scenario under one strategy: the assignment before and after the rebalance, and its cost. */
 export interface Outcome extends Cost {
   readonly strategy: Strategy
-  /** Usually one round. Two if cooperative-sticky withholds partitions; none for a given initial assignment. */
+  /**
+   * The rounds of the rebalance. There is usually one, and there are two if cooperative-sticky withholds partitions.
+   * The list is empty at the start of a scenario that specifies its initial assignment.
+   */
   readonly rounds: readonly Round[]
   readonly before: Owners
   readonly owners: Owners
@@ -39,11 +45,11 @@ export interface Outcome extends Cost {
 export interface Simulation {
   readonly scenario: Scenario
   readonly groups: readonly Group[]
-  /** By strategy: the outcome of the start and of each step. */
+  /** For each strategy, the outcome of the scenario's start (index 0) and of each step. */
   readonly outcomes: ReadonlyMap<Strategy, readonly Outcome[]>
 }
 
-/** Runs the scenario with each strategy. Throws like `groupsOf` if a step is impossible. */
+/** Runs the scenario with each strategy. Throws a StickyAssignorError if a step is impossible. */
 export function simulate(scenario: Scenario, strategies: readonly Strategy[]): Simulation {
   const groups = groupsOf(scenario)
   const run = (strategy: Strategy) => {
@@ -55,7 +61,10 @@ export function simulate(scenario: Scenario, strategies: readonly Strategy[]): S
   return { scenario, groups, outcomes: new Map(strategies.map(strategy => [strategy, run(strategy)])) }
 }
 
-/** Computes the outcome of the scenario's start. The initial assignment does not count as moves. */
+/**
+ * Computes the outcome of the scenario's start. The assignment is `owned` if the scenario specifies it, and is planned
+ * otherwise. Its cost is zero, because no partition had an owner before.
+ */
 function begin(strategy: Strategy, group: Group, owned: Ownership | undefined): Outcome {
   const nothing = { strategy, before: new Map(), moved: 0, minimum: 0, stopped: 0 }
   if (!owned) {
@@ -68,12 +77,14 @@ function begin(strategy: Strategy, group: Group, owned: Ownership | undefined): 
 
 function rebalance(strategy: Strategy, group: Group, last: Outcome, step: Step): Outcome {
   const before = last.owners
-  // A consumer that left or crashed claims nothing, even if it rejoins under the same id in this step.
+  // A consumer that leaves or crashes in this step loses its claims, even if it rejoins under the same id in the same
+  // step, because a new process does not know the old assignment.
   const away = new Set(step.map(action => (action.do === 'leave' || action.do === 'crash' ? action.id : null)))
   const claims = new Map([...before].map(([topic, list]) => [topic, list.map(id => (away.has(id) ? null : id))]))
   const first = planRound(strategy, group, claims, last.rounds.at(-1)?.generation ?? 1)
   const rounds = [first]
-  // The second round assigns all partitions that the first withheld.
+  // If the first round withheld partitions, a second round assigns them. No third round is needed, because their old
+  // owners have revoked them all by then.
   if (first.plan.report.withheld > 0) rounds.push(planRound(strategy, group, first.owners, first.generation))
   const { owners } = rounds.at(-1)!
   return {
@@ -116,7 +127,7 @@ function planRound(strategy: Strategy, group: Group, claims: Owners, generation:
   }
 }
 
-/** The partitions of each running consumer, in the group's order. */
+/** Returns the partitions of each consumer that is not down, by consumer id, in the order of `group.consumers`. */
 export function sharesOf(group: Group, owners: Owners): Map<string, PartitionsByTopic> {
   const shares = new Map<string, PartitionsByTopic>(running(group).map(({ id }) => [id, Object.create(null)]))
   for (const [topic, list] of owners) {
@@ -128,7 +139,7 @@ export function sharesOf(group: Group, owners: Owners): Map<string, PartitionsBy
   return shares
 }
 
-/** The partition count of each running consumer, in the group's order. */
+/** Returns the partition count of each consumer that is not down, by consumer id, in the order of `group.consumers`. */
 export const countsOf = (group: Group, owners: Owners): Map<string, number> =>
   new Map([...sharesOf(group, owners)].map(([id, share]) => [id, sizeOf(share)]))
 
@@ -141,7 +152,10 @@ function ownersOf(group: Group, ids: readonly string[], of: (id: string) => Topi
   return owners
 }
 
-/** Counts paused partitions: all of them in an eager group, only the moved ones in a cooperative group. */
+/**
+ * Counts the partitions whose consumption pauses during a rebalance. With an eager strategy all assigned partitions
+ * pause. With cooperative-sticky only the partitions that change their owner pause.
+ */
 function countStopped(strategy: Strategy, before: Owners, after: Owners): number {
   let stopped = 0
   for (const [topic, owners] of after) {
@@ -158,7 +172,7 @@ export function sumOf(outcomes: readonly Outcome[]): Cost {
   return { moved: sum('moved'), minimum: sum('minimum'), stopped: sum('stopped') }
 }
 
-/** The members that take part in a rebalance. */
+/** Returns the consumers that are not down after a crash. Only these take part in a rebalance. */
 export const running = (group: Group): Member[] => group.consumers.filter(({ down }) => !down)
 
 /** The existing topics that a member subscribes to. */

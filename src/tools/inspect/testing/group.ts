@@ -7,17 +7,20 @@ type ByTopic = Record<string, number[]>
 interface TestMember {
   topics?: string[]
   assigned?: ByTopic
-  /** The member's claims at its last join, and their generation. */
+  /** The partitions that the member claimed in its last JoinGroup. `generation` is the generation of these claims. */
   claimed?: ByTopic
   generation?: number
   rackId?: string
-  /** Raw subscription bytes in hex, which replace topics, claims and rack. */
+  /** The member's subscription bytes in hex. If given, they are used instead of encoding `topics`, `claimed` and `rackId`. */
   metadata?: string
-  /** Raw assignment bytes in hex, which replace `assigned`. */
+  /** The member's assignment bytes in hex. If given, they are used instead of encoding `assigned`. */
   assignment?: string
 }
 
-/** Builds a group as DescribeGroups would return it, using the real encoders and decoders. */
+/**
+ * Builds the result of `readGroup` for a test, without a broker. The members' subscriptions and assignments are encoded
+ * to bytes and decoded again by the real code.
+ */
 export function liveGroup(
   topics: Record<string, number | LiveTopic>,
   members: Record<string, TestMember>,
