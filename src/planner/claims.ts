@@ -53,7 +53,7 @@ class ClaimReader {
   private readonly disputed = new Set<number>()
   private readonly former = new Map<number, number>()
   /** True while a member's `released` list is being read, false for its `owned` list. */
-  private areReleased = false
+  private isReadingReleased = false
   /** By partition: the generation of a member that still holds it but no longer subscribes to its topic. */
   private readonly unsubscribedHolders = new Map<number, number>()
   private readonly rejections: Rejections
@@ -86,9 +86,9 @@ class ClaimReader {
       this.subscription = topics
     }
     const { owned, released } = this.group.members[m]!
-    this.areReleased = false
+    this.isReadingReleased = false
     this.readLists(m, owned, this.isCooperative)
-    this.areReleased = true
+    this.isReadingReleased = true
     this.readLists(m, released, false)
   }
 
@@ -124,7 +124,7 @@ class ClaimReader {
       if (!isSubscribed) this.rejections.add(m, topic, 'not-subscribed', id)
       else if (owner[p] === nobody) {
         owner[p] = m
-        if (this.areReleased) this.ownerMustWait[p] = 1
+        if (this.isReadingReleased) this.ownerMustWait[p] = 1
       } else if (owner[p] !== m) this.rejectOutdated(m, p, topic, id)
       if (!isHeld || t < 0) continue
       if (!isSubscribed && !this.unsubscribedHolders.has(p)) this.unsubscribedHolders.set(p, this.generation[m]!)
@@ -137,7 +137,7 @@ class ClaimReader {
     const rival = this.owner[p]!
     const isTie = this.generation[m] === this.generation[rival]
     this.rejections.add(m, topic, isTie ? 'same-generation' : 'older-generation', id)
-    if (this.areReleased && !isTie && !this.former.has(p)) this.former.set(p, m)
+    if (this.isReadingReleased && !isTie && !this.former.has(p)) this.former.set(p, m)
     if (!isTie || this.disputed.has(p)) return
     this.disputed.add(p)
     this.rejections.add(rival, topic, 'same-generation', id)
@@ -146,8 +146,8 @@ class ClaimReader {
   finish(): Claims {
     const { owner, holder, ownerMustWait, generation, former } = this
     for (const p of this.disputed) owner[p] = nobody
-    for (const [p, left] of this.unsubscribedHolders)
-      if (owner[p] !== nobody && left > generation[owner[p]!]!) ownerMustWait[p] = 1
+    for (const [p, holderGeneration] of this.unsubscribedHolders)
+      if (owner[p] !== nobody && holderGeneration > generation[owner[p]!]!) ownerMustWait[p] = 1
     return { owner, holder, ownerMustWait, former, rejected: this.rejections.list() }
   }
 }

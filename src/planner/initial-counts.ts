@@ -38,7 +38,7 @@ export interface InitialCounts {
  */
 export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs: Costs): Work<InitialCounts> {
   const { cellsOf, start } = grid
-  const { at, classOf } = shares
+  const { firstShare, classOf } = shares
   const surplus = Int32Array.from(cellsOf, (_, r) => start[r + 1]! - start[r]!)
   /** By level h: how many members get h partitions instead of h - 1. */
   const extras = new Map<number, number>()
@@ -49,14 +49,14 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
 
   const counts = new MemberCounts(grid, shares, candidates, surplus)
   const levelOf = (m: number) => levels.ofClass[classOf[m]!]!
-  const members = [...at.keys()].filter(m => levelOf(m) > 0)
-  const owned = new Int32Array(at.length)
+  const members = [...firstShare.keys()].filter(m => levelOf(m) > 0)
+  const owned = new Int32Array(firstShare.length)
   yield* forEach(members, m => {
     add(extras, levelOf(m), 1 - levelOf(m))
     owned[m] = counts.keepAll(m)
   })
 
-  const price = new Float64Array(at.length)
+  const price = new Float64Array(firstShare.length)
   yield* forEach(members, m => {
     const target = levelOf(m) - 1
     const isKept = owned[m]! > target
@@ -64,7 +64,7 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
       2 * counts.nextHeight(m, target) - (isKept ? costs.keep : 0) + candidates.isOffRack[classOf[m]!]! * costs.offRack
   })
   members.sort((a, b) => price[a]! - price[b]! || owned[b]! - owned[a]! || a - b)
-  const extra = new Uint8Array(at.length)
+  const extra = new Uint8Array(firstShare.length)
   for (const m of members) {
     if (extras.get(levelOf(m)) === 0) continue
     extra[m] = 1

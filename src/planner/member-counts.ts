@@ -16,13 +16,13 @@ export class MemberCounts {
    */
   private from = 0
   private to = 0
-  private at = 0
+  private shareOffset = 0
   private owned = 0
   private target = 0
   /** By candidate: how many partitions the current member owned (`own`) and gets (`counts`). */
   private readonly own: Int32Array
   private readonly counts: Int32Array
-  private readonly keys: Float64Array
+  private readonly sortKeys: Float64Array
   /** By topic: partitions set aside for members that have not chosen yet. */
   private readonly reserved: Int32Array
 
@@ -35,7 +35,7 @@ export class MemberCounts {
   ) {
     this.own = new Int32Array(candidates.evenShare.length)
     this.counts = new Int32Array(candidates.evenShare.length)
-    this.keys = new Float64Array(surplus.length)
+    this.sortKeys = new Float64Array(surplus.length)
     this.reserved = new Int32Array(surplus.length)
   }
 
@@ -43,24 +43,24 @@ export class MemberCounts {
   keepAll(m: number): number {
     const { surplus } = this
     const { row } = this.grid
-    const { own, get, classOf } = this.shares
+    const { own, planned, classOf } = this.shares
     const { start, first, cells } = this.candidates
-    const at = this.atOf(m)
+    const shareOffset = this.shareOffsetOf(m)
     const end = first[start[classOf[m]! + 1]!]!
     let owned = 0
     for (let k = first[start[classOf[m]!]!]!; k < end; k++) {
       const cell = cells[k]!
-      const count = own[at + cell]!
+      const count = own[shareOffset + cell]!
       if (count === 0) continue
-      get[at + cell] = count
+      planned[shareOffset + cell] = count
       surplus[row[cell]!]! -= count
       owned += count
     }
     return owned
   }
 
-  private atOf(m: number): number {
-    return this.shares.at[m]! - this.grid.first[this.shares.classOf[m]!]!
+  private shareOffsetOf(m: number): number {
+    return this.shares.firstShare[m]! - this.grid.first[this.shares.classOf[m]!]!
   }
 
   /** The height that a topic would reach if member m took one more partition than `target`, choosing the cheapest. */
@@ -91,10 +91,10 @@ export class MemberCounts {
     this.selectMember(m, target)
     this.changeReserved(-1)
     const height = this.findHeight()
-    const open = target - this.sumAt(height)
+    const missing = target - this.sumAt(height)
     for (let i = this.from; i < this.to; i++) this.counts[i] = this.countAt(height, i)
     // Several topics cost the same. Prefer those with the most partitions left, to leave less work for `correctCounts`.
-    if (open > 0) this.addFromLargestSurplus(height + 1, open)
+    if (missing > 0) this.addFromLargestSurplus(height + 1, missing)
     for (let i = this.from; i < this.to; i++) this.give(i, this.counts[i]! - this.own[i]!)
   }
 
@@ -103,12 +103,12 @@ export class MemberCounts {
     const c = this.shares.classOf[m]!
     this.from = start[c]!
     this.to = start[c + 1]!
-    this.at = this.atOf(m)
+    this.shareOffset = this.shareOffsetOf(m)
     this.target = target
     this.owned = 0
     for (let i = this.from; i < this.to; i++) {
       let count = 0
-      for (let k = first[i]!; k < first[i + 1]!; k++) count += this.shares.own[this.at + cells[k]!]!
+      for (let k = first[i]!; k < first[i + 1]!; k++) count += this.shares.own[this.shareOffset + cells[k]!]!
       this.own[i] = count
       this.owned += count
     }
@@ -160,11 +160,11 @@ export class MemberCounts {
   }
 
   /**
-   * Adds one partition to each of `open` topics that would grow at height `next`. Topics with the most partitions left
+   * Adds one partition to each of `missing` topics that would grow at height `next`. Topics with the most partitions left
    * come first; ties go by name.
    */
-  private addFromLargestSurplus(next: number, open: number): void {
-    const { own, counts, keys, surplus, reserved, from, to } = this
+  private addFromLargestSurplus(next: number, missing: number): void {
+    const { own, counts, sortKeys, surplus, reserved, from, to } = this
     const { cells, first, topic } = this.candidates
     const { row } = this.grid
     let size = 0
@@ -172,10 +172,10 @@ export class MemberCounts {
       if (this.countAt(next, i) === counts[i]) continue
       let left = own[i]! - counts[i]! - reserved[topic[i]!]!
       for (let k = first[i]!; k < first[i + 1]!; k++) left += surplus[row[cells[k]!]!]!
-      keys[size++] = (2 ** 31 - left) * (to - from) + i - from
+      sortKeys[size++] = (2 ** 31 - left) * (to - from) + i - from
     }
-    keys.subarray(0, size).sort()
-    for (let k = 0; k < open; k++) counts[from + (keys[k]! % (to - from))]!++
+    sortKeys.subarray(0, size).sort()
+    for (let k = 0; k < missing; k++) counts[from + (sortKeys[k]! % (to - from))]!++
   }
 
   /**
@@ -183,10 +183,10 @@ export class MemberCounts {
    * to the row with the fewest.
    */
   private give(i: number, more: number): void {
-    const { surplus, at } = this
+    const { surplus, shareOffset } = this
     const { cells, first } = this.candidates
     const { row } = this.grid
-    const { get } = this.shares
+    const { planned } = this.shares
     const isWhole = first[i]! + 1 === first[i + 1]
     const sign = Math.sign(more)
     const step = isWhole ? more : sign
@@ -194,10 +194,10 @@ export class MemberCounts {
       let best = -1
       for (let k = first[i]!; k < first[i + 1]!; k++) {
         const cell = cells[k]!
-        if (sign < 0 && get[at + cell] === 0) continue
+        if (sign < 0 && planned[shareOffset + cell] === 0) continue
         if (best < 0 || sign * surplus[row[cell]!]! > sign * surplus[row[best]!]!) best = cell
       }
-      get[at + best]! += step
+      planned[shareOffset + best]! += step
       surplus[row[best]!]! -= step
     }
   }

@@ -11,15 +11,15 @@ import { forEach, type Work } from './work'
  */
 export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): Work<Int32Array> {
   const { partitions, start, cellsOf } = grid
-  const { get, ofOwner } = shares
+  const { planned, ofOwner } = shares
   const plan = new Int32Array(owner.length).fill(nobody)
-  const load = new Int32Array(shares.at.length)
+  const load = new Int32Array(shares.firstShare.length)
   yield* forEach(cellsOf, (_, r) => {
     for (let i = start[r]!; i < start[r + 1]!; i++) {
       const p = partitions[i]!
       const share = ofOwner[p]!
-      if (share === nobody || get[share] === 0) continue
-      get[share]!--
+      if (share === nobody || planned[share] === 0) continue
+      planned[share]!--
       plan[p] = owner[p]!
       load[owner[p]!]!++
     }
@@ -36,7 +36,12 @@ export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): 
  * The order in which members take the free partitions of row r. Each turn is encoded as `load * memberCount + member`,
  * so a numeric sort orders by load, then by member.
  */
-function turnsOf({ cellsOf, class: classOf, first, members }: Grid, { at, get }: Shares, r: number, load: Int32Array) {
+function turnsOf(
+  { cellsOf, class: classOf, first, members }: Grid,
+  { firstShare, planned }: Shares,
+  r: number,
+  load: Int32Array,
+) {
   const turns: number[] = []
   const cells = cellsOf[r]!
   let last = 0
@@ -48,7 +53,7 @@ function turnsOf({ cellsOf, class: classOf, first, members }: Grid, { at, get }:
     const classMembers = members[c]!
     for (let k = 0; k < classMembers.length; k++) {
       const m = classMembers[k]!
-      for (let lacks = get[at[m]! + place]!; lacks > 0; lacks--) {
+      for (let lacks = planned[firstShare[m]! + place]!; lacks > 0; lacks--) {
         const turn = load[m]!++ * load.length + m
         if (turn < last) isInOrder = false
         last = turn
@@ -77,26 +82,26 @@ export function restoreFormerOwners(
     if (!row.some(p => former.has(p))) continue
     /** `swappable.get(m).get(o)`: partitions that move from owner `o` to member `m`. `m` never had them, so it can swap them away. */
     const swappable = new Map<number, Map<number, number[]>>()
-    const note = (p: number) => {
+    const addIfSwappable = (p: number) => {
       const m = plan[p]!
       if (owner[p] === m || former.get(p) === m) return
       const lists = swappable.get(m) ?? new Map<number, number[]>()
       append(lists, owner[p]!, p)
       swappable.set(m, lists)
     }
-    for (const p of row) note(p)
+    for (const p of row) addIfSwappable(p)
     for (const p of row) {
       const m = former.get(p)
-      const holder = plan[p]!
-      const lists = m === undefined || m === holder ? undefined : swappable.get(m)
+      const plannedFor = plan[p]!
+      const lists = m === undefined || m === plannedFor ? undefined : swappable.get(m)
       if (!lists) continue
       // If the plan leaves p with its owner, the swap must give that owner another partition that it owned.
-      const givers = holder === owner[p] ? [holder] : lists.keys()
+      const givers = plannedFor === owner[p] ? [plannedFor] : lists.keys()
       const other = takeFrom(lists, givers, each => plan[each] === m)
       if (other === undefined) continue
       plan[p] = m!
-      plan[other] = holder
-      note(other)
+      plan[other] = plannedFor
+      addIfSwappable(other)
     }
   }
 }

@@ -3,7 +3,7 @@ import { append, type Group, topicsByPartition } from './group'
 import { isOffRack, type Racks } from './racks'
 
 /** A chain of moves (see `reasonsFor`) that is longer than this is printed with its middle left out. */
-const longestShown = 6
+const maxMovesShown = 6
 
 /**
  * Explains each moved or withheld partition in one line.
@@ -37,21 +37,21 @@ export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefine
     // A cycle has no start, so print it from the partition being explained.
     const [first, last] = isCycle ? [p, previous.get(p)!] : [chain[0]!, chain[length - 1]!]
     const shown = [first, next.get(first)!]
-    if (length > longestShown) shown.push(previous.get(last)!, last)
+    if (length > maxMovesShown) shown.push(previous.get(last)!, last)
     else while (shown.length < length) shown.push(next.get(shown.at(-1)!)!)
     const links = shown.map(each => `(${name(each)}) ${to(each)}`)
-    if (length > longestShown) links.splice(2, 0, `… ${length - 4} more …`)
+    if (length > maxMovesShown) links.splice(2, 0, `… ${length - 4} more …`)
     const path = `${from(first)}${links.join(' ')}`
     if (isCycle) return `, exchanged: ${path}`
     const start = owner[first] === nobody ? `nobody owned ${name(first)}` : counts(owner[first]!)
     return `, chain ${path}; ${start}; ${counts(plan[last]!)}`
   }
-  const nearer = (p: number): string => {
+  const rackReason = (p: number): string => {
     if (!racks || owner[p] === nobody || !isOffRack(racks, owner[p]!, p) || isOffRack(racks, plan[p]!, p)) return ''
     return `, no replica in the rack of ${idOf(owner[p]!)}`
   }
   return moves.map(
-    p => `${name(p)}: ${from(p)}${to(p)}${owner[p] === nobody ? ', nobody owned it' : ''}${why(p)}${nearer(p)}`,
+    p => `${name(p)}: ${from(p)}${to(p)}${owner[p] === nobody ? ', nobody owned it' : ''}${why(p)}${rackReason(p)}`,
   )
 }
 

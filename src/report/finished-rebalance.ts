@@ -25,7 +25,7 @@ const noRounds = {
   fallback: false,
   /** The number of partitions that the previous round withheld, and the time of that round. */
   withheld: 0,
-  at: 0,
+  lastRoundAt: 0,
 }
 
 /** Adds up the rounds of a rebalance, on the leader. */
@@ -52,10 +52,14 @@ export class RebalanceTotals {
     }
     const firstAssigned = hasJoined || plan.balanceBefore.max > 0 ? plan.newPartitions : plan.moved
     const moved = Math.max(0, plan.moved - firstAssigned)
-    const since =
-      sum.withheld > 0 ? sum.at : plan.unclaimed > firstAssigned && this.waitingSince > 0 ? this.waitingSince : stableAt
+    const unreadSince =
+      sum.withheld > 0
+        ? sum.lastRoundAt
+        : plan.unclaimed > firstAssigned && this.waitingSince > 0
+          ? this.waitingSince
+          : stableAt
     this.waitingSince = plan.waiting > 0 ? this.waitingSince || stableAt : 0
-    const noReaderMs = moved === 0 ? 0 : since > 0 ? now - since : Number.POSITIVE_INFINITY
+    const noReaderMs = moved === 0 ? 0 : unreadSince > 0 ? now - unreadSince : Number.POSITIVE_INFINITY
     const mayFollowKill = plan.unclaimed - firstAssigned > sum.withheld
     const total = {
       rounds: sum.rounds + 1,
@@ -71,7 +75,7 @@ export class RebalanceTotals {
       rejectedClaims: [...sum.rejectedClaims, ...plan.rejectedClaims],
       fallback: sum.fallback || plan.fallback,
       withheld: plan.withheld,
-      at: now,
+      lastRoundAt: now,
     }
     if (plan.withheld === 0) return finished(total, plan.partitions - plan.waiting)
     this.sum = total
@@ -80,7 +84,7 @@ export class RebalanceTotals {
 }
 
 function finished(total: typeof noRounds, partitions: number): FinishedRebalance {
-  const { firstAssigned, withheld, at, ...sum } = total
+  const { firstAssigned, withheld, lastRoundAt, ...sum } = total
   const isKnown = sum.moved > 0 && sum.noReaderMs < Number.POSITIVE_INFINITY
   return {
     ...sum,

@@ -26,7 +26,7 @@ interface Storm {
 interface RoundSummary {
   readonly at: number
   /** Whether the round counts towards `StormLimits.rebalances`. */
-  readonly counts: boolean
+  readonly isCounted: boolean
   readonly changed: readonly string[]
   readonly lostMembership: boolean
   readonly joined: number
@@ -52,7 +52,7 @@ export class StormWatch {
     if (now < this.silentUntil) return null
     const { partition, moves } = this.mostMoved()
     const flapping = moves > limits.moves
-    const rebalances = this.seen.filter(({ counts }) => counts).length
+    const rebalances = this.seen.filter(({ isCounted }) => isCounted).length
     if (rebalances <= limits.rebalances && !flapping) return null
     this.silentUntil = now + limits.windowMs
     return {
@@ -102,8 +102,8 @@ function summarize(report: RebalanceReport, at: number): RoundSummary {
   const { plan } = report
   return {
     at,
-    counts: report.finished !== null || report.lostMembership,
-    changed: [...keys(report.gained), ...keys(report.gaveUp)],
+    isCounted: report.finished !== null || report.lostMembership,
+    changed: [...partitionNames(report.gained), ...partitionNames(report.gaveUp)],
     lostMembership: report.lostMembership,
     joined: plan?.joined.length ?? 0,
     left: plan?.left.length ?? 0,
@@ -111,6 +111,6 @@ function summarize(report: RebalanceReport, at: number): RoundSummary {
   }
 }
 
-function keys(byTopic: Readonly<Record<string, readonly number[]>>): string[] {
+function partitionNames(byTopic: Readonly<Record<string, readonly number[]>>): string[] {
   return Object.entries(byTopic).flatMap(([topic, partitions]) => partitions.map(p => `${topic}-${p}`))
 }
