@@ -1,4 +1,4 @@
-/** Entry point `kafkajs-sticky-assignor/metrics`: rebalances as metrics on your own prom-client. */
+/** Entry point `kafkajs-sticky-assignor/metrics`: records rebalance metrics with the application's own copy of prom-client. */
 export {
   type PrometheusClient,
   type PrometheusOptions,

@@ -16,7 +16,7 @@ test('the ./planner entry point works without Node APIs', () => {
     { memberId: 'b', metadata: Buffer.from(encodeSubscription({ topics: ['t'] })).toString('base64') },
   ]
   const request = JSON.stringify({ strategy: 'sticky', topics: { t: 2 }, members })
-  // Only globals that browsers have too.
+  // The bundle runs in a context without Node's globals, so using `Buffer` or `process` would fail, as in a browser.
   const page = createContext({ TextDecoder, atob, performance, text: request })
   const result = runInContext(`${bundle}; JSON.stringify(planner.planRequest(text))`, page) as string
   expect(JSON.parse(result)).toMatchObject({ assignment: { a: { t: [0] }, b: { t: [1] } }, moved: 1 })

@@ -2,7 +2,7 @@
 import { plan } from './planner'
 import type { Plan } from './planner/types'
 
-/** A group member as the client decodes it. */
+/** A group member with its subscription, as @platformatic/kafka passes it to an assigner. */
 export interface PlatformaticMember {
   readonly memberId: string
   readonly topics?: readonly string[]
@@ -11,19 +11,21 @@ export interface PlatformaticMember {
   readonly rackId?: string | null
 }
 
-/** The part of the client's cluster metadata that a plan needs. */
+/**
+ * The part of @platformatic/kafka's cluster metadata that the planner needs: the brokers' racks and the partitions' replicas.
+ */
 export interface PlatformaticMetadata {
   readonly brokers: ReadonlyMap<number, { readonly rack: string | null | undefined }>
   readonly topics: ReadonlyMap<string, { readonly partitions: readonly { readonly replicas: readonly number[] }[] }>
 }
 
-/** What the client sends to one member. */
+/** One member's partitions by topic, in the form that @platformatic/kafka expects from an assigner. */
 export interface PlatformaticAssignment {
   memberId: string
   assignments: Map<string, { topic: string; partitions: number[] }>
 }
 
-/** The client's `GroupPartitionsAssigner`. It is called on the group's leader. */
+/** Matches the type `GroupPartitionsAssigner` of @platformatic/kafka, which calls such a function on the group's leader. */
 export type PlatformaticAssigner = (
   leaderId: string,
   members: ReadonlyMap<string, PlatformaticMember>,
@@ -32,10 +34,11 @@ export type PlatformaticAssigner = (
 ) => PlatformaticAssignment[]
 
 /**
- * Creates the `partitionAssigner` for a consumer with `protocols: [{ name: 'cooperative-sticky', version: 3 }]`.
+ * Creates the `partitionAssigner` option for a consumer of @platformatic/kafka. The consumer also needs the option
+ * `protocols: [{ name: 'cooperative-sticky', version: 3 }]`.
  *
- * @param onPlan called with each plan that this member computes as leader, in a microtask after the assigner has
- * returned. An error that it throws is an uncaught exception.
+ * @param onPlan is called with each plan that this member computes as leader. It runs in a microtask after the assigner has
+ * returned, so an error that it throws becomes an uncaught exception.
  */
 export function cooperativeStickyAssigner(onPlan?: (plan: Plan) => void): PlatformaticAssigner {
   return (_leaderId, members, _leaderTopics, { brokers, topics }) => {

@@ -2,20 +2,24 @@ import type { Grid } from './grid'
 import type { Levels } from './levels'
 
 /**
- * Lists, for each class (see `Grid`), the candidates that its members take partitions from. A *candidate* is the part of a
- * topic whose rows have the same level as the class (see `findLevels`). Rows without a replica in the class's rack are
- * included only if the class has no other rows of that level.
+ * Lists the topics from which `initialCounts` lets each class of members take partitions (`Grid` defines class, row and cell).
+ * A *candidate* is one such topic for one class. It includes only the rows that a balanced plan can give to the class, which
+ * are those of the class's level (see `findLevels`). Rows without a replica in the class's rack are left out, unless the class
+ * has no others.
  */
 export interface Candidates {
-  /** Class c has the candidates start[c] .. start[c + 1] - 1. */
+  /** The index of each class's first candidate. A class's candidates are consecutive, and end where the next class's begin. */
   readonly start: Int32Array
-  /** Candidate i consists of cells[first[i]] .. cells[first[i + 1] - 1]. */
+  /**
+   * `cells` lists the cells (see `Grid`) of all candidates, one candidate after another. `first` says where each candidate
+   * begins.
+   */
   readonly first: Int32Array
   readonly cells: Int32Array
-  /** Each candidate's topic, and how many of that topic's partitions a subscriber would get in an even split. */
+  /** `topic` is each candidate's topic index. `evenShare` is a member's partition count if that topic is split evenly. */
   readonly topic: Int32Array
   readonly evenShare: Int32Array
-  /** For each class, 1 if none of its candidates has a replica in the rack of its members. */
+  /** For each class of members, 1 if none of the partitions that it can get has a replica in its rack. */
   readonly isOffRack: Uint8Array
 }
 

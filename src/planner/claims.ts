@@ -3,41 +3,50 @@ import { Rejections } from './rejections'
 import type { PlanMember, PlanRequest, RejectedClaims } from './types'
 import { forEach, type Work } from './work'
 
+/** Stands in for a member index where a partition has no member. */
 export const nobody = -1
 const several = -2
 
-/** The members' validated claims: who owned each partition, and who may still be consuming it. */
+/**
+ * The members' validated claims: who owned each partition, and who may still be consuming it. Partitions and members are given
+ * by their indexes in `Group`.
+ */
 export interface Claims {
-  /** By partition: the member whose claim was accepted, or `nobody`. */
+  /** For each partition, the index of the member whose claim was accepted, or `nobody`. */
   readonly owner: Int32Array
   /**
-   * By partition: the member that may still be consuming it, even if its claim was rejected; else `nobody` or
-   * `several`. Always `nobody` in an eager group.
+   * For each partition, the index of the member that may still be consuming it, even if that member's claim was rejected. The
+   * value is `nobody` if there is no such member, as always in an eager group, and `several` if there is more than one.
    */
   readonly holder: Int32Array
   /**
-   * By partition: 1 if even the owner must wait until other members stop holding the partition. That is the case if the
-   * owner has released it, or if a holder that no longer subscribes to the topic has a newer generation than the owner.
+   * An owner normally keeps its partition even while another member still holds it. This array has a 1 for each exception,
+   * where the partition is withheld from the owner too. There are two: the owner has itself released the partition, or a
+   * holder that no longer subscribes to the topic has a newer generation than the owner.
    */
   readonly ownerMustWait: Uint8Array
-  /** Maps a partition to an earlier owner that has rejoined, and whose claim lost to that of a newer generation. */
+  /**
+   * Maps a partition to a member that had it before its current owner and has now rejoined. That member's claim is outdated,
+   * but `restoreFormerOwners` gives it the partition back if that costs no extra move.
+   */
   readonly former: ReadonlyMap<number, number>
   readonly rejected: readonly RejectedClaims[]
 }
 
-/** Whether partition p must be withheld from member m because another member has to revoke it first (KIP-429). */
+/** Whether partition `p`, planned for member `m`, must stay unassigned until another member has revoked it (KIP-429). */
 export function isWithheld({ owner, holder, ownerMustWait }: Claims, p: number, m: number): boolean {
   if (holder[p] === nobody || holder[p] === m) return false
   return owner[p] !== m || ownerMustWait[p] === 1
 }
 
 /**
- * Validates all members' claims. For each partition the claim of the highest generation is accepted; in a tie, none is
- * (KIP-341, KAFKA-12984). Never throws on malformed claims.
+ * Validates all members' claims. Of the claims on one partition, the one with the highest generation is accepted. If several
+ * share that generation, none is accepted (KIP-341, KAFKA-12984). Malformed claims are rejected without an exception.
  */
 export function* readClaims(group: Group, specs: PlanRequest['topics'], isCooperative: boolean): Work<Claims> {
   const reader = new ClaimReader(group, specs, isCooperative)
-  // Read the newest generation first, so the first claim on a partition wins unless another ties with it.
+  // Members are read from the newest generation to the oldest. So the first claim on a partition is the winning one, unless a
+  // later claim has the same generation.
   const order = group.classes.flatMap(({ topics, members }) => members.map(m => ({ m, topics })))
   order.sort((a, b) => reader.generation[b.m]! - reader.generation[a.m]!)
   yield* forEach(order, ({ m, topics }) => reader.read(m, topics))
@@ -49,16 +58,15 @@ class ClaimReader {
   private readonly owner: Int32Array
   private readonly holder: Int32Array
   private readonly ownerMustWait: Uint8Array
-  /** Partitions that several members claim in the same, highest generation. */
+  /** The partitions that several members claim with the same, highest generation. `finish` leaves them without an owner. */
   private readonly disputed = new Set<number>()
   private readonly former = new Map<number, number>()
-  /** True while a member's `released` list is being read, false for its `owned` list. */
   private isReadingReleased = false
-  /** By partition: the generation of a member that still holds it but no longer subscribes to its topic. */
+  /** Maps a partition to the generation of a member that still holds it but no longer subscribes to its topic. */
   private readonly unsubscribedHolders = new Map<number, number>()
   private readonly rejections: Rejections
   private readonly find: (name: string) => number
-  /** By topic: 1 if the current member subscribes to it. */
+  /** For each topic index, 1 if the member whose claims are being read subscribes to that topic. */
   private readonly isSubscribed: Uint8Array
   private subscription: readonly number[] = []
 
@@ -99,7 +107,8 @@ class ClaimReader {
         if (item && typeof item.topic === 'string') this.readList(m, item.topic, item.partitions, isHeld)
       return
     }
-    // Collecting the lists before reading them is faster when there are a million small ones.
+    // Looking up all partition lists first and reading them afterwards is faster than one loop that does both. That matters in
+    // a large group, which has a million short lists.
     const byTopic = claims as Readonly<Record<string, unknown>>
     const names = Object.keys(byTopic)
     const lists = names.map(name => byTopic[name])
@@ -132,7 +141,10 @@ class ClaimReader {
     }
   }
 
-  /** Rejects m's claim on a partition that another member claims in the same or a newer generation. */
+  /**
+   * Rejects the claim of member `m` on partition `p`, which another member has claimed with the same or a newer generation. If
+   * the generations are equal, the other member's claim is rejected too.
+   */
   private rejectOutdated(m: number, p: number, topic: string, id: number): void {
     const rival = this.owner[p]!
     const isTie = this.generation[m] === this.generation[rival]
@@ -152,6 +164,5 @@ class ClaimReader {
   }
 }
 
-/** Whether a value is an array or a typed array. */
 const isList = (value: unknown): value is ArrayLike<unknown> =>
   Array.isArray(value) || (ArrayBuffer.isView(value) && !(value instanceof DataView))

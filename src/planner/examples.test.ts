@@ -1,4 +1,7 @@
-/** Hand-written groups, in the notation of `oneLine`. Ids such as B01 refer to test/cases/field-reports.md. */
+/**
+ * Tests the planner on hand-written groups. `oneLine` in testing/notation.ts explains their notation. An id such as B01 in a
+ * test's name refers to the bug report with that id in test/cases/field-reports.md.
+ */
 import { expect, test } from '@jest/globals'
 import { plan, planInSlices } from './index'
 import { expectBestPlan } from './testing/expect-best-plan'
@@ -11,12 +14,20 @@ function expectAssignments(_name: string, request: string, expected: string): vo
 
 test.each([
   [
-    'free partitions go to the least loaded',
+    'free partitions go to the least loaded member',
     't=9 | X: *: t-3..6 | Y: *: t-7..8 | Z: *:',
     't-3,4,5 | t-2,7,8 | t-0,1,6',
   ],
-  ['the highest ids are revoked', 'a=3 b=3 c=2 | x: *: a-0..2 b-0..2 c-0..1 | y: *:', 'a-0,1 b-0 c-0 | a-2 b-1,2 c-1'],
-  ['the smaller id gets the extra', 't=8 | a: *: t-0..1 | b: *: t-2..4 | c: *: t-5..6', 't-0,1,7 | t-2,3,4 | t-5,6'],
+  [
+    'the highest partition ids are revoked',
+    'a=3 b=3 c=2 | x: *: a-0..2 b-0..2 c-0..1 | y: *:',
+    'a-0,1 b-0 c-0 | a-2 b-1,2 c-1',
+  ],
+  [
+    'the smaller member id gets the odd partition',
+    't=8 | a: *: t-0..1 | b: *: t-2..4 | c: *: t-5..6',
+    't-0,1,7 | t-2,3,4 | t-5,6',
+  ],
 ])('tie-breaking: %s', expectAssignments)
 
 test.each([
@@ -30,12 +41,16 @@ test.each([
   ['B65, more members than partitions', 't=2 | a: *: | b: *: | c: *:', 't-0 | t-1 | '],
   ['B79, a balanced group stays as it is', 't=2 u=1 | a: *: t-0..1 | b: *: u-0', 't-0,1 | u-0'],
   ['B82, no generations', 't=2 | a: *: t-0..1 @- | b: *: t-0..1 @-', 't-0 | t-1'],
-  ['B85, no member below the minimum', 't=5 | a: *: t-0..2 | b: *: t-3 | c: *: t-4', 't-0,1 | t-2,3 | t-4'],
+  [
+    'B85, members that all reach the minimum are still balanced',
+    't=5 | a: *: t-0..2 | b: *: t-3 | c: *: t-4',
+    't-0,1 | t-2,3 | t-4',
+  ],
   ['balance needs a chain of moves', 't=2 u=1 | a: t: t-0..1 | b: t u: u-0 | c: u:', 't-0 | t-1 | u-0'],
   ['an empty subscription', 't=2 | a:: | b: t:', ' | t-0,1'],
   ['a topic subscribed twice', 't=2 u=2 | a: t u: | b: t t:', 'u-0,1 | t-0,1'],
-  ['a tie below a newer claim', 't=3 | a: t: t-0 @4 | b: t: t-0 @4 | c: t: t-0 @5', 't-1 | t-2 | t-0'],
-  ['generation 0 against none', 't=1 | a: t: t-0 @- | b: t: t-0 @0', ' | t-0'],
+  ['a newer claim beats two tied claims', 't=3 | a: t: t-0 @4 | b: t: t-0 @4 | c: t: t-0 @5', 't-1 | t-2 | t-0'],
+  ['generation 0 beats a missing generation', 't=1 | a: t: t-0 @- | b: t: t-0 @0', ' | t-0'],
 ])('edge case: %s', expectAssignments)
 
 test.each([
@@ -71,7 +86,7 @@ test('returning members get their former partitions back without extra moves', (
 })
 
 test('withholds a partition from its owner while a member that unsubscribed holds it in a newer generation', () => {
-  // B had t-0 last, but now subscribes only to u. A's claim is older.
+  // Both members claim partition t-0, and B's generation is newer. But B now subscribes only to topic u, so A is the owner.
   const result = plan(oneLine('t=1 u=1 | A: t: t-0 @1 | B: u: t-0 @2', 'cooperative-sticky'))
   expect(text(result.assignment('A'))).toBe('')
   expect(text(result.withheld('A'))).toBe('t-0')

@@ -2,29 +2,35 @@ import { append, type Class, type Group } from './group'
 import { isOffRack, type Racks } from './racks'
 
 /**
- * The assignment problem, reduced by grouping equivalent partitions and members.
+ * The input of the sticky strategy, in which interchangeable partitions and members are grouped to make the problem smaller.
  *
- * - A *row* is a set of partitions that differ only in their previous owner: a topic or, if racks matter, the
- *   partitions of a topic with replicas in the same member racks.
- * - A *class* is a set of members with the same subscription and, if racks matter, the same rack.
- * - A *cell* is a pair of a class and a row that it subscribes to.
+ * - A *row* is a set of partitions that differ only in their previous owner. Normally a row is a whole topic. In rack-aware
+ *   planning, it is those partitions of a topic that have replicas in the same racks of members.
+ * - A *class* is a set of members with the same subscription and, in rack-aware planning, the same rack.
+ * - A *cell* is a pair of a class and a row that the class subscribes to.
  */
 export interface Grid {
-  /** The partitions of row r, ascending: partitions[start[r]] .. partitions[start[r + 1] - 1]. */
+  /** `partitions` lists all partition indexes, row by row, ascending within a row. `start` says where each row begins in it. */
   readonly partitions: Int32Array
   readonly start: Int32Array
-  /** The topic index of each row. */
+  /** For each row of partitions, the index of its topic in `Group.topics`. */
   readonly topic: Int32Array
-  /** The member indexes of each class, in ascending order. */
+  /** For each class of interchangeable members, the ascending indexes of those members in `Group.members`. */
   readonly members: readonly (readonly number[])[]
-  /** Class c has the cells first[c] .. first[c + 1] - 1, rows ascending. */
+  /**
+   * For each class of members, the index of its first cell, where a cell pairs the class with one row of partitions. A class's
+   * cells are consecutive, sorted by row, and end where the next class's begin.
+   */
   readonly first: Int32Array
-  /** The row and the class of each cell. */
+  /** A cell pairs a row of partitions with a class of members. These two arrays give each cell's row and each cell's class. */
   readonly row: Int32Array
   readonly class: Int32Array
-  /** For each cell, 1 if the row's partitions have no replica in the rack of the class's members. */
+  /**
+   * For each cell (a class of members paired with a row of partitions), 1 if the members' rack has no replica of the
+   * partitions.
+   */
   readonly offRack: Uint8Array
-  /** The cells of each row, one for each class that subscribes to it. */
+  /** For each row of partitions, the indexes of its cells: one cell for each class of members that subscribes to the row. */
   readonly cellsOf: readonly (readonly number[])[]
 }
 
@@ -69,7 +75,7 @@ function splitByRack({ topics, members }: Class, { rackOf }: Racks): Class[] {
 }
 
 interface Rows extends Pick<Grid, 'partitions' | 'start' | 'topic'> {
-  /** Topic t has the rows ofTopic[t] .. ofTopic[t + 1] - 1. */
+  /** The index of each topic's first row (see `Grid`). A topic's rows are consecutive, and end where the next topic's begin. */
   readonly ofTopic: Int32Array
 }
 

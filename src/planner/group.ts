@@ -1,23 +1,26 @@
 import type { PlanMember, PlanRequest } from './types'
 
-/** Members with the same subscription. Both lists are ascending. */
+/** A set of members that subscribe to the same topics. Both lists hold ascending indexes into the lists of `Group`. */
 export interface Class {
   readonly topics: readonly number[]
   readonly members: readonly number[]
 }
 
 /**
- * The group with names replaced by indexes. Members and topics are numbered in name order (UTF-16 code units, as in
- * Kafka), so comparing indexes equals comparing names.
+ * The consumer group in the form that the planner works on, which refers to members, topics and partitions by index. `members`
+ * and `topics` are sorted by name (UTF-16 code units, as in Kafka), so a lower index means an earlier name.
  */
 export interface Group {
   readonly members: readonly PlanMember[]
-  /** Topics with at least one partition and one subscriber. */
+  /** The names of the topics that have at least one partition and one subscriber. */
   readonly topics: readonly string[]
-  /** Partition p of topic t has the number start[t] + p; the last entry is the number of partitions in all. */
+  /**
+   * The partitions of all topics are numbered consecutively, and this array holds each topic's first index, followed by the
+   * total. Two topics with 3 and 2 partitions give [0, 3, 5], so partition 1 of the second topic has the index 4.
+   */
   readonly start: Int32Array
   readonly classes: readonly Class[]
-  /** Subscribed topics without partitions. */
+  /** Topics that a member subscribes to, but that are missing from the request or have no partitions. */
   readonly missingTopics: readonly string[]
 }
 
@@ -28,7 +31,7 @@ export function readGroup(request: Pick<PlanRequest, 'topics' | 'members'>): Gro
     .sort()
   const { classes, missing } = classify(members, names)
 
-  // Drop topics without subscribers and renumber the rest.
+  // Drop the topics that no member subscribes to, and renumber the others so that topic indexes have no gaps.
   const isSubscribed = new Uint8Array(names.length)
   for (const each of classes)
     each.topics.forEach(t => {
@@ -60,7 +63,8 @@ function classify(members: readonly PlanMember[], names: readonly string[]) {
   let last: readonly string[] | undefined
   let own: (typeof classes)[number] | undefined
   members.forEach((member, m) => {
-    // Fast path: most members have the same subscription as the previous one.
+    // Most members subscribe to the same topics as the previous member. Then `own` is already their `Class`, and needs no
+    // lookup.
     if (!own || !last || !areEqual(last, member.topics)) {
       const topics = numbersOf(member.topics, find, missing)
       const key = topics.join()
@@ -84,7 +88,10 @@ export function topicsByPartition({ topics, start }: Pick<Group, 'topics' | 'sta
   return topicOf
 }
 
-/** Returns a lookup from name to index, or -1. It tries the next index first, as names mostly arrive in order. */
+/**
+ * Returns a function that finds a name's index in `names`, or -1. Callers mostly look names up in sorted order, so the
+ * function first tries the index after its previous result, which saves a map lookup.
+ */
 export function finderOf(names: readonly string[]): (name: string) => number {
   const numbers = new Map(names.map((name, n) => [name, n]))
   let next = 0
@@ -95,25 +102,28 @@ export function finderOf(names: readonly string[]): (name: string) => number {
   }
 }
 
-/** Adds an item to the list under `key`. */
+/** Appends `item` to the list that the map holds under `key`, and creates that list if there is none. */
 export function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
   const list = lists.get(key)
   if (list) list.push(item)
   else lists.set(key, [item])
 }
 
-/** A topic's partition count, or 0 if the request lacks the topic. Safe for names like `__proto__`. */
+/**
+ * Returns a topic's partition count, or 0 if the request lacks the topic. Only own properties are read, so that a topic named
+ * `__proto__` or `constructor` is not confused with what every object inherits.
+ */
 export function partitionsOf(topics: PlanRequest['topics'], name: string): number {
   const spec = Object.hasOwn(topics, name) ? topics[name] : 0
   const count = Array.isArray(spec) ? spec.length : spec
   return Number.isInteger(count) && (count as number) > 0 ? (count as number) : 0
 }
 
-/** The generation of a member's claims. A missing one is -1, which is older than any other (KIP-792). */
+/** Returns the generation of a member's claims. A missing or invalid one becomes -1, so it loses to any other (KIP-792). */
 export const generationOf = ({ generation }: PlanMember): number =>
   Number.isInteger(generation) && generation! >= 0 ? generation! : -1
 
-/** Converts topic names to unique, ascending indexes. Adds unknown names to `missing`. */
+/** Converts topic names to unique, ascending topic indexes. A name that `find` does not know is added to `missing` instead. */
 function numbersOf(names: readonly string[], find: (name: string) => number, missing: Set<string>): number[] {
   const numbers: number[] = []
   let isAscending = true
@@ -138,13 +148,19 @@ function areEqual(a: readonly string[], b: readonly string[]): boolean {
   return true
 }
 
-/** The members in the order in which range and roundrobin serve them, and for each topic its subscribers in that order. */
+/**
+ * Member indexes in the order in which `range` and `roundrobin` hand out partitions. `order` lists all members, and `ofTopic`
+ * lists the subscribers of each topic.
+ */
 interface Subscribers {
   readonly order: readonly number[]
   readonly ofTopic: readonly (readonly number[])[]
 }
 
-/** Orders static members first, by instance id, so that they get the same partitions after a restart (KIP-345). */
+/**
+ * Orders the members for `range` and `roundrobin`: static members by instance id, then the others by member id. A restart
+ * changes a static member's member id but not its position, so it gets the same partitions again (KIP-345).
+ */
 export function subscribersOf({ members, topics, classes }: Group): Subscribers {
   const instanceOf = (m: number) => members[m]!.instanceId || null
   const order = [...members.keys()].sort((a, b) => {

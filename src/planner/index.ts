@@ -12,19 +12,22 @@ import type { Plan, PlanRequest } from './types'
 import { runAtOnce, runInSlices, type Work } from './work'
 
 /**
- * Assigns the partitions of `request.topics` to `request.members`, synchronously. Invalid claims never throw: they are
- * listed in `report.rejectedClaims`.
+ * Assigns the partitions of `request.topics` to `request.members`, synchronously. An invalid claim does not cause an
+ * exception: it is ignored, and listed in the plan's `report.rejectedClaims`.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST if the strategy is unknown.
  */
 export const plan = (request: PlanRequest): Plan => runAtOnce(planning(request))
 
-/** Overrides a strategy: returns the member (or `nobody`) for each partition, or undefined to let the strategy plan. */
+/**
+ * A function that may plan in place of the sticky strategy, as `planDuringDelay` in group/delay.ts does. It returns the member
+ * index (or `nobody`) for each partition, or undefined if the sticky strategy should plan as usual.
+ */
 type PlanOverride = (group: Group, claims: Claims) => Int32Array | undefined
 
 /**
- * Like `plan`, but awaits `pause` every few milliseconds so that the event loop is not blocked. Sticky strategies try
- * `override` first.
+ * Computes the same plan as `plan`, but awaits `pause` every few milliseconds, so that a large group does not block the event
+ * loop. Under a sticky strategy, `override` is called first, and an assignment that it returns is used instead.
  */
 export const planInSlices = (
   request: PlanRequest,
@@ -59,10 +62,12 @@ function planning(request: PlanRequest, override?: PlanOverride): Work<NumberedP
 }
 
 /**
- * Reads the request, runs a strategy's `assign`, and builds the plan with its report.
+ * Validates the request's claims, lets the strategy function `assign` distribute the partitions, and builds the plan with its
+ * report.
  *
- * @param assign returns the member index, or `nobody`, for each partition index
- * @param isOptimal whether `assign` is known to be optimal
+ * @param assign returns the member index, or `nobody`, for each partition index (`Group` defines both indexes)
+ * @param isOptimal true if `assign` guarantees the fewest moves and the most even spread of topics. The report then gives the
+ * plan's own moves as `minimumMoves`, instead of estimating that number.
  */
 export function* planBy(
   request: Omit<PlanRequest, 'strategy'> & { readonly strategy: string },

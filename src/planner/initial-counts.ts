@@ -6,41 +6,50 @@ import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
 /**
- * Weights that rank racks above moves, and moves above topic spread. For the spread, a member's x-th partition of a
- * topic costs 2x - 1, so x partitions cost x².
+ * The weights in the cost that the sticky strategy minimises. They make rack mismatches count more than moves, and moves more
+ * than an uneven spread of topics. The spread is the base cost: a member's first partition of a topic costs 1, its second 3,
+ * its third 5, and so on. So splitting four partitions 2 + 2 costs 8, and splitting them 3 + 1 costs 10.
  */
 export interface Costs {
-  /** The reward for keeping an owned partition. Larger than any difference in spread. */
+  /**
+   * The amount by which a partition is cheaper for its owner. It exceeds anything that a more even spread of topics can save.
+   */
   readonly keep: number
-  /** The penalty for a partition without a replica in the member's rack. Larger than any gain from fewer moves. */
+  /** The extra cost of a partition without a replica in the member's rack. It exceeds anything that fewer moves can save. */
   readonly offRack: number
 }
 
 export interface InitialCounts {
-  /** By row (see `Grid`): the number of partitions left to assign. Negative if members took more than the row has. */
+  /** For each row (a topic or part of one, see `Grid`), the partitions left to assign. Negative if members took too many. */
   readonly surplus: Int32Array
   /**
-   * For each member, 1 if it gets h partitions, and 0 if it gets h - 1. Here h is the level of the member: the most
-   * partitions that it can get in a balanced plan (see `findLevels` in levels.ts).
+   * A balanced plan allows each member two partition counts: its level (see `findLevels` in levels.ts), or one fewer. This
+   * array has a 1 for each member that gets the higher count.
    */
   readonly extra: Uint8Array
   /**
-   * For each row, a subscriber's partition count if the topic is split evenly. `correctCounts` derives the row's initial
-   * price in `MinCostFlow` from this count.
+   * For each row (a topic or part of one, see `Grid`), how many partitions a subscriber gets if the topic is split evenly.
+   * `correctCounts` derives the starting prices of its min-cost flow solver from these counts.
    */
   readonly evenShare: Int32Array
 }
 
 /**
- * Computes the starting point for `correctCounts`: each member takes its cheapest partitions as if supply were unlimited. A
- * member of level h first takes h - 1 partitions. The partitions that then remain in the rows of that level go, one each,
- * to the level's members for which one more partition costs least.
+ * Makes a first choice of how many partitions of each topic each member gets. Each member takes the partitions that are
+ * cheapest for it (see `Costs`) as if no topic could run out. If members take more than a topic has, `correctCounts` repairs
+ * that afterwards.
+ *
+ * A member's total follows from its level (see `findLevels`). Members of level 5 first get 4 partitions each. The remaining
+ * partitions of that level go, one each, to the members for which a fifth partition costs least.
  */
 export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs: Costs): Work<InitialCounts> {
   const { cellsOf, start } = grid
   const { firstShare, classOf } = shares
   const surplus = Int32Array.from(cellsOf, (_, r) => start[r + 1]! - start[r]!)
-  /** By level h: how many members get h partitions instead of h - 1. */
+  /**
+   * In a balanced plan, a member of level 5 gets 5 or 4 partitions (see `findLevels`). This maps each level to the number of
+   * its members that can still get the higher count.
+   */
   const extras = new Map<number, number>()
   for (let r = 0; r < surplus.length; r++) add(extras, levels.ofRow[r]!, surplus[r]!)
   const evenShare = findEvenShares(grid, levels)
@@ -80,7 +89,10 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
 
 const add = (sums: Map<number, number>, key: number, count: number) => sums.set(key, (sums.get(key) ?? 0) + count)
 
-/** By row: how many partitions of the row's topic each subscriber of that level would get in an even split. */
+/**
+ * For each row (a topic or part of one, see `Grid`), divides the topic's partition count by the number of members that can get
+ * partitions of the row in a balanced plan. Those are its subscribers with the same level (see `findLevels`).
+ */
 function findEvenShares({ cellsOf, class: classOf, members, topic, start }: Grid, levels: Levels): Int32Array {
   const sizes = new Int32Array(cellsOf.length)
   for (let r = 0; r < sizes.length; r++) sizes[topic[r]!]! += start[r + 1]! - start[r]!

@@ -3,34 +3,35 @@ import type { Grid } from './grid'
 import type { Shares } from './shares'
 
 /**
- * Chooses the cheapest partition counts for one member, as if every topic had unlimited partitions.
+ * Chooses, for one member at a time, how many partitions of each topic the member gets, as if no topic could run out.
  *
- * The *height* of a topic is the member's count minus the topic's even share. Owned partitions are cheapest, and
- * otherwise cost grows with height. So a member above its target gives up partitions of its highest topics, and a member
- * below its target takes partitions of its lowest topics.
+ * The *height* of a topic is the member's partition count of it, minus the count that an even split would give. The *target*
+ * is the total that the member must reach. A member keeps as many owned partitions as its target allows. Above its target, it
+ * gives up partitions of its highest topics. Below its target, it takes partitions of its lowest topics.
  */
 export class MemberCounts {
   /**
-   * The current member, set by `selectMember`. Its candidates are `from` .. `to` - 1, and its share of a cell has the
-   * index `at + cell`. `owned` and `target` are its partition counts before and after.
+   * These five fields describe the member that `selectMember` chose last. `from` (inclusive) and `to` (exclusive) bound the
+   * topics that the member can take from, as indexes in `Candidates`. `shareOffset` is the member's result of `shareOffsetOf`.
+   * `owned` is how many partitions of those topics the member owned, and `target` is how many it must get.
    */
   private from = 0
   private to = 0
   private shareOffset = 0
   private owned = 0
   private target = 0
-  /** By candidate: how many partitions the current member owned (`own`) and gets (`counts`). */
+  /** For each topic in `Candidates`, how many partitions the selected member owned (`own`) and will get (`counts`). */
   private readonly own: Int32Array
   private readonly counts: Int32Array
   private readonly sortKeys: Float64Array
-  /** By topic: partitions set aside for members that have not chosen yet. */
+  /** For each topic, the number of partitions that `reserve` has set aside for members that `choose` has not handled yet. */
   private readonly reserved: Int32Array
 
   constructor(
     private readonly grid: Grid,
     private readonly shares: Shares,
     private readonly candidates: Candidates,
-    /** By row: the number of partitions left to assign. Negative if members took more than the row has. */
+    /** For each row (a topic or part of one, see `Grid`), the partitions left to assign. Negative if members took too many. */
     private readonly surplus: Int32Array,
   ) {
     this.own = new Int32Array(candidates.evenShare.length)
@@ -39,7 +40,10 @@ export class MemberCounts {
     this.reserved = new Int32Array(surplus.length)
   }
 
-  /** Assigns member m all candidate partitions that it owned, and returns their number. */
+  /**
+   * Lets member `m` keep, for now, all partitions that it owned of the topics that it may take from (see `Candidates`).
+   * Returns the number of those partitions.
+   */
   keepAll(m: number): number {
     const { surplus } = this
     const { row } = this.grid
@@ -59,19 +63,23 @@ export class MemberCounts {
     return owned
   }
 
+  /** Returns the number to add to a cell index of `Grid` to get the matching index of member `m` in the arrays of `Shares`. */
   private shareOffsetOf(m: number): number {
     return this.shares.firstShare[m]! - this.grid.first[this.shares.classOf[m]!]!
   }
 
-  /** The height that a topic would reach if member m took one more partition than `target`, choosing the cheapest. */
+  /**
+   * Measures how much one more partition than `target` would hurt the spread of topics for member `m`. Returns the height of
+   * the topic that would supply that partition: the member's count of the topic, minus its count in an even split.
+   */
   nextHeight(m: number, target: number): number {
     this.selectMember(m, target)
     return this.findHeight() + 1
   }
 
   /**
-   * If member m is below its target, reserves what m lacks of each topic's even share, so that members that call `choose`
-   * before m avoid taking those partitions.
+   * Sets partitions aside for member `m` if it has fewer than `target`: of each topic, as many as it lacks compared with an
+   * even split. When `choose` handles other members first, it then prefers topics with unreserved partitions.
    */
   reserve(m: number, target: number): void {
     this.selectMember(m, target)
@@ -86,14 +94,15 @@ export class MemberCounts {
       if (evenShare[i]! > own[i]!) reserved[topic[i]!]! += sign * (evenShare[i]! - own[i]!)
   }
 
-  /** After `keepAll`: removes or adds partitions until member m has exactly `target`. */
+  /** Removes or adds partitions until member `m` has exactly `target` of them. Call `keepAll` for the member first. */
   choose(m: number, target: number): void {
     this.selectMember(m, target)
     this.changeReserved(-1)
     const height = this.findHeight()
     const missing = target - this.sumAt(height)
     for (let i = this.from; i < this.to; i++) this.counts[i] = this.countAt(height, i)
-    // Several topics cost the same. Prefer those with the most partitions left, to leave less work for `correctCounts`.
+    // The member still lacks `missing` partitions, and several topics are equally cheap. Prefer the topics with the most
+    // partitions left, because if members take more than a topic has, `correctCounts` must repair that.
     if (missing > 0) this.addFromLargestSurplus(height + 1, missing)
     for (let i = this.from; i < this.to; i++) this.give(i, this.counts[i]! - this.own[i]!)
   }
@@ -115,8 +124,9 @@ export class MemberCounts {
   }
 
   /**
-   * How many partitions of candidate i the current member gets if its topics are brought to `height`. A member above its
-   * target only gives up partitions, and any other member only takes more.
+   * Returns the selected member's partition count of topic `i` (an index in `Candidates`) if the member aims at `height`
+   * partitions more than an even split of each topic. A member that owned more than its target never gets more of a topic than
+   * it owned, and any other member never gets fewer.
    */
   private countAt(height: number, i: number): number {
     const mark = this.candidates.evenShare[i]! + height
@@ -129,18 +139,22 @@ export class MemberCounts {
     return sum
   }
 
-  /** The greatest height at which the member has no more than its target. */
+  /**
+   * Finds how far above an even split of every topic the selected member can go without exceeding its target: returns the
+   * greatest `height` for which `sumAt(height)` is at most `target`.
+   */
   private findHeight(): number {
     const { own, owned, target } = this
     const { evenShare } = this.candidates
     const isAboveTarget = owned > target
-    // Search down from the member's highest topic, or up from its lowest.
+    // The search starts at the topic that changes first. For a member with too many partitions, that is the topic furthest
+    // above its even split. For any other member, it is the topic furthest below.
     let from = isAboveTarget ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY
     for (let i = this.from; i < this.to; i++) {
       const height = own[i]! - evenShare[i]!
       if (isAboveTarget ? height > from && own[i]! > 0 : height < from) from = height
     }
-    // Fast path: most members are at their target or one above it.
+    // Most members owned exactly their target or one partition more. The search below is not needed for them.
     if (owned === target) return from
     if (owned === target + 1) return from - 1
     const sign = isAboveTarget ? -1 : 1
@@ -160,8 +174,8 @@ export class MemberCounts {
   }
 
   /**
-   * Adds one partition to each of `missing` topics that would grow at height `next`. Topics with the most partitions left
-   * come first; ties go by name.
+   * Gives the selected member one more partition of `missing` different topics. A topic is eligible if `countAt` gives it more
+   * partitions at the height `next`. Topics with the most unreserved partitions left come first, and ties go by topic name.
    */
   private addFromLargestSurplus(next: number, missing: number): void {
     const { own, counts, sortKeys, surplus, reserved, from, to } = this
@@ -179,8 +193,9 @@ export class MemberCounts {
   }
 
   /**
-   * Changes the member's count of candidate i by `more`. Takes from the row with the most partitions left, and returns
-   * to the row with the fewest.
+   * Changes the selected member's partition count of topic `i` (an index in `Candidates`) by `more`, which may be negative. If
+   * racks split the topic into several rows (see `Grid`), each partition is taken from the row with the most partitions left,
+   * or returned to the row with the fewest.
    */
   private give(i: number, more: number): void {
     const { surplus, shareOffset } = this

@@ -5,7 +5,7 @@ import { reasonsFor } from './reasons'
 import type { Plan, PlanReport, TopicPartitions } from './types'
 import { forEach, runAtOnce, type Work } from './work'
 
-/** A plan stored as one member index per partition. Lists with topic names are built on demand. */
+/** A plan that is stored as one member index per partition. A member's list with topic names is built only when requested. */
 export class NumberedPlan implements Plan {
   readonly memberIds: readonly string[]
   private numbers: ReadonlyMap<string, number> | undefined
@@ -23,7 +23,10 @@ export class NumberedPlan implements Plan {
     this.memberIds = group.members.map(({ memberId }) => memberId)
   }
 
-  /** Builds the per-member lists in slices, so that the first call of `assignment` does not block. */
+  /**
+   * Groups the partitions by member in advance, yielding regularly. Otherwise the first call of `assignment` would do this in
+   * one go, and block the event loop in a large group.
+   */
   *listAssignments(): Work<void> {
     this.planned = yield* listByMember(this.group, this.plan)
   }
@@ -48,7 +51,9 @@ export class NumberedPlan implements Plan {
     return reasonsFor(this.group, this.claims, this.racks, this.plan)
   }
 
-  /** The member's partitions that pass `test`, grouped by topic name. */
+  /**
+   * Takes the member's partition indexes from `listOf`, and returns those that pass `test` as topic names with partition ids.
+   */
   private named(
     memberId: string,
     listOf: (m: number) => Int32Array,
@@ -70,7 +75,8 @@ export class NumberedPlan implements Plan {
       }
       while (start[t + 1]! <= p) t++
       end = start[t + 1]!
-      // An array literal saves memory: a large plan has a million one-element lists, and `push` would over-allocate.
+      // The list starts as a literal with its first id, because `push` on an empty array would reserve room for more ids. A
+      // large plan has a million lists with only one id, so this saves much memory.
       ids = [p - start[t]!]
       result.push({ topic: topics[t]!, partitions: ids })
     }
@@ -78,7 +84,7 @@ export class NumberedPlan implements Plan {
   }
 }
 
-/** The partitions of each member, ascending. */
+/** Inverts `owner`, which gives each partition's member. Returns a function that gives a member's partitions, ascending. */
 function* listByMember({ members, topics, start }: Group, owner: Int32Array): Work<(m: number) => Int32Array> {
   const end = new Int32Array(members.length + 1)
   yield* forEach(topics, (_, t) => {

@@ -1,4 +1,7 @@
-/** Checks the planner against an independent oracle. `npm run test:oracle` runs this file with 100,000 groups. */
+/**
+ * Checks that plans are optimal, using the independent checker in testing/oracle.ts. `npm run test:oracle` runs this file with
+ * 100,000 random groups instead of 5,000.
+ */
 import { expect, test } from '@jest/globals'
 import { expectBestPlan } from './testing/expect-best-plan'
 import { compareScores, findFlaws, type Solution, scoreOf } from './testing/oracle'

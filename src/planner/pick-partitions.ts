@@ -5,9 +5,12 @@ import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
 /**
- * Turns counts into an assignment and returns the member for each partition. Members keep owned partitions up to their
- * count, lowest ids first. The rest of each row goes in ascending order to the member with the fewest partitions that
- * still needs some; ties go to the smaller id. Modifies `shares.get`.
+ * Decides which partitions each member gets, given how many it gets of each row (a topic or part of one, see `Grid`). Returns
+ * the member index for each partition, and modifies `shares.planned`.
+ *
+ * Members first keep the partitions that they owned, lowest ids first, up to their planned count. The other partitions of a
+ * row are handed out in ascending order. Each goes to the member with the fewest partitions among those that still need one of
+ * this row; a tie goes to the smaller member id.
  */
 export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): Work<Int32Array> {
   const { partitions, start, cellsOf } = grid
@@ -33,8 +36,9 @@ export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): 
 }
 
 /**
- * The order in which members take the free partitions of row r. Each turn is encoded as `load * memberCount + member`,
- * so a numeric sort orders by load, then by member.
+ * Returns the order in which members take the unassigned partitions of row `r` (a topic or part of one, see `Grid`), with one
+ * entry per partition. An entry is the number `load * memberCount + memberIndex`, where `load` is how many partitions the
+ * member has by then. A numeric sort therefore puts the least loaded member first, and breaks ties by member index.
  */
 function turnsOf(
   { cellsOf, class: classOf, first, members }: Grid,
@@ -65,10 +69,10 @@ function turnsOf(
 }
 
 /**
- * Swaps partitions within a row so that returning members get their former partitions back. A swap changes neither the
- * balance nor the number of moves. Modifies `plan`.
+ * Gives members that rejoin after an absence their former partitions back where possible, by swapping partitions of the same
+ * row (a topic or part of one, see `Grid`) in `plan`. A swap changes neither the balance nor the number of moves.
  *
- * @param former by partition: the member that had it before its current owner
+ * @param former maps a partition to the rejoining member that had it before its current owner
  */
 export function restoreFormerOwners(
   { partitions, start }: Grid,
@@ -80,7 +84,10 @@ export function restoreFormerOwners(
   for (let r = 0; r + 1 < start.length; r++) {
     const row = partitions.subarray(start[r], start[r + 1])
     if (!row.some(p => former.has(p))) continue
-    /** `swappable.get(m).get(o)`: partitions that move from owner `o` to member `m`. `m` never had them, so it can swap them away. */
+    /**
+     * The partitions that each member can give away in a swap: those that are planned for it but that it never had. The outer
+     * key is the index of that member, and the inner key is the index of the partition's current owner.
+     */
     const swappable = new Map<number, Map<number, number[]>>()
     const addIfSwappable = (p: number) => {
       const m = plan[p]!
@@ -95,7 +102,8 @@ export function restoreFormerOwners(
       const plannedFor = plan[p]!
       const lists = m === undefined || m === plannedFor ? undefined : swappable.get(m)
       if (!lists) continue
-      // If the plan leaves p with its owner, the swap must give that owner another partition that it owned.
+      // If the plan leaves partition `p` with its owner, taking it away adds a move. To cancel that move, the owner must get
+      // back in exchange another partition that it owned. If `p` moves anyway, a partition of any owner will do.
       const givers = plannedFor === owner[p] ? [plannedFor] : lists.keys()
       const other = takeFrom(lists, givers, each => plan[each] === m)
       if (other === undefined) continue
@@ -106,7 +114,10 @@ export function restoreFormerOwners(
   }
 }
 
-/** Pops partitions from the lists under `keys` until one passes `isValid`. Earlier swaps can leave stale entries. */
+/**
+ * Pops partitions from the lists stored under `keys`, and returns the first that passes `isValid`. The check is needed because
+ * a partition stays in its list when an earlier swap has given it to another member.
+ */
 function takeFrom(
   lists: Map<number, number[]>,
   keys: Iterable<number>,

@@ -35,7 +35,7 @@ function shuffle(request: PlanRequest): PlanRequest {
 test('the order of members, topics and claims changes nothing', () => {
   const outcome = (request: PlanRequest) => {
     const result = plan(request)
-    // Examples of rejected claims that are not numbers keep their input order.
+    // The `examples` of rejected claims are not compared, because ids that are not numbers appear there in input order.
     const rejectedClaims = result.report.rejectedClaims.map(({ examples, ...rest }) => rest)
     return [assignments(result), result.reasons(), { ...result.report, rejectedClaims }]
   }
@@ -44,7 +44,7 @@ test('the order of members, topics and claims changes nothing', () => {
   })
 })
 
-test('lists ascend, and kept, moved and revoked add up', () => {
+test('partition lists are sorted, and the counts in the report match them', () => {
   forAllRequests(runs, request => {
     for (const result of [plan(request), plan(cooperative(request))]) {
       const { report } = result
@@ -84,7 +84,10 @@ test('a cooperative group is stable after two rounds and never assigns a partiti
   })
 })
 
-/** The tie-breaking rules for one topic, written naively: set targets, revoke the excess, assign the rest. */
+/**
+ * A naive sticky planner for a single topic, against which the real planner's tie-breaking is checked. It sets each member's
+ * target count, takes away what a member owns beyond it, and gives each free partition to the least loaded member with room.
+ */
 function referencePlan({ members, partitions }: OracleGroup): Member[] {
   const states = members
     .filter(({ topics }) => topics.size > 0)

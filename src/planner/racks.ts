@@ -5,21 +5,24 @@ import type { Work } from './work'
 
 /** The racks of members and replicas, for rack-aware assignment (KIP-881). */
 export interface Racks {
-  /** The rack of each member. An empty string means no rack, which matches every partition. */
+  /** The rack of each member. An empty string means that the member has no rack, so any partition suits it equally. */
   readonly rackOf: readonly string[]
-  /** For each partition, the index of its set in `localRacks`. */
+  /** For each partition, an index into `localRacks`. The set at that index names the racks in which the partition is local. */
   readonly localRacksOf: Int32Array
-  /** Sets of member racks that hold a replica. A replica with an unknown rack matches all racks. */
+  /**
+   * The distinct sets of racks in which partitions have replicas, limited to racks that have members. A partition with a
+   * replica in an unknown rack counts as present in all racks.
+   */
   readonly localRacks: readonly ReadonlySet<string>[]
 }
 
-/** Tells whether no replica of a partition is in the rack of a member. */
+/** Whether member `m` has a rack and partition `p` has no replica in it, so that the member would fetch across racks. */
 export const isOffRack = ({ rackOf, localRacksOf, localRacks }: Racks, m: number, p: number): boolean =>
   rackOf[m] !== '' && !localRacks[localRacksOf[p]!]!.has(rackOf[m]!)
 
 /**
- * Reads the racks, or returns undefined if they do not matter. As in Kafka, they matter if some member's rack holds a
- * replica and not all partitions have their replicas in the same racks.
+ * Reads the racks of members and replicas. Returns undefined if racks cannot affect the plan. As in Kafka, racks affect it
+ * only if some member's rack holds a replica, and not all partitions have their replicas in the same racks.
  */
 export function* readRacks(group: Group, specs: PlanRequest['topics']): Work<Racks | undefined> {
   if (group.topics.every(name => typeof specs[name] === 'number')) return undefined
@@ -38,11 +41,11 @@ export function* readRacks(group: Group, specs: PlanRequest['topics']): Work<Rac
       listOf[p] = indexIn(distinctLists, typeof spec === 'number' ? '' : spec[p - first]!.join('\n'))
     yield
   }
-  // In these lists of replica racks, an empty name stands for an unknown rack.
+  // Each key is split back into a list of replica racks. An unknown rack (null) was joined as an empty string, and stays one.
   const lists = [...distinctLists.keys()].map(key => [...new Set(key.split('\n'))])
   if (!doRacksMatter(racks, lists)) return undefined
 
-  // Merge replica lists that match the same member racks.
+  // Only racks that have members are relevant. So lists of replica racks that differ only in other racks share one set.
   const distinctSets = new Map<string, number>()
   const setOfList = lists.map(list => {
     const local = list.includes('') ? racks : racks.filter(rack => list.includes(rack))
@@ -52,7 +55,9 @@ export function* readRacks(group: Group, specs: PlanRequest['topics']): Work<Rac
   return { rackOf, localRacksOf: listOf.map(list => setOfList[list]!), localRacks }
 }
 
-/** Returns the index of a key. A new key gets the next free index. */
+/**
+ * Numbers distinct keys in order of first appearance: returns the number of `key`, and adds the key to `indexes` if it is new.
+ */
 function indexIn(indexes: Map<string, number>, key: string): number {
   let index = indexes.get(key)
   if (index === undefined) indexes.set(key, (index = indexes.size))

@@ -4,11 +4,12 @@ import type { PlanRequest, TopicSpec } from './types'
 import type { Work } from './work'
 
 /**
- * Kafka's RangeAssignor: topic by topic, each subscriber gets a consecutive range of partitions. If the topic does not
- * divide evenly, the first subscribers get one partition more.
- * Where racks matter (KIP-881), partitions first go to members of their racks, as far as the ranges' sizes allow;
- * topics with the same subscribers and partition count are divided alike, so that applications can join their records by
- * partition (KAFKA-14891).
+ * Implements Kafka's RangeAssignor: of each topic, each subscriber gets a consecutive range of partitions. If the topic does
+ * not divide evenly, the first subscribers get one partition more.
+ *
+ * In rack-aware assignment (KIP-881), members first get partitions that have a replica in their rack, up to the same counts.
+ * Topics with the same subscribers and partition count then get identical assignments in that step, so that applications can
+ * join their records by partition (KAFKA-14891).
  */
 export function* range(group: Group, specs: PlanRequest['topics']): Work<Int32Array> {
   const plan = new Int32Array(group.start.at(-1)!).fill(nobody)
@@ -34,17 +35,17 @@ export function* range(group: Group, specs: PlanRequest['topics']): Work<Int32Ar
   return plan
 }
 
-/** One topic as it is divided among its subscribers. */
+/** Tracks the assignment of one topic's partitions to its subscribers while `range` runs. */
 class TopicRanges {
   readonly racksMatter: boolean
-  /** The minimum count per subscriber (`share`), and how many subscribers may still get one more (`extra`). */
+  /** Each subscriber gets at least `share` partitions. `extra` is the number of subscribers that may still get one more. */
   private readonly share: number
   private extra: number
-  /** By subscriber: the number of partitions assigned so far. */
+  /** For each entry of `subscribers`, the number of this topic's partitions that it has got so far. */
   private readonly counts: Int32Array
 
   constructor(
-    /** By partition of this topic: the member that gets it. */
+    /** For each partition id of this topic, the index of the member that gets it, or `nobody` while it is unassigned. */
     readonly plan: Int32Array,
     readonly subscribers: readonly number[],
     readonly rackOf: readonly string[],
@@ -57,7 +58,7 @@ class TopicRanges {
     this.counts = new Int32Array(subscribers.length)
   }
 
-  /** How many more partitions the i-th subscriber may get. */
+  /** Returns how many more partitions of this topic the member `subscribers[i]` may get. */
   room(i: number): number {
     return this.share + (this.extra > 0 ? 1 : 0) - this.counts[i]!
   }
@@ -67,14 +68,15 @@ class TopicRanges {
     if (++this.counts[i]! > this.share) this.extra--
   }
 
-  /** Gives each subscriber the first free partitions that have a replica in its rack. */
+  /** Gives each subscriber, up to its quota, the lowest unassigned partitions that have a replica in the subscriber's rack. */
   giveInRack(): void {
     const partitionsIn = (rack: string) =>
       [...this.plan.keys()].filter(p => rack === '' || this.racks[p]!.includes(rack))
     const byRack = new Map<string, Iterator<number>>()
     this.subscribers.forEach((m, i) => {
       const rack = this.rackOf[m]!
-      // Members of a rack can share one iterator, because every partition that the iterator has passed is assigned.
+      // Members of the same rack share one iterator over that rack's partitions. Every partition that the iterator has passed
+      // is already assigned, so the next member need not start from the beginning.
       if (!byRack.has(rack)) byRack.set(rack, partitionsIn(rack).values())
       this.take(i, byRack.get(rack)!)
     })
@@ -85,7 +87,9 @@ class TopicRanges {
     for (let i = 0; i < this.subscribers.length; i++) this.take(i, all)
   }
 
-  /** Gives the i-th subscriber free partitions in order, as many as it may still get. */
+  /**
+   * Gives the member `subscribers[i]` unassigned partitions from `candidates`, until its quota is full or the iterator ends.
+   */
   private take(i: number, candidates: Iterator<number>): void {
     while (this.room(i) > 0) {
       let next = candidates.next()
@@ -96,7 +100,10 @@ class TopicRanges {
   }
 }
 
-/** Groups topics by subscribers and partition count. Skips topics whose subscribers have no racks. */
+/**
+ * Groups the co-partitioned topics: those with the same subscribers and the same partition count. Topics of which no
+ * subscriber has a rack are left out, because only rack-aware assignment needs these groups.
+ */
 function coPartitioned(topics: readonly TopicRanges[]): Iterable<TopicRanges[]> {
   const groups = new Map<string, TopicRanges[]>()
   for (const topic of topics) {
@@ -106,9 +113,13 @@ function coPartitioned(topics: readonly TopicRanges[]): Iterable<TopicRanges[]> 
   return groups.values()
 }
 
-/** For each id p, gives partition p of every topic to one member, whose rack has a replica of all those partitions. */
+/**
+ * Assigns co-partitioned topics together: partition 0 of all `topics` goes to one member, partition 1 to one member, and so
+ * on. That member's rack must hold a replica of each of these partitions, unless the member has no rack. If no such member has
+ * room, the partitions are left for `giveRest`.
+ */
 function* giveAligned(topics: readonly TopicRanges[]): Work<void> {
-  // All these topics are assigned identically, so checking the first one for room is enough.
+  // A member gets the same partition ids of every topic in `topics`, so the first topic shows how much room it has in all.
   const first = topics[0]!
   for (let p = 0; p < first.plan.length; p++) {
     const racks = (first.racks[p] ?? []).filter(rack => topics.every(topic => topic.racks[p]?.includes(rack)))
@@ -119,11 +130,16 @@ function* giveAligned(topics: readonly TopicRanges[]): Work<void> {
   }
 }
 
-/** By partition: the distinct racks of its replicas. Empty if the request gives only a partition count. */
+/**
+ * Returns, for each partition of a topic, the distinct racks of its replicas. The result is empty if `spec` is only a count.
+ */
 export const racksByPartition = (spec: TopicSpec): string[][] =>
   typeof spec === 'number' ? [] : spec.map(racks => [...new Set(racks.flatMap(rack => rack || []))])
 
-/** Whether some member is in a rack that holds a replica, and not every partition has replicas in the same racks. */
+/**
+ * Kafka's rule for when to assign by rack (KIP-881): some member must be in a rack that holds a replica, and the partitions
+ * must not all have replicas in the same racks. `racks` lists the distinct replica racks of each partition.
+ */
 export function doRacksMatter(memberRacks: readonly string[], racks: readonly (readonly string[])[]): boolean {
   const all = new Set(racks.flat())
   return memberRacks.some(rack => all.has(rack)) && racks.some(each => each.length < all.size)

@@ -1,4 +1,4 @@
-/** The explanations of moved partitions. */
+/** Tests `Plan.reasons()`, which explains in one line why each partition moves. */
 import { expect, test } from '@jest/globals'
 import { plan } from './index'
 import { group, oneLine } from './testing/notation'
@@ -19,14 +19,15 @@ test.each(['sticky', 'cooperative-sticky'] as const)('%s: a chain names the memb
   expect(reasons(request)).toEqual([`t-2: a → b, ${chain}`, `u-0: b → c, ${chain}`])
 })
 
-test('a chain that begins with a partition that nobody owned', () => {
+test('a chain of moves can begin with a partition that nobody owned', () => {
   const request = group({ t: 1, u: 1 }, { a: { owned: { u: [0] } }, b: { topics: ['u'] } })
   const chain = 'chain (t-0) → a (u-0) → b; nobody owned t-0; b owned 0, target 1'
   expect(reasons(request)).toEqual([`t-0: → a, nobody owned it, ${chain}`, `u-0: a → b, ${chain}`])
 })
 
 test('a long chain is printed without its middle', () => {
-  // Member i owns topic i, and subscribes to the topic before it too. Only m0 has a partition too many.
+  // Each of the members m1 to m6 owns the one partition of its own topic (m3 owns t3-0), and also subscribes to the topic
+  // before (t2). m0 owns two partitions and m7 none, so balance needs a chain of seven moves from m0 to m7.
   const middle = [1, 2, 3, 4, 5, 6].map(i => `m${i}: t${i - 1} t${i}: t${i}-0`).join(' | ')
   const request = oneLine(`t0=2 t1=1 t2=1 t3=1 t4=1 t5=1 t6=1 | m0: t0: t0-0..1 | ${middle} | m7: t6:`)
   const chain =
@@ -34,7 +35,7 @@ test('a long chain is printed without its middle', () => {
   expect(reasons(request)).toEqual(Array(7).fill(expect.stringContaining(chain)))
 })
 
-test('racks make members exchange partitions', () => {
+test('an exchange of partitions between racks is explained by the missing replica', () => {
   const topics = { t: [['east'], ['west']] }
   const members = {
     a: { rackId: 'west', owned: { t: [0] } },

@@ -2,15 +2,16 @@ import { type Claims, isWithheld, nobody } from './claims'
 import { append, type Group, topicsByPartition } from './group'
 import { isOffRack, type Racks } from './racks'
 
-/** A chain of moves (see `reasonsFor`) that is longer than this is printed with its middle left out. */
+/** In an explanation (see `reasonsFor`), a chain with more moves than this shows only its first two and its last two moves. */
 const maxMovesShown = 6
 
 /**
  * Explains each moved or withheld partition in one line.
  *
- * If a member gains one partition and loses another, its own counts explain neither move. So each loss is paired with a
- * gain of the same member, and the pairs form chains. A chain starts at a member that owned too many (or at an unowned
- * partition) and ends at a member that had too few.
+ * Some moves make sense only together: member A has too many partitions and gives one to B, so that B can give one of another
+ * topic to C, which has too few. To show this, each partition that a member loses is paired with one that it gains, and the
+ * pairs form *chains*. A chain starts at a member that owned too many partitions, or at a partition without an owner, and ends
+ * at a member that had too few.
  */
 export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefined, plan: Int32Array): string[] {
   const { owner } = claims
@@ -34,7 +35,7 @@ export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefine
     const { length } = chain
     if (length === 1) return owner[p] === nobody ? '' : `, ${counts(owner[p]!)}`
     const isCycle = previous.has(chain[0]!)
-    // A cycle has no start, so print it from the partition being explained.
+    // A chain of moves that forms a cycle has no first move, so it is printed from the partition being explained.
     const [first, last] = isCycle ? [p, previous.get(p)!] : [chain[0]!, chain[length - 1]!]
     const shown = [first, next.get(first)!]
     if (length > maxMovesShown) shown.push(previous.get(last)!, last)
@@ -56,10 +57,14 @@ export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefine
 }
 
 /**
- * Pairs each member's gains with its losses. `next` maps a gained partition to a lost one; `previous` is the inverse.
+ * Pairs each partition that a member gains with one that the same member loses. In the result, `next` maps the gained
+ * partition to the lost one, and `previous` maps the lost one to the gained one.
  */
 function pairUp(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
-  /** By member: the partitions that it gains, reversed so that `pop` returns them in order. */
+  /**
+   * Maps each member to the partitions that it gains. The lists are reversed, so that `pop` returns the lowest partition
+   * first.
+   */
   const gains = new Map<number, number[]>()
   for (const p of [...moves].reverse()) if (plan[p] !== owner[p]) append(gains, plan[p]!, p)
   const next = new Map<number, number>()
@@ -80,7 +85,8 @@ function chainsOf(
   previous: ReadonlyMap<number, number>,
 ): Map<number, readonly number[]> {
   const chains = new Map<number, readonly number[]>()
-  // Follow open chains from their starts first. All remaining moves are in cycles.
+  // A move without a predecessor starts a chain, so those moves are followed first. Any move not reached that way is in a
+  // cycle.
   for (const first of [...moves.filter(p => !previous.has(p)), ...moves]) {
     if (chains.has(first)) continue
     const chain = [first]

@@ -11,12 +11,15 @@ interface Found {
 
 /** Collects rejected claims by member, topic and reason. */
 export class Rejections {
-  /** Keyed by topic first, to avoid building a key from a long topic name for every rejected partition. */
+  /**
+   * The rejections by topic name, and within a topic by member and reason. A single map would need a combined key, built from
+   * a possibly long topic name for every rejected partition.
+   */
   private readonly found = new Map<string, Map<string, Found>>()
 
   constructor(private readonly members: readonly PlanMember[]) {}
 
-  /** Records a rejected claim; duplicates count once. `claim` is the unvalidated partition id. */
+  /** Records a rejected claim. `claim` is the partition id as the member sent it. The same id recorded twice counts once. */
   add(member: number, topic: string, reason: RejectedClaimReason, claim: unknown): void {
     const ofTopic = this.found.get(topic) ?? new Map<string, Found>()
     this.found.set(topic, ofTopic)
@@ -26,7 +29,10 @@ export class Rejections {
     else ofTopic.set(key, { member, topic, reason, claims: new Set([claim]) })
   }
 
-  /** The rejections, sorted by member, topic and reason. Examples are the smallest ids, whatever the input order. */
+  /**
+   * Returns the rejections sorted by member, topic and reason. The smallest partition ids serve as `examples`, so that the
+   * result does not depend on the order of the claims.
+   */
   list(): RejectedClaims[] {
     return [...this.found.values()]
       .flatMap(ofTopic => [...ofTopic.values()])
@@ -41,7 +47,10 @@ export class Rejections {
   }
 }
 
-/** Sort key for an untrusted claim. Non-numbers sort last and are not converted, since conversion can throw. */
+/**
+ * Returns the sort key of a claimed partition id, which can be any value. Values that are not numbers sort last. They are not
+ * converted to numbers, because that can throw, for example for an object without a prototype.
+ */
 const rank = (claim: unknown): number =>
   typeof claim === 'number' && !Number.isNaN(claim)
     ? Math.max(-Number.MAX_VALUE, Math.min(claim, Number.MAX_VALUE))

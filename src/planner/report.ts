@@ -7,8 +7,8 @@ import { forEach, type Work } from './work'
 /**
  * Computes a plan's report: moves, balance, topic spread and rack mismatches.
  *
- * @param plan by partition: the member that gets it, or `nobody`
- * @param isOptimal whether the plan is known to be optimal in moves and spread
+ * @param plan for each partition, the index of the member that gets it, or `nobody`
+ * @param isOptimal true if the strategy guarantees the fewest moves and the most even spread of topics
  */
 export function* reportOn(
   strategy: string,
@@ -38,7 +38,7 @@ export function* reportOn(
       }
       const owner = claims.owner[p]!
       after[m]!++
-      // The squares of 1, 2, 3, ... grow by 1, 3, 5, ...
+      // When the member's count of this topic grows from n to n + 1, the square of the count grows by 2n + 1.
       sumOfSquares += 2 * counts[m]!++ + 1
       if (racks && isOffRack(racks, m, p)) rackMismatches++
       if (owner !== nobody) before[owner]!++
@@ -76,7 +76,11 @@ export function* reportOn(
 
 const sum = (counts: Int32Array): number => counts.reduce((total, count) => total + count, 0)
 
-/** An upper bound on the number of kept partitions. It assumes that the members that owned most get the largest `counts`. */
+/**
+ * Returns an upper bound on how many partitions can stay with their owners in any plan with these partition `counts`. The best
+ * case gives the largest count to the member that owned most, the second largest to the next, and so on. Each member then
+ * keeps the smaller of its count and what it `owned`.
+ */
 function mostKept(owned: Int32Array, counts: Int32Array): number {
   const ascending = counts.slice().sort()
   return owned
@@ -85,7 +89,9 @@ function mostKept(owned: Int32Array, counts: Int32Array): number {
     .reduce((total, count, i) => total + Math.min(count, ascending[i]!), 0)
 }
 
-/** The lowest and highest partition count among members with a subscription. */
+/**
+ * Returns the lowest and highest of the members' partition `counts`. Members that subscribe to no existing topic are ignored.
+ */
 function rangeOf({ classes }: Group, counts: Int32Array): { min: number; max: number } {
   let min = Number.POSITIVE_INFINITY
   let max = 0

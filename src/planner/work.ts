@@ -1,9 +1,11 @@
-/** A long computation. It yields regularly, so that its caller can return to the event loop. */
+/**
+ * A long computation, written as a generator. It yields regularly, so that its caller can let the event loop run in between.
+ */
 export type Work<Result> = Generator<undefined, Result, undefined>
 
 /**
- * Calls `act` for each item and yields every eight items. Keep hot loops inside `act`: most plans run in a cold
- * process, and V8 optimises short functions much earlier than generators.
+ * Calls `act` for each item, and yields after every eighth item. Put hot loops inside `act` rather than in a generator: most
+ * plans run before V8 has optimised the planner, and V8 optimises short functions much earlier than generators.
  */
 export function* forEach<Item>(items: ArrayLike<Item>, act: (item: Item, i: number) => void): Work<void> {
   for (let i = 0; i < items.length; i++) {
@@ -20,10 +22,10 @@ export function runAtOnce<Result>(work: Work<Result>): Result {
   }
 }
 
-/** Milliseconds of work between two pauses. Timing never affects the result. */
+/** How many milliseconds `runInSlices` computes before it pauses. The pauses do not affect the result. */
 const sliceMs = 10
 
-/** Runs the work to its end, awaiting `pause` every `sliceMs`. */
+/** Runs the work to its end, and awaits `pause` after every `sliceMs` milliseconds of computing. */
 export async function runInSlices<Result>(work: Work<Result>, pause: () => Promise<void>): Promise<Result> {
   let start = performance.now()
   for (;;) {

@@ -5,24 +5,32 @@ import type { Assignment, TopicPartitions } from './types'
 import { Writer } from './writer'
 
 /**
- * Decodes a ConsumerProtocolAssignment; all versions share one layout. Merges entries of the same topic. Never throws:
- * a malformed partition list decodes as empty, and `problem` says why.
+ * Decodes the assignment that a member receives in SyncGroup (Kafka's ConsumerProtocolAssignment, whose versions all have the
+ * same layout). Several entries for one topic are merged. Never throws: a malformed partition list decodes as empty, and the
+ * result's `problem` says what was wrong.
  */
 export function decodeAssignment(bytes: Uint8Array | null | undefined, names = new NameTable()): Assignment {
   const reader = new Reader(bytes, names)
   reader.version()
   const partitions = reader.topicPartitions('partitions')
-  // Read the userData only to detect a truncated assignment.
+  // The content of userData is not needed here. The field is read only so that a truncated assignment is reported in
+  // `problem`.
   reader.nullableBytes('userData')
   if (partitions.some(each => each.partitions.some(partition => partition < 0)))
     reader.fail('partitions', 'negative-partition', 2)
   return { partitions: canonicalPartitions(partitions), problem: reader.problem }
 }
 
-/** The first two bytes of the userData with which this package's leader lists added partitions: "NP". */
+/**
+ * The ASCII bytes "NP". A leader of this package starts an assignment's userData with them when it lists newly added
+ * partitions there. The marker distinguishes that list from the userData of other clients.
+ */
 const addedMarker = 0x4e50
 
-/** The partitions that an assignment marks as added to their topic while the group ran. Empty for any other userData. */
+/**
+ * Returns the partitions that the leader listed in an assignment's userData as newly added to their topic, so that the member
+ * reads them from the start. Returns an empty list if the userData does not begin with `addedMarker`.
+ */
 export function decodeAddedPartitions(bytes: Uint8Array): readonly TopicPartitions[] {
   const assignment = new Reader(bytes, new NameTable())
   assignment.version()
@@ -32,8 +40,8 @@ export function decodeAddedPartitions(bytes: Uint8Array): readonly TopicPartitio
 }
 
 /**
- * Writes an assignment of version 3 in canonical form: equal content gives equal bytes. The userData lists the
- * `added` partitions (see `decodeAddedPartitions`), and is null if there are none.
+ * Encodes an assignment in version 3, with topics and partitions sorted and deduplicated. `added` names the partitions that
+ * were newly added to their topic. They are written to userData for `decodeAddedPartitions`; without any, userData is null.
  */
 export function encodeAssignment({
   partitions,

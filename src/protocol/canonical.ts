@@ -3,9 +3,11 @@ import type { TopicPartitions } from './types'
 const utf8 = new TextEncoder()
 
 /**
- * Returns the canonical form: one entry per topic, sorted by UTF-16 code unit as in Java, with unique ascending
- * partitions. Brokers compare metadata as bytes, so equal content must encode equally (KAFKA-12898). Drops ids that are
- * not integers from 0 to 2^31 - 1, empty topics, and names longer than 32,767 bytes.
+ * Returns the list in canonical form: one entry per topic, topics sorted by UTF-16 code unit as in Java, and partition ids
+ * unique and ascending. The broker compares subscriptions as bytes and rebalances if they differ, so equal content must always
+ * give equal bytes (KAFKA-12898).
+ *
+ * Drops ids that are not integers from 0 to 2^31 - 1, topics without partitions, and names longer than 32,767 bytes.
  */
 export function canonicalPartitions(list: readonly TopicPartitions[]): readonly TopicPartitions[] {
   if (isCanonical(list)) return list
@@ -20,12 +22,17 @@ export function canonicalPartitions(list: readonly TopicPartitions[]): readonly 
   return [...byTopic.keys()].sort().map(topic => ({ topic, partitions: ascending(byTopic.get(topic)!) }))
 }
 
-/** Topic names in canonical form: ascending, once each. */
+/**
+ * Sorts and deduplicates topic names, so that equal subscriptions give equal bytes. Drops names that are too long to encode.
+ */
 export function canonicalTopics(topics: readonly string[]): readonly string[] {
   return [...new Set(topics)].filter(isWritable).sort()
 }
 
-/** Whether a name fits Kafka's string: its length is an int16. */
+/**
+ * Whether a name fits into a string of Kafka's protocol, which holds at most 32,767 (0x7fff) bytes of UTF-8. A UTF-16 code
+ * unit takes at most 3 bytes, so a name of up to 10,922 units fits without being encoded first.
+ */
 export const isWritable = (name: string): boolean => name.length <= 10_922 || utf8.encode(name).length <= 0x7fff
 
 function isCanonical(list: readonly TopicPartitions[]): boolean {

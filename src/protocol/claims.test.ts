@@ -36,7 +36,10 @@ for (const strategy of ['cooperative-sticky', 'roundrobin'])
   test.each<Case>([
     ['4 bytes (Java)', fourBytes, { owned, generation: 9 }],
     ['the sticky layout (franz-go, librdkafka)', sticky, { owned, generation: 9 }],
-  ])(`${strategy} prefers the subscription to %s`, check(strategy, { ownedPartitions: owned, generationId: 9 }))
+  ])(
+    `${strategy} prefers ownedPartitions to userData with %s`,
+    check(strategy, { ownedPartitions: owned, generationId: 9 }),
+  )
 
 test.each<Case>([
   ['4 bytes (Java before 3.4)', fourBytes, { owned, generation: 4 }],
@@ -53,7 +56,7 @@ test.each<Case>([
   ['no bytes (librdkafka)', bytesOf(''), {}],
   ['an unknown layout', json, { problem }],
 ])(
-  'without owned partitions, userData counts: %s',
+  'without owned partitions, claims are read from userData: %s',
   check('cooperative-sticky', { ownedPartitions: empty, generationId: 9 }),
 )
 

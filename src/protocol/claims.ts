@@ -2,7 +2,7 @@ import type { NameTable } from './names'
 import type { Problem, Subscription, TopicPartitions } from './types'
 import { decodeCooperativeUserData, decodeStickyUserData } from './user-data'
 
-/** The partitions that a member claims in its subscription. At most one of the two lists has entries. */
+/** The partitions that a member claims in its subscription. They are all in `owned` or all in `released`, never in both. */
 export interface MemberClaims {
   /** Partitions that the member may still be consuming. */
   readonly owned: readonly TopicPartitions[]
@@ -17,13 +17,13 @@ export interface MemberClaims {
 const nothing: MemberClaims = { owned: [], released: [], generation: null, problem: null }
 
 /**
- * Extracts a member's claims from where Kafka's own assignors look for them:
- * - `sticky`: claims and generation come from userData only. Its members are eager, so the claims are `released`.
- * - Other strategies: claims come from ownedPartitions, with the generation from the subscription or else from
- *   userData. Sticky userData counts as `released` only if ownedPartitions is empty, because franz-go and librdkafka
- *   repeat their owned partitions there. Java's 4 bytes of userData hold only a generation, and no claims.
+ * Extracts a member's claims from its subscription, looking in the same fields as Kafka's own assignors:
+ * - Under `sticky`, claims and generation come from userData only. That strategy is eager, so the claims count as `released`.
+ * - Under other strategies, claims come from ownedPartitions. The generation comes from generationId, or else from userData.
+ * - If ownedPartitions is empty, partitions in userData count as `released`. Otherwise they are ignored, because franz-go and
+ *   librdkafka merely repeat their owned partitions there. A userData of 4 bytes is Java's, and holds only a generation.
  *
- * A malformed subscription claims nothing.
+ * A malformed subscription yields no claims.
  */
 export function claimsOf(subscription: Subscription, strategy: string, names?: NameTable): MemberClaims {
   const { problem, userData, ownedPartitions, generationId } = subscription
@@ -36,7 +36,8 @@ export function claimsOf(subscription: Subscription, strategy: string, names?: N
   }
   if (inOwned && userData?.length === 4) return nothing
   const { partitions, generation, problem: unread } = decodeStickyUserData(userData, names)
-  // Only the sticky strategies define a layout for userData. For the others, unknown bytes are not a problem.
+  // Only the sticky strategies define a layout for userData. Under any other strategy a member may put anything there, so
+  // undecodable userData is not reported as a problem.
   if (unread) return { ...nothing, problem: inOwned && strategy !== 'cooperative-sticky' ? null : unread }
   return hasPartition(partitions) ? { ...nothing, released: partitions, generation } : nothing
 }

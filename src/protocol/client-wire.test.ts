@@ -4,7 +4,10 @@ import { expect, test } from '@jest/globals'
 import { canonicalPartitions, decodeAssignment, decodeSubscription } from '.'
 import { decodeCooperativeUserData, decodeStickyUserData } from './user-data'
 
-/** Bytes that other clients sent to a broker, with what an independent decoder reads in them: see test/cases/README.md. */
+/**
+ * Each row holds a subscription or an assignment that another Kafka client really sent to a broker. Its field `decoded` is the
+ * expected result, produced by an independent decoder. test/cases/README.md describes the file.
+ */
 const rows = readFileSync(join(__dirname, '../../test/cases/client-wire.jsonl'), 'utf8')
   .trimEnd()
   .split('\n')
@@ -13,7 +16,9 @@ const subscriptions = rows.filter(row => 'metadata_base64' in row)
 const assignments = rows.filter(row => 'assignment_base64' in row)
 
 const bytesOf = (base64: string): Uint8Array => new Uint8Array(Buffer.from(base64, 'base64'))
-/** The independent decoder gives an unknown generation as -1, and leaves out the fields that a version lacks. */
+/**
+ * Converts a generation from the test data, where an unknown one is -1 or absent, to the null that our decoders return for it.
+ */
 const generationOf = (generation = -1) => (generation < 0 ? null : generation)
 
 test.each(subscriptions)('line $line: a subscription of $client, $strategy, $phase', row => {
@@ -34,7 +39,8 @@ test.each(subscriptions)('line $line: a subscription of $client, $strategy, $pha
 })
 
 test.each(assignments)('line $line: an assignment of $client, $strategy, $phase', row => {
-  // librdkafka can list a topic twice, and the independent decoder does not merge the entries.
+  // librdkafka can list a topic twice. The test data keep both entries but our decoder merges them, so merge the expected ones
+  // too.
   const partitions = canonicalPartitions(row.decoded.partitions)
   expect(decodeAssignment(bytesOf(row.assignment_base64))).toEqual({ partitions, problem: null })
 })

@@ -11,12 +11,13 @@ import {
 import { strictAssignment, strictSubscription } from './testing/strict'
 import { assignmentBytes, stickyUserDataBytes, subscriptionBytes } from './testing/write'
 
-// Java compares strings by UTF-16 code unit: 'B' sorts before 'a', and a surrogate pair before U+FFFD.
+// These names include cases in which Java's order, by UTF-16 code unit, differs from other orders: 'B' sorts before 'a', and
+// an emoji (a surrogate pair) before U+FFFD. The encoders must sort as Java does.
 const specialName = fc.constantFrom('a', 'B', '__proto__', '10', '9', '\x7f', '\x80', '\ud800', '\ufffd', '\u{1f600}')
 const name = fc.oneof(specialName, fc.string({ unit: 'binary' }))
 const lists = fc.array(fc.record({ topic: name, partitions: fc.array(fc.integer({ min: -2, max: 20 })) }))
 
-/** A naive version of the canonical form, for partition ids up to 20. */
+/** A naive reimplementation of `canonicalPartitions`, which gives the expected order. It handles partition ids up to 20. */
 function sorted(list: readonly TopicPartitions[]): TopicPartitions[] {
   const has = (topic: string, id: number) => list.some(each => each.topic === topic && each.partitions.includes(id))
   return [...new Set(list.map(({ topic }) => topic))]
@@ -39,13 +40,16 @@ test('encoders sort and deduplicate, match an independent encoder, and do not mo
   fc.assert(property, { numRuns: 300 })
 })
 
-test.each([null, Number.POSITIVE_INFINITY, Number.NaN, -1, 0, 1.5, '1', 2 ** 31])('id %p after id 0 is dropped', id => {
-  expect(canonicalPartitions([{ topic: 't', partitions: [0, id as number] }])).toEqual([
-    { topic: 't', partitions: [0] },
-  ])
-})
+test.each([null, Number.POSITIVE_INFINITY, Number.NaN, -1, 0, 1.5, '1', 2 ** 31])(
+  'drops the invalid or duplicate id %p',
+  id => {
+    expect(canonicalPartitions([{ topic: 't', partitions: [0, id as number] }])).toEqual([
+      { topic: 't', partitions: [0] },
+    ])
+  },
+)
 
-test('added partitions are marked in userData, and other userData marks none', () => {
+test('added partitions are listed in userData, and userData of another client is not mistaken for that list', () => {
   const partitions = [{ topic: 't', partitions: [0, 4] }]
   const added = [{ topic: 't', partitions: [4] }]
   const bytes = encodeAssignment({ partitions, added })

@@ -11,7 +11,8 @@ import {
 } from '.'
 import { bytesOf } from './testing/write'
 
-// Bytes of Kafka's generated classes (ConsumerProtocolSubscription, ConsumerProtocolAssignment) and its assignors.
+// The hex strings in this file are the bytes that Kafka's Java client writes for subscriptions, assignments and userData. Our
+// decoders must read them, and our encoders must write the same.
 
 const owned = [
   { topic: 'a', partitions: [0, 2] },
@@ -38,7 +39,7 @@ describe('subscription', () => {
     if (version === 3) expect(encodeSubscription(all)).toEqual(bytesOf(hex))
   })
 
-  test.each([null, ''])('a new member with the rack %p', rackId => {
+  test.each([null, ''])('a member whose rack is %p sends a null rack', rackId => {
     const bytes = bytesOf('0003 00000001 0001 61 ffffffff 00000000 ffffffff ffff')
     expect(encodeSubscription({ topics: ['a'], rackId })).toEqual(bytes)
   })
@@ -65,20 +66,20 @@ describe('assignment', () => {
     if (version === 3) expect(encodeAssignment({ partitions: owned })).toEqual(bytes)
   })
 
-  test('an empty assignment', () => {
+  test('an empty assignment has an empty list and null userData', () => {
     expect(encodeAssignment({ partitions: [] })).toEqual(bytesOf('0003 00000000 ffffffff'))
   })
 })
 
 describe('userData of sticky', () => {
-  // As a Java member writes it: partitions in the order in which it got them.
+  // A Java member lists its partitions in the order in which it got them, so the ids in these bytes are not sorted.
   const java = '00000002 0001 61 00000002 00000003 00000002 0001 62 00000002 00000001 00000000 00000007'
   const asWritten = [
     { topic: 'a', partitions: [3, 2] },
     { topic: 'b', partitions: [1, 0] },
   ]
 
-  test('version 1', () => {
+  test('version 1 has the partitions and a generation', () => {
     expect(decodeStickyUserData(bytesOf(java))).toEqual({ partitions: asWritten, generation: 7, problem: null })
     expect(encodeStickyUserData(owned, 7)).toEqual(
       bytesOf('00000002 0001 61 00000002 00000000 00000002 0001 62 00000001 00000001 00000007'),

@@ -15,7 +15,7 @@ describe('a subscription with a malformed version or topic list has no topics', 
     ['null topics', `0000 ffffffff ${noUserData}`, 'topics', 'null', 2],
     ['a negative number of topics', '0000 fffffffe', 'topics', 'negative', 2],
     ['2^31 - 1 topics', '0000 7fffffff', 'topics', 'oversized', 2],
-    ['one topic more than there is', '0000 00000002 0001 61', 'topics', 'oversized', 2],
+    ['a count of 2 before only one topic', '0000 00000002 0001 61', 'topics', 'oversized', 2],
     ['a topic cut off', '0000 00000001 0002 61', 'topics', 'oversized', 6],
     ['a null topic', '0000 00000001 ffff', 'topics', 'null', 6],
     ['a topic of negative length', '0000 00000001 8000 6161', 'topics', 'negative', 6],
@@ -70,7 +70,7 @@ describe('assignment', () => {
   test.each([
     ['no userData field', '', 'truncated'],
     ['userData longer than the bytes', '00000009 01', 'oversized'],
-  ])('%s: what is assigned is kept', (_, hex, reason) => {
+  ])('%s: the partitions are still assigned', (_, hex, reason) => {
     expect(decodeAssignment(bytesOf(`0000 00000001 0001 61 00000001 00000004 ${hex}`))).toMatchObject({
       partitions: [{ topic: 'a', partitions: [4] }],
       problem: { field: 'userData', reason },

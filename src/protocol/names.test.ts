@@ -18,7 +18,7 @@ test('thousands of names, in several orders, are all decoded correctly', () => {
 
 test('empty names, long names, and names with a common prefix or the same hash are distinguished', () => {
   const names = new NameTable()
-  // "costarring" and "liquid" are a known collision of FNV-1a.
+  // "costarring" and "liquid" have the same FNV-1a hash, so they collide in the NameTable.
   const order = ['', 'a', 'aa', 'ab', 'a', '', 'b', 'aaa'.repeat(200), 'aaa'.repeat(201), 'costarring', 'liquid']
   for (let round = 0; round < 3; round++) for (const name of order) expect(read(names, name)).toBe(name)
 })

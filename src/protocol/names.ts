@@ -1,4 +1,4 @@
-/** The bytes from which a value was decoded: `bytes[start .. end)`. */
+/** The place from which a value was decoded: the range of `bytes` from `start` up to, but excluding, `end`. */
 interface Source {
   readonly bytes: Uint8Array
   readonly start: number
@@ -7,29 +7,34 @@ interface Source {
 
 interface Name extends Source {
   readonly text: string
-  /** The name that followed this one when it was last read. */
+  /** The name that was read directly after this one last time. `NameTable.read` tries it first, to save a hash lookup. */
   next: Name | undefined
 }
 
+/** The most one-partition lists that a `NameTable` caches, so that a member cannot inflate the cache with arbitrary ids. */
 const maxSingles = 0x4000
 
 /**
- * Interns topic names, topic lists and one-partition lists while subscriptions are decoded. The leader of thousands of
- * members decodes millions of names, of which only a few hundred differ.
+ * A cache that lets the subscriptions of a group share their decoded topic names, topic lists and one-partition lists. The
+ * leader of thousands of members decodes millions of topic names, of which only a few hundred differ.
  *
- * Use one table per rebalance round, because it retains the bytes that it has read. Returned values are shared, so do
- * not modify them.
+ * Use a new table for each rebalance round, because the table keeps the bytes that it has read in memory. The values that it
+ * returns are shared, so do not modify them.
  */
 export class NameTable {
-  /** One name per hash. A name replaces another of the same hash, so crafted collisions cannot slow the leader. */
+  /**
+   * The decoded names by the hash of their bytes. On a collision the new name replaces the old one. So there are no collision
+   * chains, which a malicious member could lengthen to slow the leader down.
+   */
   private readonly byHash = new Map<number, Name>()
   private last: Name | undefined
   private lastTopics: (Source & { readonly topics: readonly string[] }) | undefined
   private readonly singles = new Map<number, readonly number[]>()
 
-  /** The name that `bytes[start .. end)` encodes. Invalid UTF-8 reads as U+FFFD, as in Java. */
+  /** Returns the string that `bytes` encodes from `start` up to `end`. Invalid UTF-8 becomes U+FFFD, as in Java. */
   read(bytes: Uint8Array, start: number, end: number): string {
-    // Members mostly list topics in the same order, so first try the name that followed last time.
+    // Members mostly list their topics in the same order. So first try the name that came after the previous name last time,
+    // which saves computing a hash.
     const expected = this.last?.next
     const name = expected && matches(expected, bytes, start, end) ? expected : this.lookUp(bytes, start, end)
     if (this.last) this.last.next = name
@@ -47,8 +52,9 @@ export class NameTable {
   }
 
   /**
-   * Returns the previous topic list if the bytes at `start` repeat it, else null. Members with equal subscriptions then
-   * share one array, which the planner can compare by identity.
+   * Checks whether the bytes at `start` repeat the topic list last passed to `rememberTopics`. If so, returns that list and
+   * the offset where it ends, otherwise null. Members with equal subscriptions thus share one array, which the planner can
+   * compare by identity.
    */
   repeatedTopics(bytes: Uint8Array, start: number): { topics: readonly string[]; end: number } | null {
     const last = this.lastTopics
@@ -61,7 +67,10 @@ export class NameTable {
     this.lastTopics = { bytes, start, end, topics }
   }
 
-  /** Returns a shared `[partition]`. In large groups, unshared one-partition lists would take half the memory. */
+  /**
+   * Returns the list `[partition]`, and reuses the same array for the same id. In a large group, separate arrays for all
+   * one-partition lists would take half of the memory that the decoded subscriptions need.
+   */
   single(partition: number): readonly number[] {
     const known = this.singles.get(partition)
     if (known) return known
@@ -79,18 +88,19 @@ function matches(known: Source, bytes: Uint8Array, start: number, end: number): 
   return true
 }
 
-/** FNV-1a, folded to 16 bits to limit the size of the table. */
+/** Computes the FNV-1a hash of the bytes, reduced to 16 bits so that a `NameTable` never holds more than 65,536 names. */
 function hash(bytes: Uint8Array, start: number, end: number): number {
   let h = 0x811c9dc5
   for (let i = start; i < end; i++) h = Math.imul(h ^ bytes[i]!, 0x01000193)
   return (h ^ (h >>> 16)) & 0xffff
 }
 
-// A byte order mark is part of a name, as it is in Java.
+// By default TextDecoder strips a leading byte order mark. `ignoreBOM` keeps the mark in the name, as Java does.
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
 function decodeName(bytes: Uint8Array, start: number, end: number): string {
-  // Fast path for valid topic names, which are ASCII and at most 249 characters long.
+  // Valid topic names are ASCII and at most 249 characters long, and the loop below decodes such short names faster than
+  // TextDecoder. Much longer names, and names with other characters, go to TextDecoder.
   if (end - start > 256) return utf8.decode(bytes.subarray(start, end))
   const units = new Array<number>(end - start)
   for (let i = start; i < end; i++) {

@@ -29,7 +29,7 @@ const subscriptionFields = fc.record({
 const subscription = subscriptionFields.map(subscriptionBytes)
 const assignment = fc.tuple(entries, userData).map(([list, bytes]) => assignmentBytes(list, bytes))
 
-/** Valid bytes with a few of them changed, cut off or followed by others. */
+/** Generates corrupted messages from valid ones: a few bytes are overwritten, bytes are appended, or the end is cut off. */
 const damaged = (valid: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> =>
   fc
     .record({
@@ -45,7 +45,7 @@ const damaged = (valid: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> =>
       tail: fc.uint8Array({ maxLength: 4 }),
     })
     .map(({ bytes, changes, cut, tail }) => {
-      // A view into a larger buffer, as kafkajs passes it.
+      // kafkajs passes a message as a view into a larger buffer. The test does the same, to catch reads outside the view.
       const copy = Uint8Array.from([0xff, ...bytes, ...tail, 0xff]).subarray(1, -1)
       for (const { at, value } of changes) if (copy.length > 0) copy[at % copy.length] = value
       return cut === null ? copy : copy.subarray(0, cut % (copy.length + 1))
@@ -61,8 +61,8 @@ function attempt<T>(read: () => T): T | null {
   }
 }
 
-test('a subscription decodes as in the strict decoder, and has a problem exactly when that throws', () => {
-  // As on a leader, all subscriptions share one table.
+test('a subscription decodes as in the strict decoder, and has a problem exactly when the strict decoder throws', () => {
+  // All subscriptions share one NameTable, as they do on a leader, so a wrong cache entry would show in a later subscription.
   const names = new NameTable()
   const property = fc.property(anyBytes(subscription), bytes => {
     const decoded = decodeSubscription(bytes, names)
@@ -77,7 +77,7 @@ test('a subscription decodes as in the strict decoder, and has a problem exactly
   fc.assert(property, { numRuns })
 })
 
-test('an assignment decodes as in the strict decoder, and has a problem exactly when that throws', () => {
+test('an assignment decodes as in the strict decoder, and has a problem exactly when the strict decoder throws', () => {
   const property = fc.property(anyBytes(assignment), bytes => {
     const decoded = decodeAssignment(bytes)
     const strict = attempt(() => strictAssignment(bytes))

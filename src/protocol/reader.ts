@@ -5,10 +5,11 @@ const noBytes = new Uint8Array(0)
 const noPartitions: readonly number[] = Object.freeze([])
 
 /**
- * Reads Kafka's primitives (big-endian; string = int16 length + UTF-8; bytes = int32 length; array = int32 count).
+ * Reads the primitive types of Kafka's protocol. Integers are big-endian. A string starts with an int16 length, a byte field
+ * with an int32 length, and an array with an int32 count.
  *
- * Never throws. The first error is stored in `problem`; later reads return 0, '', null or an empty list. Counts and
- * lengths are checked against the remaining bytes before anything is allocated.
+ * No method throws. The first error is stored in `problem`, and all later reads return 0, '', null or an empty list. Counts
+ * and lengths are checked against the remaining bytes before anything is allocated.
  */
 export class Reader {
   problem: Problem | null = null
@@ -48,7 +49,10 @@ export class Reader {
     return this.advance(field, 4) ? int32At(this.bytes, at) : 0
   }
 
-  /** Moves past a field of fixed size. Returns false if it is truncated, or an earlier field was malformed. */
+  /**
+   * Advances the read offset by `size` bytes. Returns false instead if too few bytes remain, or an earlier field was
+   * malformed.
+   */
   private advance(field: string, size: number): boolean {
     if (size > this.remaining) this.fail(field, 'truncated', this.offset)
     if (this.problem) return false
@@ -68,13 +72,16 @@ export class Reader {
     return this.skipContent(field, at, this.int16(field)) ? this.names.read(this.bytes, at + 2, this.offset) : null
   }
 
-  /** Returns a view of the input, not a copy. */
+  /** Reads a byte field, or null. The result shares its memory with the reader's input; it is not a copy. */
   nullableBytes(field: string): Uint8Array | null {
     const at = this.offset
     return this.skipContent(field, at, this.int32(field)) ? this.bytes.subarray(at + 4, this.offset) : null
   }
 
-  /** Moves past the content of a field whose length was read at `at`. Returns false if it is null or malformed. */
+  /**
+   * Advances the read offset past the `length` bytes of a string or byte field. Returns false if the field is null (length -1)
+   * or malformed. `at` is the offset at which the field began, and is used only to report a problem.
+   */
   private skipContent(field: string, at: number, length: number): boolean {
     if (length < -1 || length > this.remaining) this.fail(field, lengthProblem(length), at)
     return length >= 0 && this.advance(field, length)
@@ -107,7 +114,10 @@ export class Reader {
     return list
   }
 
-  /** Number of items of an array whose items take at least `itemSize` bytes each. */
+  /**
+   * Reads an array's item count. Each item takes at least `itemSize` bytes, so a count that the remaining bytes cannot hold is
+   * malformed, as is a negative one. In that case the problem is recorded and the result is 0.
+   */
   private count(field: string, itemSize: number): number {
     const at = this.offset
     const count = this.int32(field)
@@ -117,7 +127,7 @@ export class Reader {
     return 0
   }
 
-  /** The caller must have checked `count` against the remaining bytes. */
+  /** Reads `count` int32 values without a bounds check. The caller must have checked that enough bytes remain. */
   private int32s(count: number): readonly number[] {
     if (count === 0) return noPartitions
     const { bytes } = this

@@ -4,7 +4,9 @@ import { Reader } from './reader'
 import type { Subscription, TopicPartitions } from './types'
 import { Writer } from './writer'
 
-/** A subscription to encode. */
+/**
+ * The input of `encodeSubscription`: the fields that a member sends in JoinGroup. `Subscription` in types.ts describes them.
+ */
 export interface SubscriptionFields {
   readonly topics: readonly string[]
   readonly userData?: Uint8Array | null
@@ -14,11 +16,11 @@ export interface SubscriptionFields {
 }
 
 /**
- * Decodes a ConsumerProtocolSubscription of version 0 to 3; later versions are read as version 3. Never throws. If the
- * bytes after the topics are malformed, the topics are kept and the owned partitions dropped. If the version or the
- * topics are malformed, the subscription is empty. `problem` says what was wrong.
+ * Decodes the subscription that a member sends in JoinGroup (Kafka's ConsumerProtocolSubscription). Versions above 3 are read
+ * as version 3. Never throws. If a field after the topics is malformed, the topics are kept and the owned partitions are
+ * dropped. If the version or the topics are malformed, the subscription is empty. The result's `problem` says what was wrong.
  *
- * @param names interns topic names across the members of one rebalance
+ * @param names a cache of decoded topic names. Pass the same one for all members of a round, so that they share the strings.
  */
 export function decodeSubscription(bytes: Uint8Array | null | undefined, names = new NameTable()): Subscription {
   const reader = new Reader(bytes, names)
@@ -33,7 +35,10 @@ export function decodeSubscription(bytes: Uint8Array | null | undefined, names =
   return { topics, userData, ownedPartitions, generationId: generationId < 0 ? null : generationId, rackId, problem }
 }
 
-/** Writes a subscription of version 3, as Java does since 3.4. The form is canonical: equal content gives equal bytes. */
+/**
+ * Encodes a subscription in version 3, as Kafka's Java client does since release 3.4. Topics and partitions are sorted and
+ * deduplicated, because the broker starts a rebalance if a member rejoins with different bytes.
+ */
 export function encodeSubscription({
   topics,
   userData = null,

@@ -1,6 +1,5 @@
 /** Decoded messages of Kafka's consumer protocol, as plain values. */
 
-/** Partitions of one topic. */
 export interface TopicPartitions {
   readonly topic: string
   readonly partitions: readonly number[]
@@ -19,33 +18,51 @@ const descriptions = {
 
 export type ProblemReason = keyof typeof descriptions
 
-/** The first error found while decoding. */
+/**
+ * The first error that a decoder found in a subscription, an assignment or userData. Decoders return it instead of throwing.
+ */
 export interface Problem {
   /** Name of the field in Kafka's schema, or a path such as `userData.partitions` for a field inside userData. */
   readonly field: string
   readonly reason: ProblemReason
-  /** Where the malformed field starts, in bytes from the start of what was decoded. */
+  /**
+   * The byte offset of the malformed field, counted from the start of the subscription, assignment or userData being decoded.
+   */
   readonly offset: number
 }
 
-/** ConsumerProtocolSubscription: what a member sends in JoinGroup. Lists are in the order of the bytes. */
+/**
+ * What a member sends in JoinGroup: Kafka's ConsumerProtocolSubscription. Lists keep the order in which the member sent them.
+ */
 export interface Subscription {
-  /** Empty if the version or the topic list is malformed. */
+  /** The topics that the member subscribes to. The list is empty if the version or the topic list was malformed. */
   readonly topics: readonly string[]
-  /** A view of the input bytes. Null is distinct from zero length. */
+  /**
+   * Bytes whose meaning depends on the strategy. They share memory with the decoded input. A null field and an empty field are
+   * different on the wire, and stay different here.
+   */
   readonly userData: Uint8Array | null
-  /** Version 1 and up (KIP-429). Empty if any field after the topics is malformed. */
+  /**
+   * The partitions that the member may still be processing (KIP-429). The list is empty in a subscription of version 0, or if
+   * any field after the topics was malformed.
+   */
   readonly ownedPartitions: readonly TopicPartitions[]
-  /** Version 2 and up (KIP-792). Null if absent, negative or malformed. */
+  /**
+   * The generation in which the member got its partitions (KIP-792). It is null in a subscription before version 2, if the
+   * member sent a negative value, or if the subscription was malformed.
+   */
   readonly generationId: number | null
-  /** Version 3 and up (KIP-881). The value is not normalised: librdkafka sends '' if it has no rack. */
+  /**
+   * The member's rack (KIP-881), or null in a subscription before version 3. The value is passed on as sent, so "no rack" can
+   * be null or, from librdkafka, an empty string.
+   */
   readonly rackId: string | null
   readonly problem: Problem | null
 }
 
-/** ConsumerProtocolAssignment: what a member is given in SyncGroup. */
+/** What a member receives in SyncGroup: Kafka's ConsumerProtocolAssignment. */
 export interface Assignment {
-  /** One entry per topic, ascending. Empty if the list is malformed. */
+  /** The assigned partitions, with one entry per topic, sorted by name. The list is empty if its bytes were malformed. */
   readonly partitions: readonly TopicPartitions[]
   readonly problem: Problem | null
 }

@@ -4,18 +4,19 @@ import { Reader } from './reader'
 import type { Problem, TopicPartitions } from './types'
 import { Writer } from './writer'
 
-/** Claims in userData of the sticky assignor. */
+/** What a member of Kafka's `sticky` strategy puts into its subscription's userData: its previous assignment. */
 interface StickyUserData {
   readonly partitions: readonly TopicPartitions[]
-  /** Generation of the claims; null where absent or negative. */
+  /** The generation in which the member was assigned `partitions`. It is null if the member sent none, or a negative one. */
   readonly generation: number | null
   readonly problem: Problem | null
 }
 
 /**
- * Decodes sticky userData. Tries Java's layout first: partitions, a generation (since 2.3), and ignored trailing bytes.
- * Then tries kafka-python's: the same after an int16 version, without trailing bytes. Null or empty input claims
- * nothing. Never throws.
+ * Decodes the previous assignment that a member of the `sticky` strategy sends in userData. Never throws. Null or empty input
+ * yields no partitions. Two layouts are tried in turn:
+ * - Java's has the partitions and, since Kafka 2.3, a generation. Any further bytes are ignored.
+ * - kafka-python's has an int16 version, the partitions and a generation. No further bytes may follow.
  */
 export function decodeStickyUserData(bytes: Uint8Array | null | undefined, names = new NameTable()): StickyUserData {
   if (!bytes || bytes.length === 0) return { partitions: [], generation: null, problem: null }
@@ -30,7 +31,10 @@ export function decodeStickyUserData(bytes: Uint8Array | null | undefined, names
   return { partitions: [], generation: null, problem: { field: 'userData', reason: 'unknown-layout', offset: 0 } }
 }
 
-/** Writes sticky userData in canonical form. A generation that is null is written as -1: unknown. */
+/**
+ * Encodes a member's previous assignment as userData, in the layout of Java's StickyAssignor, with the partitions sorted. A
+ * null generation is written as -1, which means unknown.
+ */
 export function encodeStickyUserData(
   partitions: readonly TopicPartitions[],
   generation: number | null,
@@ -42,15 +46,18 @@ export function encodeStickyUserData(
 }
 
 /**
- * Reads the userData of Java's cooperative-sticky: the generation of the last assignment. Null where it is negative,
- * or where there are not exactly 4 bytes.
+ * Decodes the userData of Java's `cooperative-sticky` assignor, which is one int32: the generation of the member's last
+ * assignment. Returns null if that number is negative, or if the userData is not exactly 4 bytes long.
  */
 export function decodeCooperativeUserData(bytes: Uint8Array | null | undefined): number | null {
   if (bytes?.length !== 4) return null
   return generationIn(new Reader(bytes, new NameTable()))
 }
 
-/** Writes the userData of cooperative-sticky. A null generation (no assignment yet) is written as -1. */
+/**
+ * Encodes the userData of `cooperative-sticky`: the generation of the member's last assignment, or -1 if there was none
+ * (null).
+ */
 export function encodeCooperativeUserData(generation: number | null): Uint8Array<ArrayBuffer> {
   const writer = new Writer()
   writer.int32(generation ?? -1)

@@ -2,7 +2,7 @@ import type { TopicPartitions } from './types'
 
 const utf8 = new TextEncoder()
 
-/** Writes Kafka's primitives. */
+/** Writes the primitive types of Kafka's protocol (integers, strings, bytes and arrays) into a buffer that grows as needed. */
 export class Writer {
   private bytes = new Uint8Array(256)
   private view = new DataView(this.bytes.buffer)
@@ -33,7 +33,7 @@ export class Writer {
   }
 
   string(value: string): void {
-    // No UTF-16 unit takes more than three bytes.
+    // Reserve room for the worst case: 2 bytes for the length, and 3 bytes of UTF-8 for each UTF-16 code unit.
     this.makeRoom(2 + 3 * value.length)
     const start = this.offset + 2
     let { length } = value

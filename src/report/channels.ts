@@ -12,7 +12,7 @@ interface PlanTrace {
 interface StateChange {
   readonly groupId: string
   readonly clientId: string
-  /** What changed state: the string `member` for the member itself, or `topic-partition` for a partition. */
+  /** The subject of the change: the string `member` for the member itself, or a partition name such as `orders-3`. */
   readonly what: string
   readonly state: string
 }
@@ -21,7 +21,7 @@ const plans = tracingChannel<string, PlanTrace>('kafkajs-sticky-assignor:plan')
 const states = channel('kafkajs-sticky-assignor:state')
 const rebalances = channel('kafkajs-sticky-assignor:rebalance')
 
-/** Runs `plan` inside the tracing channel. */
+/** Calls `plan`, and publishes its start and end on the tracing channel `kafkajs-sticky-assignor:plan`. */
 export const tracePlan = <Result>(trace: PlanTrace, plan: () => Promise<Result>): Promise<Result> =>
   plans.tracePromise(plan, trace)
 

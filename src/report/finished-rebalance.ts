@@ -2,20 +2,24 @@ import type { RejectedClaims } from '../planner/types'
 import { list } from './log-lines'
 import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './rebalance-report'
 
-/** The timing that the leader needs to estimate `noReaderMs`. */
+/** What the leader needs to estimate how long moved partitions had no reader (`FinishedRebalance.noReaderMs`). */
 export interface GroupTiming {
-  /** When the group was last seen stable, in ms on the same clock as `now`; 0 if never. */
+  /**
+   * The last time at which this member knew that no rebalance was in progress, in ms on the clock of `now()` in timing.ts. It
+   * is 0 if the member knows of no such time, for example because it has just started.
+   */
   readonly stableAt: number
-  /** This member's session timeout. The other members are assumed to use the same. */
+  /** This member's session timeout in ms. The estimate assumes that a killed member had the same timeout. */
   readonly sessionMs: number
 }
 
+/** The running totals of a rebalance before its first round. `FinishedRebalance` describes most of the fields. */
 const noRounds = {
   rounds: 0,
   reason: '',
   joined: [] as readonly string[],
   left: [] as readonly string[],
-  /** Partitions assigned for the first time. */
+  /** The number of partitions that the group assigned for the first time. They do not count as moved. */
   firstAssigned: 0,
   moved: 0,
   minimumMoves: 0,
@@ -23,20 +27,34 @@ const noRounds = {
   noReaderMsIfKilled: 0,
   rejectedClaims: [] as readonly RejectedClaims[],
   fallback: false,
-  /** The number of partitions that the previous round withheld, and the time of that round. */
+  /**
+   * `withheld` is the number of partitions that the previous round withheld, and `lastRoundAt` is when that round ended, in
+   * ms.
+   */
   withheld: 0,
   lastRoundAt: 0,
 }
 
-/** Adds up the rounds of a rebalance, on the leader. */
+/**
+ * A cooperative rebalance can take several rounds. On the leader, this class adds their reports up to one `FinishedRebalance`.
+ */
 export class RebalanceTotals {
   private sum = noRounds
-  /** True after this member's first round. From then on, unclaimed partitions count as moved unless they are new. */
+  /**
+   * True once this member has completed a round. If no member claims a partition in this member's very first round, the group
+   * is taken to be new, and no partition counts as moved. Otherwise only newly created partitions are exempt.
+   */
   private hasJoined = false
-  /** Since when partitions have waited for a new member (`rebalanceDelayMs`); 0 if none do. */
+  /**
+   * The time in ms since which a departed member's partitions have waited for a replacement (`rebalanceDelayMs`), or 0 if none
+   * wait.
+   */
   private waitingSince = 0
 
-  /** Records a round. Returns the rebalance's totals if this member led the round and withheld nothing, else null. */
+  /**
+   * Records a round. Returns the totals of the whole rebalance if this member led the round and the round was the last, which
+   * means that it withheld no partitions. Otherwise returns null.
+   */
   add(
     { plan, reason }: Pick<RebalanceReport, 'plan' | 'reason'>,
     { stableAt, sessionMs }: GroupTiming,
@@ -46,12 +64,15 @@ export class RebalanceTotals {
     this.sum = noRounds
     this.hasJoined = true
     if (!plan) {
-      // Another member is the leader now and tracks the waiting partitions.
+      // Only the leader has a plan. This member did not lead the round, so it stops timing the partitions that wait for a
+      // replacement member.
       this.waitingSince = 0
       return null
     }
     const firstAssigned = hasJoined || plan.balanceBefore.max > 0 ? plan.newPartitions : plan.moved
     const moved = Math.max(0, plan.moved - firstAssigned)
+    // The moved partitions may have had no reader since the previous round, if that round withheld them; since the rebalance
+    // delay began, if they waited for a replacement member; and otherwise since the group was last stable.
     const unreadSince =
       sum.withheld > 0
         ? sum.lastRoundAt
@@ -68,7 +89,8 @@ export class RebalanceTotals {
       left: [...without(sum.left, plan.joined), ...without(plan.left, sum.joined)],
       firstAssigned: sum.firstAssigned + firstAssigned,
       moved: sum.moved + moved,
-      // The previous round's minimum already included the partitions that it withheld.
+      // Partitions that the previous round withheld count in the `minimumMoves` of both that round and this one, so they are
+      // subtracted once. Partitions assigned for the first time are not moves, so they are subtracted too.
       minimumMoves: sum.minimumMoves + plan.minimumMoves - firstAssigned - sum.withheld,
       noReaderMs: Math.max(sum.noReaderMs, noReaderMs),
       noReaderMsIfKilled: Math.max(sum.noReaderMsIfKilled, noReaderMs + (mayFollowKill ? sessionMs : 0)),

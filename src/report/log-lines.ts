@@ -7,7 +7,7 @@ export interface LogLine {
   readonly message: string
 }
 
-/** The leader's line about a finished rebalance: what it did to the group. */
+/** Builds the log line `rebalance`, which the leader writes when a rebalance has finished: its cause, and what moved. */
 export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, finished: FinishedRebalance): LogLine {
   const { groupId, generation, strategy } = report
   const { members, partitions, waiting } = plan
@@ -16,7 +16,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   const left = clients(finished.left)
   const cause = [joined && `${joined} joined`, left && `${left} left`].filter(Boolean).join(', ') || finished.reason
   const group = { event: 'rebalance', groupId, generation, strategy, members, partitions }
-  // Stock kafkajs members do not report their previous partitions, so moves cannot be counted.
+  // Stock kafkajs members do not report their previous partitions. So moves cannot be counted, and this line leaves them out.
   if (strategy === stockName)
     return {
       fields: { ...group, ...unlessEmpty({ joined, left }) },
@@ -40,7 +40,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   }
 }
 
-/** The leader's line about a round that withheld partitions and so needs a follow-up round. */
+/** Builds the log line `round`, which the leader writes after a round that withheld partitions and so needs another round. */
 export function roundLine(
   { groupId, generation }: RebalanceReport,
   { moved, kept, withheld }: GroupPlanReport,
@@ -51,7 +51,10 @@ export function roundLine(
   }
 }
 
-/** A member's line about partitions gained and revoked, or null if none. Lost partitions are logged elsewhere. */
+/**
+ * Builds the log line `assignment`, which names the partitions that this member gained and gave up in a round. Returns null if
+ * there are none. Lost partitions are left out, because the line `partitions-lost` reports them.
+ */
 export function assignmentLine(report: RebalanceReport): LogLine | null {
   const { groupId, generation, assigned, gained, lostMembership, role, strategy } = report
   const gaveUp = lostMembership ? {} : report.gaveUp
@@ -73,7 +76,7 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
   }
 }
 
-/** Joins at most `limit` names for a log line: `a, b and 7 more`. */
+/** Joins names for a log line. Names beyond the first `limit` are only counted, as in `a, b and 7 more`. */
 export function list(names: readonly string[], limit = 10): string {
   return names.length > limit
     ? `${names.slice(0, limit).join(', ')} and ${names.length - limit} more`

@@ -1,19 +1,25 @@
-/** Structured log fields. Only strings and numbers, because some loggers (NestJS) throw on a BigInt. */
+/**
+ * The structured fields of a log line. Values are limited to strings and numbers, because some loggers, such as NestJS', throw
+ * on a BigInt.
+ */
 export type LogFields = Record<string, string | number>
 
-/** A logger in pino's shape: fields first, then the text. pino itself fits. */
+/** A logger whose methods take the fields first and the message second. A pino logger can be passed as it is. */
 export interface FieldsFirstLogger {
-  /** Optional: without this method, debug lines are dropped. */
+  /** A logger may lack this method. The package's debug lines are then dropped. */
   debug?(fields: LogFields, message: string): void
   info(fields: LogFields, message: string): void
   warn(fields: LogFields, message: string): void
   error(fields: LogFields, message: string): void
 }
 
-/** A logger in kafkajs' shape: the text first. */
+/** A logger whose methods take the message first and the fields second, as kafkajs' own logger does. */
 type MessageFirstLogger = Record<keyof Log, (message: string, fields?: object) => void>
 
-/** The package's internal logger. It ignores errors of the user's logger, so they cannot break a rebalance. */
+/**
+ * The logger that the package calls. It wraps the user's logger and swallows its errors, so that logging cannot break a
+ * rebalance.
+ */
 export type Log = Required<FieldsFirstLogger>
 
 export function logTo(logger: FieldsFirstLogger): Log {

@@ -14,17 +14,17 @@ interface LogEntry {
   log: { message: string; [field: string]: unknown }
 }
 
-/** kafkajs' log levels. */
+/** The numbers that kafkajs' `logLevel` uses for these levels. A higher number is more verbose. */
 const ERROR = 1
 const WARN = 2
 const INFO = 4
 
 /**
- * Sends kafkajs' own log lines to pino: `new Kafka({ logCreator: createPinoLogCreator(pino()) })`. kafkajs' namespace
- * becomes the field `namespace`, and an Error in `error` becomes pino's `err`. kafkajs' timestamp is dropped because
- * pino writes its own. Both kafkajs' `logLevel` and pino's `level` apply.
+ * Creates a `logCreator` that sends kafkajs' own log lines to pino: `new Kafka({ logCreator: createPinoLogCreator(pino()) })`.
+ * kafkajs' namespace becomes the field `namespace`, and an Error in the field `error` becomes pino's `err`. kafkajs' timestamp
+ * is dropped, because pino writes its own. A line is written only if both kafkajs' `logLevel` and pino's `level` allow it.
  *
- * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if `pino` lacks error, warn, info or debug.
+ * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if `pino` lacks the method error, warn, info or debug.
  */
 export function createPinoLogCreator(pino: PinoLike): (logLevel: number) => (entry: LogEntry) => void {
   if (!hasMethods(pino, 'error', 'warn', 'info', 'debug'))

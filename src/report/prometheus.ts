@@ -40,9 +40,9 @@ export interface PrometheusClient {
 }
 
 export interface PrometheusOptions {
-  /** Your prom-client, 14 or newer. */
+  /** The prom-client module that your application has installed, version 14 or newer. */
   readonly client: PrometheusClient
-  /** Where the metrics are registered. Default: prom-client's global registry. */
+  /** The registry in which the metrics are registered. The default is prom-client's global registry. */
   readonly registry?: PrometheusRegistry | undefined
 }
 
@@ -55,7 +55,7 @@ const reasons: readonly RejectedClaimReason[] = [
   'same-generation',
 ]
 
-/** Bucket bounds in seconds, from a fast cooperative round to a session timeout. */
+/** The histogram buckets for rebalance durations, in seconds. They range from a fast cooperative round to a session timeout. */
 const rebalanceBuckets = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120]
 const planBuckets = [0.0001, 0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5]
 
@@ -76,14 +76,18 @@ const checks: Record<keyof PrometheusOptions, Check> = {
 export function prometheusMetrics(options: PrometheusOptions): RebalanceMetrics {
   validateAgainst('prometheusMetrics', options, checks)
   const { client, registry = client?.register } = options
-  // Validation skips undefined options, so pass null to reject a missing client or registry.
+  // `validateAgainst` accepts undefined for any option. So a second call passes null in its place, which makes a missing
+  // client or registry fail.
   validateAgainst('prometheusMetrics', { client: client ?? null, registry: registry ?? null }, checks)
   return new PrometheusMetrics(metricsOn(client, registry))
 }
 
 type Metrics = ReturnType<typeof metricsOn>
 
-/** Creates the metrics or reuses registered ones, because a registry rejects duplicate names. */
+/**
+ * Creates all metrics in the registry. A metric that an earlier call has registered is reused, as a second one of the same
+ * name would throw.
+ */
 function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
   function metric<Metric>(Type: MetricType<Metric>, name: string, help: string, labels: string[], more = {}): Metric {
     const labelNames = ['group_id', 'client_id', ...labels]
@@ -96,10 +100,10 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
     metric(client.Histogram, name, help, labels, { buckets })
 
   return {
-    rebalances: counter('kafka_consumer_rebalance_total', 'Rebalances completed', 'protocol'),
+    rebalances: counter('kafka_consumer_rebalance_total', 'Rebalance rounds completed', 'protocol'),
     durations: histogram(
       'kafka_consumer_rebalance_duration_seconds',
-      'Duration of a rebalance as this member saw it, by phase; phase "total" is the whole',
+      'Duration of a rebalance round on this member, by phase; "total" is from JoinGroup request to SyncGroup response',
       rebalanceBuckets,
       'phase',
     ),
@@ -109,7 +113,7 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
     lost: counter('kafka_consumer_partitions_lost_total', 'Partitions lost without a chance to commit'),
     last: gauge('kafka_consumer_last_rebalance_timestamp_seconds', 'Unix time of the last rebalance'),
     callbackErrors: counter('kafka_consumer_callback_errors_total', 'Callbacks that threw or timed out', 'callback'),
-    storms: counter('kafka_consumer_rebalance_storms_total', 'Warnings of a rebalance storm'),
+    storms: counter('kafka_consumer_rebalance_storms_total', 'Warnings that the group rebalances too often'),
     moved: counter(
       'kafka_assignor_partitions_moved_total',
       'Leader: assigned partitions that did not stay with their owner',
@@ -189,7 +193,10 @@ class PrometheusMetrics implements RebalanceMetrics {
     this.metrics.storms.inc(labels, 1)
   }
 
-  /** Initialises all counters. If a series starts at 1, Prometheus sees no increase and alerts miss the first event. */
+  /**
+   * Creates the counters' time series with the value 0. If a series first appeared with the value 1, Prometheus would see no
+   * increase, and alerts would miss the first event.
+   */
   private startAtZero(labels: Labels): void {
     const { revoked, lost, storms, moved, kept, withheld, minimum, followUps } = this.metrics
     for (const counter of [revoked, lost, storms, moved, kept, withheld, minimum, followUps]) counter.inc(labels, 0)
@@ -223,13 +230,19 @@ class PrometheusMetrics implements RebalanceMetrics {
     this.lastWithheld.set(consumer, plan.withheld)
   }
 
-  /** Updates this consumer's part of the gauge of waiting partitions. It is 0 unless the consumer is the leader. */
+  /**
+   * Sets this consumer's contribution to the gauge of partitions that wait for a replacement member (`rebalanceDelayMs`). Only
+   * a leader contributes more than 0. The gauge is changed by the difference, so that consumers with the same labels add up.
+   */
   private wait(consumer: object, labels: Labels, now: number): void {
     this.metrics.waiting.inc(labels, now - (this.waitingFor.get(consumer) ?? 0))
     this.waitingFor.set(consumer, now)
   }
 
-  /** Updates the gauge of assigned partitions by increments, so that consumers with the same labels add up. */
+  /**
+   * Updates the gauge of assigned partitions. It subtracts this consumer's old counts and adds the new ones, instead of
+   * setting the gauge, so that several consumers with the same labels add up.
+   */
   private assign(consumer: object, labels: Labels, now: PartitionsByTopic): void {
     const before = this.assignedTo.get(consumer) ?? {}
     for (const [topic, { length }] of Object.entries(before)) this.metrics.assigned.inc({ ...labels, topic }, -length)

@@ -4,11 +4,11 @@ import type { PartitionsByTopic } from './topics'
 /** The protocol name of kafkajs' own assigner. A group uses it as long as one member runs stock kafkajs. */
 export const stockName = 'RoundRobinAssigner'
 
-/** Who computed the assignment, from this member's point of view. */
+/** This member's role in a round: it computed the assignment (`leader`), another member did (`follower`), or the broker did. */
 export type Role =
   | 'leader'
   | 'follower'
-  /** The broker assigned, because a member of the new consumer protocol (KIP-848) is in the group. */
+  /** The broker computed the assignment, because the group has a member that uses the new consumer protocol (KIP-848). */
   | 'broker-assigned'
 
 /** One round of a rebalance as one member saw it. Log lines, metrics and `onRebalance` all use this value. */
@@ -16,7 +16,10 @@ export interface RebalanceReport {
   readonly groupId: string
   readonly memberId: string
   readonly generation: number
-  /** The protocol name that the broker chose. It may belong to another assigner. */
+  /**
+   * The name of the strategy that the broker chose for the group. It can be that of another assigner than this package's, such
+   * as `RoundRobinAssigner` while a stock kafkajs member is in the group.
+   */
   readonly strategy: string
   readonly protocol: 'eager' | 'cooperative'
   readonly role: Role
@@ -25,35 +28,38 @@ export interface RebalanceReport {
   /** Milliseconds from this round's JoinGroup request to its SyncGroup response, excluding callbacks. */
   readonly durationMs: number
   readonly phasesMs: {
-    /** Time waiting for the JoinGroup response, which comes when all members have joined. */
+    /** Milliseconds spent waiting for the JoinGroup response, which comes when all members have joined. */
     readonly join: number
-    /** Time computing the plan; 0 unless this member is the leader. */
+    /** Milliseconds spent computing the plan. It is 0 unless this member is the leader. */
     readonly plan: number
-    /** Time waiting for the SyncGroup response, which comes when the leader has sent the plan. */
+    /** Milliseconds spent waiting for the SyncGroup response, which comes when the leader has sent the plan. */
     readonly sync: number
-    /** Time in `onPartitionsRevoked` or `onPartitionsLost`. */
+    /** Milliseconds spent in the callbacks `onPartitionsRevoked` and `onPartitionsLost` since the previous report. */
     readonly revoke: number
-    /** Time in `onPartitionsAssigned`. */
+    /** Milliseconds spent in the callback `onPartitionsAssigned` since the previous report. */
     readonly assign: number
   }
   /** This member's partitions after the round. */
   readonly assigned: PartitionsByTopic
-  /** Partitions that are new to this member. After a lost membership, all assigned partitions. */
+  /** The partitions that are new to this member. If `lostMembership` is true, all its assigned partitions count as new. */
   readonly gained: PartitionsByTopic
-  /** Partitions that this member no longer has. After a lost membership, all its previous partitions. */
+  /** The partitions that this member no longer has. If `lostMembership` is true, these are all its previous partitions. */
   readonly gaveUp: PartitionsByTopic
-  /** True if the member lost its previous partitions without a chance to commit. */
+  /**
+   * True if the member dropped out of the group since the previous round, and so lost its partitions without a chance to
+   * commit.
+   */
   readonly lostMembership: boolean
-  /** The report on the whole group's plan. Null except on the leader. */
+  /** The report on the plan for the whole group. It is null unless this member is the leader. */
   readonly plan: GroupPlanReport | null
-  /** Totals over all rounds of the rebalance. Null except on the leader in the last round. */
+  /** The totals over all rounds of the rebalance. They are null unless this member is the leader and this round is the last. */
   readonly finished: FinishedRebalance | null
 }
 
-/** What a rebalance did to the group, over all of its rounds: a cooperative one may take several. */
+/** The totals of a whole rebalance, as the leader saw it. A cooperative rebalance may consist of several rounds. */
 export interface FinishedRebalance {
   readonly rounds: number
-  /** Human-readable cause of the rebalance, other than members joining or leaving. */
+  /** The cause as text, such as `topics grew: orders`. Members that joined or left are named in `joined` and `left` instead. */
   readonly reason: string
   /** Ids of the members that joined, and of those that left. */
   readonly joined: readonly string[]
@@ -61,16 +67,22 @@ export interface FinishedRebalance {
   /** The number of partitions that changed owner. A partition's first assignment does not count. */
   readonly moved: number
   readonly kept: number
-  /** The fewest moves that could have reached the same balance. */
+  /** The lowest `moved` with which any plan could have balanced the group equally well. */
   readonly minimumMoves: number
   /**
-   * Upper bound in ms on how long the moved partitions were not consumed, assuming that departed members shut down
-   * cleanly. Null if nothing moved or this leader cannot tell.
+   * An upper bound, in ms, on how long the moved partitions were not consumed, assuming that departed members shut down
+   * cleanly. It is null if nothing moved, or if the leader has just joined and so does not know when the rebalance began.
    */
   readonly noReaderMs: number | null
-  /** Like `noReaderMs`, but assuming that a member was killed and timed out. The leader cannot tell which case applies. */
+  /**
+   * The same bound as `noReaderMs`, but assuming that a departed member was killed, so that its partitions also waited for its
+   * session timeout. Both bounds are given because the leader cannot tell a clean shutdown from a kill.
+   */
   readonly noReaderMsIfKilled: number | null
-  /** Rejected claims of all rounds. A later round may no longer see a claim that an earlier one rejected. */
+  /**
+   * The rejected claims of all rounds together. The last round's alone would miss claims that members made only in an earlier
+   * round.
+   */
   readonly rejectedClaims: readonly RejectedClaims[]
   readonly fallback: boolean
 }
@@ -81,51 +93,59 @@ export interface GroupPlanReport extends PlanReport {
   readonly planMs: number
   /** True if planning failed and a plain round robin over the subscriptions was sent instead. */
   readonly fallback: boolean
-  /** Members whose metadata could not be read, in full or in part. */
+  /** The members whose subscription bytes were malformed, wholly or in part. */
   readonly unreadableMembers: readonly UnreadableMember[]
   /**
-   * Members that were not in this leader's previous plan. This list and the next five are empty in a leader's first
-   * plan, except that `left` may name the former leader.
+   * The members that were not in this leader's previous plan; `left` has those that were in it and are gone. A leader's first
+   * plan has nothing to compare with. Its lists of changed members and topics are empty, except that `left` may name the
+   * former leader.
    */
   readonly joined: readonly string[]
   readonly left: readonly string[]
   /** Members whose subscription changed since the previous plan. */
   readonly resubscribed: readonly string[]
-  /** Existing, subscribed topics that were not in the previous plan. */
+  /** Topics that this plan covers and the previous plan did not, because they were created or gained their first subscriber. */
   readonly topicsAppeared: readonly string[]
   /** Topics that gained partitions since the previous plan. */
   readonly topicsGrown: readonly string[]
   /** Topics of the previous plan that were deleted or have no subscriber any more. */
   readonly topicsVanished: readonly string[]
-  /** Partitions of topics that appeared or grew; 0 at the first plan. */
+  /**
+   * The number of partitions that are new since this leader's previous plan, because topics appeared or grew. 0 in its first
+   * plan.
+   */
   readonly newPartitions: number
 }
 
-/** A member whose metadata could not be read, in full or in part. */
+/** A member whose subscription bytes in JoinGroup were malformed, wholly or in part. */
 export interface UnreadableMember {
   readonly memberId: string
   readonly reason: string
-  /** True if the member's topics could be decoded. It then gets partitions, but its claims are ignored. */
+  /** True if at least the member's topic list could be decoded. The member then gets partitions, but its claims are ignored. */
   readonly topicsKnown: boolean
 }
 
-/** The labels on every metric. Member ids are left out: they change with each start, so cardinality is unbounded. */
+/**
+ * The labels that every metric has. The member id is not a label: it changes with each start of a consumer, so it would create
+ * ever more time series.
+ */
 export interface ConsumerLabels {
   readonly group_id: string
   readonly client_id: string
 }
 
 /**
- * The interface of the assignors' `metrics` option. `prometheusMetrics` in the `./metrics` entry point implements it
- * for prom-client.
+ * The interface of the assignors' `metrics` option. `prometheusMetrics` in the `./metrics` entry point implements it for
+ * prom-client.
  *
- * `consumer` is an opaque key that distinguishes consumers with the same labels. Store it only in a WeakMap.
+ * The parameter `consumer` is an opaque object that distinguishes consumers with the same labels. Use it only as a key of a
+ * WeakMap, so that a stopped consumer can be garbage-collected.
  */
 export interface RebalanceMetrics {
   rebalanced(consumer: object, labels: ConsumerLabels, report: RebalanceReport): void
-  /** The consumer lost its membership, left the group or ended: it has no partitions any more. */
+  /** Called when the consumer has no partitions any more, because it lost its membership, left the group or stopped. */
   ended(consumer: object, labels: ConsumerLabels): void
   callbackFailed(labels: ConsumerLabels, callback: string): void
-  /** The consumer has logged a warning about a rebalance storm. */
+  /** Called when the consumer logs the warning `rebalance-storm`, which means that the group rebalances too often. */
   stormed(labels: ConsumerLabels): void
 }

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import type { GroupPlanReport, RebalanceReport } from './rebalance-report'
 import { StormWatch } from './storm-watch'
 
-/** A report with only the fields that StormWatch reads. */
+/** Builds a rebalance report with only the fields that StormWatch reads. */
 const report = (fields: Partial<RebalanceReport> = {}) =>
   ({ gained: {}, gaveUp: {}, lostMembership: false, plan: null, finished: {}, ...fields }) as RebalanceReport
 
@@ -20,7 +20,7 @@ test('is silent up to the limit, warns once above it, and again in the next wind
   expect(watch.observe(report(), 1300)?.rebalances).toBe(7)
 })
 
-test('forgets what is older than the window', () => {
+test('does not count rebalances that are older than the window', () => {
   const watch = new StormWatch({ rebalances: 3, windowMs: 1000 })
   for (let i = 0; i < 20; i++) expect(watch.observe(report(), i * 400)).toBeNull()
 })
@@ -32,7 +32,7 @@ test('counts only finished rebalances that this member led, and lost memberships
   expect(watch.observe(report({ finished: null, lostMembership: true }), 30)?.rebalances).toBe(3)
 })
 
-test('names the flapping partition', () => {
+test('names a partition that moves more often than the limit', () => {
   const watch = new StormWatch({ moves: 2 })
   watch.observe(report({ gained: { t: [1, 2] } }), 0)
   watch.observe(report({ gaveUp: { t: [2] } }), 1)

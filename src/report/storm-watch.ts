@@ -1,31 +1,41 @@
 import type { RebalanceReport } from './rebalance-report'
 
-/** Thresholds for the warning about a rebalance storm. */
+/** The thresholds for the warning `rebalance-storm`, which says that the group rebalances, or a partition moves, too often. */
 export interface StormLimits {
   /**
-   * More rebalances than this in the window are a storm. Default 50: a rolling deploy of 20 members takes 40. The
-   * leader counts all rebalances; other members count only those in which they lost their membership.
+   * The warning is logged if there are more rebalances than this within `windowMs`. The default of 50 leaves room for a
+   * rolling deploy of 20 members, which causes 40. The leader counts all rebalances. Other members count only those in which
+   * they lost their membership.
    */
   readonly rebalances?: number | undefined
-  /** A partition that this member gained or gave up more often than this in the window is flapping. Default 10. */
+  /**
+   * The warning is also logged if this member gains or gives up one partition more often than this within `windowMs`. Default
+   * 10.
+   */
   readonly moves?: number | undefined
-  /** The length of the sliding window in ms. Default 600000. */
+  /** The length, in ms, of the sliding window in which rebalances and moves are counted. Default 600000 (ten minutes). */
   readonly windowMs?: number | undefined
 }
 
 interface Storm {
   readonly rebalances: number
-  /** The partition that moved most, as `topic-partition`, and its moves. Empty and 0 if none is flapping. */
+  /**
+   * `partition` names the partition that this member gained or gave up most often, such as `orders-3`, and `moves` says how
+   * often. They are '' and 0 if no partition exceeded `StormLimits.moves`.
+   */
   readonly partition: string
   readonly moves: number
   readonly windowMs: number
-  /** The likely cause of the storm, as far as this member can tell from its own reports. */
+  /** The likely cause of the frequent rebalances, as text for the log. It is inferred from this member's own reports only. */
   readonly cause: string
 }
 
 interface RoundSummary {
   readonly at: number
-  /** Whether the round counts towards `StormLimits.rebalances`. */
+  /**
+   * Whether the round counts towards `StormLimits.rebalances`: this member finished a rebalance as leader, or lost its
+   * membership.
+   */
   readonly isCounted: boolean
   readonly changed: readonly string[]
   readonly lostMembership: boolean
@@ -34,7 +44,9 @@ interface RoundSummary {
   readonly unreadable: readonly string[]
 }
 
-/** Detects a group that rebalances too often. The caller passes the time in, so no timer is needed. */
+/**
+ * Detects a group that rebalances too often. It needs no timer, because the caller passes the current time with each report.
+ */
 export class StormWatch {
   private readonly limits: { rebalances: number; moves: number; windowMs: number }
   private seen: RoundSummary[] = []
@@ -44,7 +56,10 @@ export class StormWatch {
     this.limits = { rebalances, moves, windowMs }
   }
 
-  /** Records a round. Returns a storm to warn about, at most once per window, else null. */
+  /**
+   * Records a round, and returns the details for a warning if a limit is exceeded, otherwise null. After a warning it returns
+   * null for `windowMs`, so that the log is not flooded.
+   */
   observe(report: RebalanceReport, now: number): Storm | null {
     const { limits } = this
     this.seen = this.seen.filter(({ at }) => at > now - limits.windowMs)

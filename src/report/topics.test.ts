@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { describePartitions, partitionsByTopic } from './topics'
 
-test('partitionsByTopic sorts, leaves empty topics out, copies, and takes any name for a topic', () => {
+test('partitionsByTopic returns a sorted copy without empty topics, and accepts topic names such as __proto__', () => {
   const list = [
     { topic: 'b', partitions: [2, 0, 10] },
     { topic: '__proto__', partitions: [1] },

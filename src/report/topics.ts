@@ -6,7 +6,9 @@ import type { TopicPartitions } from '../planner/types'
  */
 export type PartitionsByTopic = Record<string, number[]>
 
-/** A fresh `PartitionsByTopic`, topics and partitions ascending, topics without a partition left out. */
+/**
+ * Copies a list into a new `PartitionsByTopic`, with topics and partition ids sorted. Topics without partitions are left out.
+ */
 export function partitionsByTopic(list: readonly TopicPartitions[]): PartitionsByTopic {
   const byTopic = Object.create(null) as PartitionsByTopic
   for (const { topic, partitions } of [...list].sort((a, b) => compare(a.topic, b.topic)))
@@ -14,7 +16,7 @@ export function partitionsByTopic(list: readonly TopicPartitions[]): PartitionsB
   return byTopic
 }
 
-/** The total number of partitions. */
+/** Counts the partitions of all topics together. */
 export function sizeOf(byTopic: Readonly<Record<string, readonly number[]>>): number {
   return Object.values(byTopic).reduce((sum, { length }) => sum + length, 0)
 }
@@ -51,5 +53,5 @@ export function ranges(partitions: readonly number[]): string {
   return parts.join(',')
 }
 
-/** By UTF-16 code unit, as Kafka compares strings. */
+/** Compares two strings by UTF-16 code unit, which is the order that Kafka uses. */
 const compare = (a: string, b: string) => (a < b ? -1 : a > b ? 1 : 0)

@@ -4,7 +4,7 @@ import type { Plan, PlanRequest } from '../types'
 import { findFlaws, type Solution, scoreOf } from './oracle'
 import { type OracleGroup, readOracleGroup } from './oracle-group'
 
-/** Asserts that the plan is valid, optimal, and reported correctly. */
+/** Plans the request, and asserts that the plan is valid and optimal and that the numbers in its report are correct. */
 export function expectBestPlan(request: PlanRequest): void {
   const group = readOracleGroup(request)
   const result = plan(request)

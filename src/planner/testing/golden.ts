@@ -1,10 +1,10 @@
-/** Groups with the assignments of Kafka's own assignors; see test/cases/README.md. */
+/** Reads test/cases/kafka-golden.jsonl: groups with the assignments that Kafka's Java assignors computed for them. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { PlanMember, TopicSpec } from '../types'
 import { readClaim } from './notation'
 
-/** Each member's partitions, as `topic-partition`. */
+/** Maps each member id to its partitions, written like `orders-3`. */
 type Assignment = Record<string, string[]>
 
 interface Row extends Record<'range' | 'roundrobin' | 'sticky', Assignment> {

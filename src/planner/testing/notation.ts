@@ -1,6 +1,6 @@
 import type { Plan, PlanMember, PlanRequest, Strategy, TopicPartitions, TopicSpec } from '../types'
 
-/** Builds a plan request from members by id. By default they subscribe to all topics and have generation 1. */
+/** Builds a plan request from members keyed by id. By default a member subscribes to all topics and has generation 1. */
 export function group(
   topics: Record<string, TopicSpec>,
   members: Record<string, Partial<PlanMember>>,
@@ -18,16 +18,18 @@ export function group(
   }
 }
 
-/** Formats partitions as `t-0,1 u-2`. */
+/**
+ * Formats partitions for comparison in tests: `t-0,1 u-2` stands for partitions 0 and 1 of topic t and partition 2 of topic u.
+ */
 export const text = (lists: readonly TopicPartitions[]): string =>
   lists.map(({ topic, partitions }) => `${topic}-${partitions.join()}`).join(' ')
 
-/** Each member's assignment, formatted by `text`. */
+/** Maps each member id to the member's assignment, written like `t-0,1 u-2`. */
 export function assignments(plan: Plan): Record<string, string> {
   return Object.fromEntries(plan.memberIds.map(id => [id, text(plan.assignment(id))]))
 }
 
-/** The request of the next round, in which every member claims what `plan` assigned to it. */
+/** Builds the plan request for the next rebalance round, in which every member claims what `plan` assigned to it. */
 export function nextRequest(request: PlanRequest, plan: Plan): PlanRequest {
   const generation = 1 + Math.max(0, ...request.members.map(member => member.generation ?? 0))
   const members = request.members.map(member => ({
@@ -40,9 +42,10 @@ export function nextRequest(request: PlanRequest, plan: Plan): PlanRequest {
 }
 
 /**
- * Parses a plan request such as `t=4 u=1 | A: t: t-0 t-3 @2 | B: t u: t-1 | C: *:`. Topics and their partition counts
- * come first. Each member is `id: topics: claims @generation`. `*` means all topics. The generation defaults to 1; `@-`
- * means none.
+ * Parses a plan request from a short notation such as `t=4 u=1 | A: t: t-0 t-3 @2 | B: t u: t-1 | C: *:`. The first part gives
+ * each topic's partition count. Each further part is a member, written `id: topics: claims @generation`. So member A
+ * subscribes to topic t, and claims its partitions 0 and 3 with generation 2. `*` subscribes to all topics. The generation
+ * defaults to 1, and `@-` means that the member sends none.
  */
 export function oneLine(text: string, strategy: PlanRequest['strategy'] = 'sticky'): PlanRequest {
   const [counts, ...members] = text.split('|').map(part => part.trim())

@@ -1,4 +1,7 @@
-/** Reads a plan request for the oracle, with one object per partition. It shares no code with the planner. */
+/**
+ * Converts a plan request into the input of oracle.ts, which checks in tests that a plan is optimal. This file shares no code
+ * with the planner, so that a bug in the planner cannot hide in the check as well.
+ */
 import type { PlanMember, PlanRequest, TopicSpec } from '../types'
 
 export interface Partition {
@@ -6,7 +9,7 @@ export interface Partition {
   readonly id: number
   /** The members that subscribe to this partition's topic. */
   readonly subscribers: readonly Member[]
-  /** The member whose claim is accepted. */
+  /** The member whose claim on this partition is accepted, or null if there is none. */
   readonly owner: Member | null
   /** The members that may still be consuming this partition. */
   readonly holders: readonly Member[]
@@ -15,7 +18,7 @@ export interface Partition {
    * another member holds it, or if a holder that no longer subscribes to the topic has a newer generation than the owner.
    */
   readonly ownerMustWait: boolean
-  /** The replicas' racks. An empty name stands for an unknown rack. */
+  /** The racks of this partition's replicas. An empty string stands for a replica whose rack is unknown. */
   readonly racks: ReadonlySet<string>
 }
 
@@ -32,7 +35,7 @@ export interface OracleGroup {
   readonly partitions: readonly Partition[]
   /** Whether racks affect the plan: some member's rack holds a replica, and partitions differ in their racks (KIP-881). */
   readonly racksMatter: boolean
-  /** The number of valid claims rejected because of their generation. */
+  /** The number of well-formed claims that are rejected because another member's claim has the same or a newer generation. */
   readonly outdatedClaims: number
 }
 
@@ -71,7 +74,7 @@ export function readOracleGroup(request: PlanRequest): OracleGroup {
 }
 
 interface MemberClaims {
-  /** Partition ids by topic: `held` has the owned ones, `all` the released ones too. */
+  /** Both maps give partition ids by topic. `held` has the member's `owned` claims, and `all` adds its `released` claims. */
   readonly held: ReadonlyMap<string, ReadonlySet<unknown>>
   readonly all: ReadonlyMap<string, ReadonlySet<unknown>>
   readonly generation: number
@@ -111,7 +114,7 @@ function doRacksMatter(members: readonly Member[], partitions: readonly Partitio
   return someMemberIsThere && partitions.some(({ racks }) => racks.size < all.size)
 }
 
-/** Whether a partition would be fetched across racks. An unknown rack, of the member or a replica, matches any. */
+/** Whether the member would fetch the partition from another rack. False if the member's or any replica's rack is unknown. */
 export function isMismatch(group: OracleGroup, { racks }: Partition, { rackId }: Member): boolean {
   return group.racksMatter && rackId !== null && !racks.has('') && !racks.has(rackId)
 }

@@ -1,9 +1,10 @@
 /**
- * The test oracle: checks that a plan is optimal, without sharing code with the planner.
+ * The test oracle: it checks that a plan is optimal, without sharing code with the planner.
  *
- * The plan is a flow from rows (a topic's partitions with equal replica racks) through cells (a topic at a member) to
- * members and a sink. Edge costs stand for balance, racks, moves and spread. They are convex, so the plan is optimal if
- * the residual graph has no negative cycle (Klein, 1967).
+ * The oracle models the plan as a flow of partitions through four layers of nodes: *rows* (a topic's partitions with the same
+ * replica racks), *cells* (one member's part of one topic), members, and a sink. The edge costs penalise imbalance, rack
+ * mismatches, moves and an uneven spread of topics. These costs are convex, so the plan is optimal if the residual graph has
+ * no negative cycle (Klein, 1967).
  */
 import { isMismatch, type Member, type OracleGroup, type Partition } from './oracle-group'
 
@@ -16,7 +17,9 @@ interface Edge {
   readonly cost: number
 }
 
-/** Lists the ways in which the plan is suboptimal. Empty for an optimal plan. */
+/**
+ * Returns a description of each possible improvement that the oracle finds in the plan. The list is empty for an optimal plan.
+ */
 export function findFlaws(group: OracleGroup, solution: Solution): string[] {
   const nodes = new Map<string, number>()
   const nodeOf = (name: string) => {
@@ -28,8 +31,9 @@ export function findFlaws(group: OracleGroup, solution: Solution): string[] {
   const rowOf = ({ topic, racks }: Partition) => JSON.stringify([topic, ...[...racks].sort()])
   const load = new Map<Member, number>(members.map(member => [member, 0]))
   for (const member of solution) load.set(member, load.get(member)! + 1)
-  // Each weight exceeds what one cycle can gain in lower priorities, as a cycle visits each row and member at most
-  // once.
+  // The weights `balance`, `offRack` and `move` enforce that order of priorities: each is larger than all that a cycle of
+  // transfers can save in the lower priorities. That saving is bounded, because a cycle visits each member and each row of
+  // partitions at most once, so it has at most `longest` of them.
   const longest = members.length + new Set(group.partitions.map(rowOf)).size
   const move = 4 * (group.partitions.length + longest)
   const offRack = 2 * move * longest
@@ -60,7 +64,10 @@ export function findFlaws(group: OracleGroup, solution: Solution): string[] {
 
   const flaws: string[] = []
   const edges: Edge[] = []
-  /** Adds the residual edges: forward for one more partition, and backward if there is flow to take back. */
+  /**
+   * Adds the residual edges for a connection that carries `count` partitions, where `price(x)` is the cost of the x-th. The
+   * forward edge costs as much as one more partition. The backward edge refunds the last partition, if there is one.
+   */
   const link = (from: number, to: number, count: number, price: (x: number) => number) => {
     edges.push({ from, to, cost: price(count + 1) })
     if (count > 0) edges.push({ from: to, to: from, cost: -price(count) })
@@ -86,7 +93,9 @@ interface Cell {
   readonly rows: Map<number, { count: number; own: number; kept: number; readonly offRack: number }>
 }
 
-/** Detects a negative cycle with Bellman-Ford: without one, distances converge within `nodes` rounds. */
+/**
+ * Detects a negative cycle with Bellman-Ford: if distances still shrink after as many passes as there are nodes, there is one.
+ */
 function hasNegativeCycle(edges: readonly Edge[], nodes: number): boolean {
   const distance = new Float64Array(nodes)
   for (let round = 0; round <= nodes; round++) {
@@ -101,7 +110,7 @@ function hasNegativeCycle(edges: readonly Edge[], nodes: number): boolean {
   return true
 }
 
-/** The quality of a plan. The fields are in order of priority. */
+/** The measures by which plans are compared, in order of priority: balance, rack mismatches, moves, and spread of topics. */
 export interface Score {
   /** Partition counts of the members with a subscription, ascending. */
   readonly loads: readonly number[]
@@ -138,8 +147,8 @@ function sumOfSquares(numbers: Iterable<number>): number {
 }
 
 /**
- * Negative if `a` is better. Balance is compared by the sum of squared loads: both plans assign the same partitions, and
- * the plan with the least possible sum also has the most even loads.
+ * Compares two plans' scores, and returns a negative number if `a` is better. Balance is compared by the sum of the members'
+ * squared partition counts, which is lowest for the most even counts: 2 + 2 partitions give 8, and 3 + 1 give 10.
  */
 export function compareScores(a: Score, b: Score): number {
   return (

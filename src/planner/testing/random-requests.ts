@@ -10,13 +10,16 @@ const listOf = <T>(item: fc.Arbitrary<T>, length: number) => fc.array(item, { mi
 
 const replicaRacks = fc.uniqueArray(fc.constantFrom('r0', 'r0', 'r1', 'r1', 'r2', 'r2', null), { maxLength: 2 })
 
-/** A claim that may be duplicate, unsubscribed, contested or malformed. */
+/** Generates an arbitrary claim. It may be valid, repeat another claim, name an unsubscribed topic, or have a malformed id. */
 const strayClaim = fc.record({
   topic: fc.constantFrom(...topicNames, 'gone'),
   partitions: fc.tuple(fc.oneof({ weight: 6, arbitrary: fc.nat(9) }, fc.constantFrom(-1, 1.5, null, '0', 1e9))),
 }) as fc.Arbitrary<{ topic: string; partitions: number[] }>
 
-/** Requests for `sticky` up to the given size. A failing one shrinks to fewer topics, members and claims. */
+/**
+ * Generates random requests for the `sticky` strategy within the given limits (`maxPartitions` is per topic). When a test
+ * fails, fast-check shrinks the request to fewer topics, members and claims.
+ */
 export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartitions: number): fc.Arbitrary<PlanRequest> {
   const topic = fc.record({
     partitions: fc.array(replicaRacks, { maxLength: maxPartitions, size: 'max' }),
@@ -25,8 +28,8 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
   })
   const member = fc.record({
     change: fc.constantFrom('none', 'none', 'none', 'none', 'joins', 'leaves', 'resubscribes'),
-    // One random number per topic. The member subscribes to a topic if that number is below the group's `density`, so a
-    // density of 4 selects all topics.
+    // `interests` has a random number from 0 to 3 for each topic. The member subscribes to a topic if that number is below the
+    // group's `density` (1 to 4), so with a density of 4 it subscribes to all topics.
     interests: listOf(fc.nat(3), maxTopics),
     isIdle: fc.nat(19).map(n => n === 19),
     rackId: fc.constantFrom(null, 'r0', 'r1', 'r2', 'elsewhere', ''),
@@ -40,8 +43,8 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
     density: fc.constantFrom(4, 4, 1, 2, 3),
     hasRacks: fc.boolean(),
     hasStrays: fc.boolean(),
-    // Picks a random previous owner for each partition. If null, the previous assignment is instead the planner's result
-    // for the group before it changed.
+    // `owners` has a random number for each partition, which selects its previous owner. If `owners` is null, members instead
+    // claim what the planner assigned to them before members joined, left or resubscribed and topics grew.
     owners: fc.option(listOf(fc.nat(maxMembers), maxTopics * maxPartitions), { freq: 2 }),
   })
 
@@ -73,7 +76,10 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
   })
 }
 
-/** The partitions that `member` claims. For each partition, a number in `owners` selects one subscriber, or nobody. */
+/**
+ * Returns the partitions that `member` claims. Each partition's number in `owners` selects one subscriber, or none, to claim
+ * it.
+ */
 function randomClaims({ topics, members }: PlanRequest, member: PlanMember, owners: readonly number[]) {
   let next = 0
   return Object.entries(topics).map(([topic, spec]) => {
@@ -85,7 +91,10 @@ function randomClaims({ topics, members }: PlanRequest, member: PlanMember, owne
 
 const anyRequest = fc.oneof(requestsUpTo(4, 5, 6), requestsUpTo(10, 16, 14))
 
-/** Checks a property on random requests. The seed is fixed, so that failures reproduce; ORACLE_SEED overrides it. */
+/**
+ * Checks a property on random requests. The seed is fixed so that failures can be reproduced; the environment variable
+ * ORACLE_SEED selects another seed.
+ */
 export function forAllRequests(numRuns: number, property: (request: PlanRequest) => void, requests = anyRequest): void {
   fc.assert(fc.property(requests, property), { numRuns, seed: Number(process.env.ORACLE_SEED ?? 20_261_130) })
 }

@@ -1,4 +1,6 @@
-/** Independent decoders to test ours against. They throw on malformed bytes. */
+/**
+ * Simple decoders whose results the tests compare with those of the real ones. Unlike those, these throw on malformed bytes.
+ */
 
 export function strictSubscription(bytes: Uint8Array) {
   const input = new Input(bytes)

@@ -1,4 +1,7 @@
-/** Bytes as other clients write them: in any version and layout, lists in the order given, repetitions kept. */
+/**
+ * Encoders that let tests imitate other clients. Unlike the real encoders, they can write older versions and other layouts,
+ * and they neither sort nor deduplicate lists.
+ */
 import type { SubscriptionFields, TopicPartitions } from '..'
 
 const int16 = (value: number) => Buffer.from(Int16Array.of(value).buffer).swap16()
@@ -21,7 +24,10 @@ export function subscriptionBytes(fields: SubscriptionFields & { version?: numbe
 export const assignmentBytes = (partitions: readonly TopicPartitions[], userData: Uint8Array | null = null) =>
   joined(int16(0), entries(partitions), bytes(userData))
 
-/** Encodes sticky userData. `v1` is Java's layout since 2.3; `v0` is the older one. */
+/**
+ * Encodes the userData of the `sticky` strategy. `v1` is Java's layout since Kafka 2.3, `v0` is Java's older layout without a
+ * generation, and `kafka-python` is `v1` preceded by a version number.
+ */
 export function stickyUserDataBytes(
   partitions: readonly TopicPartitions[],
   generation: number,
@@ -31,5 +37,5 @@ export function stickyUserDataBytes(
   return joined(...(layout === 'v1' ? [] : [int16(1)]), entries(partitions), int32(generation))
 }
 
-/** Bytes of a hex string; spaces separate fields. */
+/** Converts a hex string to bytes. Spaces are ignored, so tests can use them to separate fields. */
 export const bytesOf = (hex: string): Uint8Array => new Uint8Array(Buffer.from(hex.replaceAll(' ', ''), 'hex'))
