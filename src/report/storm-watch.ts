@@ -1,32 +1,42 @@
 import type { RebalanceReport } from './rebalance-report'
 
-/** Thresholds for the warning about a rebalance storm. */
+/** The thresholds for the warning `rebalance-storm`, which says that the group rebalances, or a partition moves, too often. */
 export interface StormLimits {
   /**
-   * More rebalances than this in the window are a storm. Default 50: a rolling deploy of 20 members takes 40. The
-   * leader counts all rebalances; other members count only those in which they lost their membership.
+   * The warning is logged if there are more rebalances than this within `windowMs`. The default of 50 leaves room for a
+   * rolling deploy of 20 members, which causes 40. The leader counts all rebalances. Other members count only those in which
+   * they lost their membership.
    */
   readonly rebalances?: number | undefined
-  /** A partition that this member gained or gave up more often than this in the window is flapping. Default 10. */
+  /**
+   * The warning is also logged if this member gains or gives up one partition more often than this within `windowMs`. Default
+   * 10.
+   */
   readonly moves?: number | undefined
-  /** The length of the sliding window in ms. Default 600000. */
+  /** The length, in ms, of the sliding window in which rebalances and moves are counted. Default 600000 (ten minutes). */
   readonly windowMs?: number | undefined
 }
 
 interface Storm {
   readonly rebalances: number
-  /** The partition that moved most, as `topic-partition`, and its moves. Empty and 0 if none is flapping. */
+  /**
+   * `partition` names the partition that this member gained or gave up most often, such as `orders-3`, and `moves` says how
+   * often. They are '' and 0 if no partition exceeded `StormLimits.moves`.
+   */
   readonly partition: string
   readonly moves: number
   readonly windowMs: number
-  /** The likely cause of the storm, as far as this member can tell from its own reports. */
+  /** The likely cause of the frequent rebalances, as text for the log. It is inferred from this member's own reports only. */
   readonly cause: string
 }
 
 interface RoundSummary {
   readonly at: number
-  /** Whether the round counts towards `StormLimits.rebalances`. */
-  readonly counts: boolean
+  /**
+   * Whether the round counts towards `StormLimits.rebalances`: this member finished a rebalance as leader, or lost its
+   * membership.
+   */
+  readonly isCounted: boolean
   readonly changed: readonly string[]
   readonly lostMembership: boolean
   readonly joined: number
@@ -34,7 +44,9 @@ interface RoundSummary {
   readonly unreadable: readonly string[]
 }
 
-/** Detects a group that rebalances too often. The caller passes the time in, so no timer is needed. */
+/**
+ * Detects a group that rebalances too often. It needs no timer, because the caller passes the current time with each report.
+ */
 export class StormWatch {
   private readonly limits: { rebalances: number; moves: number; windowMs: number }
   private seen: RoundSummary[] = []
@@ -44,7 +56,10 @@ export class StormWatch {
     this.limits = { rebalances, moves, windowMs }
   }
 
-  /** Records a round. Returns a storm to warn about, at most once per window, else null. */
+  /**
+   * Records a round, and returns the details for a warning if a limit is exceeded, otherwise null. After a warning it returns
+   * null for `windowMs`, so that the log is not flooded.
+   */
   observe(report: RebalanceReport, now: number): Storm | null {
     const { limits } = this
     this.seen = this.seen.filter(({ at }) => at > now - limits.windowMs)
@@ -52,7 +67,7 @@ export class StormWatch {
     if (now < this.silentUntil) return null
     const { partition, moves } = this.mostMoved()
     const flapping = moves > limits.moves
-    const rebalances = this.seen.filter(({ counts }) => counts).length
+    const rebalances = this.seen.filter(({ isCounted }) => isCounted).length
     if (rebalances <= limits.rebalances && !flapping) return null
     this.silentUntil = now + limits.windowMs
     return {
@@ -102,8 +117,8 @@ function summarize(report: RebalanceReport, at: number): RoundSummary {
   const { plan } = report
   return {
     at,
-    counts: report.finished !== null || report.lostMembership,
-    changed: [...keys(report.gained), ...keys(report.gaveUp)],
+    isCounted: report.finished !== null || report.lostMembership,
+    changed: [...partitionNames(report.gained), ...partitionNames(report.gaveUp)],
     lostMembership: report.lostMembership,
     joined: plan?.joined.length ?? 0,
     left: plan?.left.length ?? 0,
@@ -111,6 +126,6 @@ function summarize(report: RebalanceReport, at: number): RoundSummary {
   }
 }
 
-function keys(byTopic: Readonly<Record<string, readonly number[]>>): string[] {
+function partitionNames(byTopic: Readonly<Record<string, readonly number[]>>): string[] {
   return Object.entries(byTopic).flatMap(([topic, partitions]) => partitions.map(p => `${topic}-${p}`))
 }
