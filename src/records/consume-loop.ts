@@ -156,7 +156,7 @@ export class ConsumeLoop implements PartitionConsumer {
     const turn = this.run.turns.get(name)
     if (!state) return null
     // After a seek past the bad record there may be nothing left to fail on.
-    const error = (!state.buffer.isEmpty || state.buffer.mayHaveBacklog) && this.retries.errorOf(state)
+    const error = state.buffer.mayHaveRecords && this.retries.errorOf(state)
     if (turn?.pendingCommits) return { reason: 'its handler waits for a commit', progress: turn.progressAt }
     if (turn && !error) return { reason: 'its handler makes no progress', progress: turn.progressAt }
     if (this.run.service.isPaused(state.partition)) return null

@@ -51,6 +51,11 @@ export class FetchBuffer {
     return this.bytes === 0
   }
 
+  /** False only if the buffer is empty and the last Fetch response showed no further records at the broker. */
+  get mayHaveRecords(): boolean {
+    return !this.isEmpty || this.mayHaveBacklog
+  }
+
   /** The offset at which the handler goes on. */
   get startOffset(): bigint {
     return this.open?.startOffset ?? this.waiting[0]?.fetchOffset ?? this.fetchOffset

@@ -30,7 +30,7 @@ export class FetchEvents {
     const hasProgress = batchesEnded > this.batchesEnded
     this.batchesEnded = batchesEnded
     // A second FETCH_START without a finished batch would tell the service that it has read everything.
-    if (!hasProgress && unpaused().some(({ buffer }) => !buffer.isEmpty || buffer.mayHaveBacklog)) return
+    if (!hasProgress && unpaused().some(({ buffer }) => buffer.mayHaveRecords)) return
     this.startedAt = now()
     run.service.events.fetchStarted(this.nodeId)
     if (isIdle) run.wake()

@@ -113,10 +113,9 @@ export class Retries {
 
   get isFailing(): boolean {
     const { run, streaks } = this
-    const hasRecords = ({ buffer }: PartitionState) => buffer.mayHaveBacklog || !buffer.isEmpty
     const progressAt = Math.max(run.handledAt, run.heartbeatCalledAt)
     return [...run.partitions.values()].some(
-      state => run.isWanted(state) && hasRecords(state) && (streaks.get(state)?.since ?? -1) >= progressAt,
+      state => run.isWanted(state) && state.buffer.mayHaveRecords && (streaks.get(state)?.since ?? -1) >= progressAt,
     )
   }
 
