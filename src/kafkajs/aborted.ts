@@ -2,8 +2,9 @@ import type { FetchedPartition } from '../cluster/requests'
 import type { DecodedMessage } from './internals'
 
 /**
- * The records of aborted transactions among those of one response. kafkajs' own filter lets some through where transactions
- * overlap: it expects `transactions` to be sorted by first offset, and takes at most one transaction for each record.
+ * Returns those of a partition's fetched `messages` that belong to aborted transactions. `transactions` is the list of aborted
+ * transactions in the same Fetch response. kafkajs' own filter is not used, because it misses records when transactions of
+ * several producers overlap: it expects the list to be sorted by first offset, and takes at most one entry for each record.
  */
 export function abortedAmong(
   messages: readonly DecodedMessage[],

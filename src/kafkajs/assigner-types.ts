@@ -1,8 +1,12 @@
 import type { GroupMember, GroupProtocol, MemberAssignment } from '../cluster/requests'
 
-// kafkajs' public interface for assigners. Declared here, because frameworks carry their own copies of kafkajs' types.
+// kafkajs' public types for assigners. They are declared here and not imported, because frameworks such as NestJS have
+// their own copies of kafkajs' types, and this package's assignors have to fit those too.
 
-/** What kafkajs passes to an assigner factory. `cluster` is narrowed inside the package. */
+/**
+ * The argument with which kafkajs calls each function in `partitionAssigners`. `cluster` is kafkajs' internal cluster
+ * object. Its type is `unknown` so that any copy of kafkajs' types fits.
+ */
 export interface AssignerConfig {
   groupId: string
   cluster: unknown
@@ -10,8 +14,8 @@ export interface AssignerConfig {
 }
 
 /**
- * What a factory returns to kafkajs. Neither method throws while the consumer runs: an error would stop the consumer for
- * good.
+ * What a function in `partitionAssigners` returns to kafkajs. `assign()` and `protocol()` never throw while the consumer
+ * runs, because kafkajs would then stop the consumer without a restart.
  */
 export interface Assigner {
   name: string

@@ -1,11 +1,12 @@
 /**
- * What this package assumes of kafkajs' internals, by object, type and path. consumer.ts checks them before it takes over a run:
- * if one fails, the warning `eager-instead` names it, and kafkajs runs its own consume loop. A `connection` that fails them only
- * goes without the fixes in repairs/.
+ * The internals of kafkajs that this package uses. For each kafkajs object, the property paths are listed under the type
+ * that they must have. `src/consumer.ts` checks them before it takes over a consumer. If one is missing, the warning
+ * `eager-instead` names it, and kafkajs runs its own consume loop. If a property of `connection` is missing, the only
+ * effect is that the workarounds in `repairs/` are not applied to that connection.
  *
- * There is no fallback for what is needed to send a request at all: kafkajs' `Broker`, its connection pool, and
- * `cluster.findGroupCoordinator`. If those change, the consumer fails at its start. integration/kafkajs-releases.test.ts runs
- * against each release from 2.2.0 on.
+ * Not listed is what this package needs to send any request, because there is no fallback for it: kafkajs' `Broker` and its
+ * connection pool. If those or `cluster.findGroupCoordinator` change, the consumer fails at its start.
+ * integration/kafkajs-releases.test.ts runs against each kafkajs release from 2.2.0 on.
  */
 export const assumptions = {
   modules: { function: ['Runner', 'Batch', 'Decoder', 'decodeMessages', 'protocolErrors.createErrorFromCode'] },
@@ -53,13 +54,18 @@ export const assumptions = {
 
 type Objects = Partial<Record<keyof typeof assumptions, unknown>>
 
-/** Throws an error that names the assumptions which these objects fail. */
+/**
+ * Checks kafkajs objects against `assumptions`. Throws an error that lists the properties which are missing or of another type.
+ */
 export function assume(objects: Objects): void {
   const failed = failedAssumptions(objects)
   if (failed.length > 0) throw new Error(failed.join(', '))
 }
 
-/** The assumptions that these objects fail, as paths. An `option` is the service's own value, of any type. */
+/**
+ * Checks kafkajs objects against `assumptions`, and returns the paths that fail, such as `runner.onCrash`. A path listed
+ * under `option` holds a value that the user has configured, so it may have any type but undefined.
+ */
 export function failedAssumptions(objects: Objects): string[] {
   return Object.entries(objects).flatMap(([name, object]) =>
     Object.entries(assumptions[name as keyof typeof assumptions]).flatMap(([type, paths]) =>

@@ -14,22 +14,28 @@ import type { KafkaJSBroker, KafkaJSCluster, KafkaJSConnection, ProtocolRequest 
 
 /** An idle socket is closed after this time, before a firewall or load balancer silently drops it. */
 const defaultMaxIdleMs = 60_000
-/** Requests whose partitions fail independently. kafkajs would fail the whole response for one partition's error. */
+/**
+ * The requests whose response has an error code for each partition. kafkajs throws if any one partition has an error. For
+ * these requests, `addPartitionErrors` attaches each error to its partition instead, so the other results stay usable.
+ */
 const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
 
-/** Connections with the settings of this consumer: TLS, SASL, timeouts, socket factory, events. */
+/**
+ * Returns a function that makes broker connections with the kafkajs consumer's own settings: TLS, SASL, timeouts, socket
+ * factory and instrumentation events.
+ */
 export const connectionsOf =
   (cluster: KafkaJSCluster): Connect =>
   (address, options = {}) =>
     new Reconnecting(() => new Socket(cluster, address, options))
 
-/** The consumer's `metadataMaxAge` in ms; kafkajs' default where it is not usable as an interval. */
+/** The consumer's `metadataMaxAge` in ms. Returns kafkajs' default of 5 minutes if the value is not a valid timer delay. */
 export function metadataMaxAgeOf({ brokerPool }: KafkaJSCluster): number {
   const ms = Number(brokerPool?.metadataMaxAge)
   return ms > 0 && ms <= maxDelayMs ? ms : 300_000
 }
 
-/** Reads the client id, which kafkajs exposes only on connection pools. The pool built here never connects. */
+/** Returns the consumer's client id. kafkajs exposes it only on connection pools, so a pool is built that never connects. */
 export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Promise<string> {
   return (await connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 }))?.clientId ?? ''
 }
@@ -56,13 +62,22 @@ class Reconnecting implements Connection {
   }
 }
 
-/** One of kafkajs' brokers on one socket. It never reconnects, so no state of a failed socket reaches the next one. */
+/**
+ * Wraps a kafkajs `Broker` object that uses a single socket. It never reconnects: after a failure `Reconnecting` makes a
+ * new instance, so that no state of the failed socket, such as half a response, carries over.
+ */
 class Socket {
   private readonly broker: Promise<Broker>
   private connection: KafkaJSConnection | undefined
-  /** `denied`: the broker has refused access to a partition. The next request gets a new socket, with fresh credentials. */
+  /**
+   * The state is `denied` after a response with an authorization error for a partition. The socket then counts as unusable,
+   * so that the next request opens a new one and authenticates with fresh credentials.
+   */
   private state: 'opening' | 'open' | 'denied' | 'closed' = 'opening'
-  /** Rejects each request in flight. kafkajs' own `disconnect()` would wait for the responses. */
+  /**
+   * The `reject` function of each request in flight. `close()` calls them to fail the requests at once, whereas kafkajs'
+   * own `disconnect()` would wait for the responses.
+   */
   private readonly inFlight = new Set<(error: unknown) => void>()
   private usedAt = now()
   private readonly idleTimer = setInterval(() => {
@@ -106,8 +121,8 @@ class Socket {
     clearInterval(this.idleTimer)
     for (const reject of this.inFlight) reject(error)
     const socket = this.connection?.socket
-    // Pretend that the broker has closed the socket: kafkajs then clears its timers, including the timeout of a pending
-    // connect, and logs no error.
+    // Emitting `end` makes kafkajs believe that the broker has closed the socket. kafkajs then clears its timers, including
+    // the timeout of a pending connect, and logs no error.
     socket?.emit?.('end')
     socket?.destroy()
   }
@@ -145,7 +160,10 @@ class Socket {
   }
 }
 
-/** Swaps in this package's response parsers, and turns kafkajs' error logging off: errors of group requests are routine. */
+/**
+ * Returns a copy of a kafkajs request that uses this package's response parsers. It also turns off kafkajs' logging of
+ * error responses, because errors such as REBALANCE_IN_PROGRESS are routine, and the callers handle them.
+ */
 function adapt(protocol: ProtocolRequest): ProtocolRequest {
   const { apiName, apiVersion } = protocol.request
   const response = { ...protocol.response }
@@ -155,7 +173,10 @@ function adapt(protocol: ProtocolRequest): ProtocolRequest {
   return { ...protocol, response, logResponseError: false }
 }
 
-/** Gives each failed partition the error that kafkajs throws for a response with that partition alone. */
+/**
+ * Sets `error` on each partition of the response that has an error code. To get the same error object as stock kafkajs, it
+ * calls kafkajs' `parse` on a response with only that partition, and catches what that throws.
+ */
 async function addPartitionErrors(data: unknown, { parse }: ProtocolRequest['response']): Promise<unknown> {
   const response = data as { responses: ByTopic<{ errorCode: number; error?: unknown }> }
   await parse({ ...response, responses: [] })
@@ -169,13 +190,19 @@ async function addPartitionErrors(data: unknown, { parse }: ProtocolRequest['res
   return response
 }
 
-/** Renames MEMBER_ID_REQUIRED. Under its own name kafkajs would retry the JoinGroup itself, and hide the new member id. */
+/**
+ * A first JoinGroup fails with MEMBER_ID_REQUIRED, and that error carries the new member id. kafkajs recognises the error by its
+ * name and repeats the JoinGroup itself, without revealing the id. Renaming the error lets it reach this package's member.
+ */
 function keepMemberId(error: Error): never {
   if (error?.name === 'KafkaJSMemberIdRequired') error.name = 'MemberIdRequired'
   throw error
 }
 
-/** kafkajs can encode `group.instance.id`, but never passes it to its encoders. */
+/**
+ * Adds `group.instance.id` (static membership, KIP-345) to the broker's requests. kafkajs' request encoders support the
+ * field, but its `Broker` never passes it to them.
+ */
 function addInstanceId(broker: KafkaJSBroker, instanceIdOf: NonNullable<ConnectionOptions['instanceIdOf']>): void {
   const { lookupRequest } = broker
   broker.lookupRequest = (apiKey, formats) => {

@@ -6,14 +6,16 @@ import type { Round } from '../group/reporter'
 import type { BatchSummary, RecordEvents } from '../records/service'
 import type { Runner } from './internals'
 
-/** The instrumentation events and log lines of kafkajs' consumer, with its payloads and in its words. */
+/** Emits the instrumentation events and log lines of a kafkajs consumer, with the same payloads and texts as stock kafkajs. */
 export class Events implements RecordEvents {
   constructor(
     private readonly runner: Runner,
     private readonly group: Group,
   ) {}
 
-  /** A listener that throws is logged, and disturbs neither the group nor the handlers. */
+  /**
+   * Emits a consumer event. If a listener throws, the error is only logged, so that it cannot break a rebalance or a handler.
+   */
   emit(event: string, payload?: object): void {
     try {
       this.runner.instrumentationEmitter.emit(`consumer.${event}`, payload)
@@ -76,7 +78,7 @@ export class Events implements RecordEvents {
     this.emit('fetch_start', { nodeId: String(nodeId) })
   }
 
-  /** Not a bug: `numberOfBatches` is always 0 in kafkajs 2.2 too. */
+  /** Emits FETCH. Its field `numberOfBatches` is always 0, because stock kafkajs 2.2 always reports 0 too. */
   fetchEnded(nodeId: number, duration: number): void {
     this.emit('fetch', { numberOfBatches: 0, duration, nodeId: String(nodeId) })
   }

@@ -5,11 +5,11 @@ const Encoder = require('kafkajs/src/protocol/encoder')
 const MessageSet = require('kafkajs/src/protocol/messageSet')
 const { RecordBatch } = require('kafkajs/src/protocol/recordBatch/v0')
 
-/** A batch of three offsets, whose records compaction has removed. */
+/** Encodes a record batch that spans three offsets but has no records, as log compaction can leave it. */
 const emptied = async (firstOffset: number): Promise<Buffer> =>
   (await RecordBatch({ firstOffset, lastOffsetDelta: 2 })).buffer
 
-/** One message at offset 7, in the format before Kafka 0.11. */
+/** Encodes one message at offset 7, in the message format that Kafka used before version 0.11. */
 function legacyMessage(): Buffer {
   const { buffer } = MessageSet({ messageVersion: 1, entries: [{ key: 'k', value: 'v' }] })
   buffer.writeBigInt64BE(7n)
@@ -55,13 +55,13 @@ test.each([...Array(12).keys()])('version %i is read as kafkajs reads it', async
   })
 })
 
-test('a batch counts by its header, unless the broker has cut it off', async () => {
+test('the next offset comes from the header of the last complete batch, even one without records', async () => {
   const [first, second] = [await emptied(10), await emptied(13)]
   expect(partitionOf(first, second)).toMatchObject({ nextOffset: 16n })
   for (let length = 0; length < second.length; length++)
     expect(partitionOf(first, second.subarray(0, length))).toMatchObject({ records: first, nextOffset: 13n })
 })
 
-test('where a log changes its format, the rest is left for the next Fetch', async () => {
+test('batches after a change of the message format are left for the next Fetch', async () => {
   expect(partitionOf(legacyMessage(), await emptied(8))).toMatchObject({ nextOffset: 8n })
 })

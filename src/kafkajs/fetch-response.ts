@@ -1,6 +1,7 @@
 import type { FetchedPartition } from '../cluster/requests'
 
-// Byte positions in a record batch. The first three are the same in the message formats before Kafka 0.11.
+// Byte positions of fields within a record batch. The length, the body and the magic byte (the format's version) are at the
+// same positions in the message formats before Kafka 0.11.
 const lengthAt = 8
 const bodyAt = 12
 const magicAt = 16
@@ -8,12 +9,13 @@ const lastOffsetDeltaAt = 23
 const noRecords = { records: Buffer.alloc(0), nextOffset: -1n }
 
 /**
- * Reads a Fetch response of versions 0 to 11, and leaves its records encoded. kafkajs' own decoder decompresses all partitions at
- * once, and drops the headers of batches that compaction has emptied, so a consumer never gets past one.
+ * Parses a Fetch response of versions 0 to 11, and leaves its records encoded. kafkajs' own decoder is not used for two
+ * reasons. It decompresses the records of all partitions at once, which takes much memory. And it drops a batch that
+ * compaction has emptied, including the offsets in its header, so the consumer fetches that same batch for ever.
  */
 export function readFetchResponse(bytes: Buffer, version: number) {
   let at = 0
-  /** Skips a field, and returns where it begins. */
+  /** Advances the read position by a field of `size` bytes, and returns the position at which that field begins. */
   const field = (size: number) => (at += size) - size
   const int16 = () => bytes.readInt16BE(field(2))
   const int32 = () => bytes.readInt32BE(field(4))
@@ -26,7 +28,7 @@ export function readFetchResponse(bytes: Buffer, version: number) {
     const errorCode = int16()
     const highWatermark = int64()
     const lastStableOffset = version >= 4 ? int64() : -1n
-    // The log start offset.
+    // Skip the field `log_start_offset`, which is not needed.
     if (version >= 5) field(8)
     const abortedTransactions =
       version >= 4 ? array(() => ({ producerId: String(int64()), firstOffset: String(int64()) })) : []
@@ -45,14 +47,19 @@ export function readFetchResponse(bytes: Buffer, version: number) {
   }
 
   const throttleTime = version >= 1 ? int32() : 0
-  // The error code and id of a fetch session, which kafkajs never opens.
+  // Skip the error code (2 bytes) and the id (4 bytes) of the fetch session. kafkajs never opens a fetch session.
   if (version >= 7) field(6)
   const responses = array(() => ({ topic: slice(int16()).toString(), partitions: array(readPartition) }))
-  // Since version 8 it is the client that waits when it exceeds a quota (KIP-219).
+  // Before version 8, a broker enforces a quota by delaying its response. Since version 8 it responds at once and the
+  // client has to wait for the throttle time (KIP-219), which kafkajs does if `clientSideThrottleTime` is set.
   return { clientSideThrottleTime: version >= 8 ? throttleTime : 0, responses }
 }
 
-/** Leaves out a last batch that the broker has cut off, and batches of another format: kafkajs decodes one format at a time. */
+/**
+ * Returns the complete record batches at the start of `bytes`, and the offset after them. It stops at a batch that the
+ * broker has cut off at the size limit, and at a batch in another message format than the first, because kafkajs decodes
+ * only one format at a time. The next Fetch gets the batches that are left out.
+ */
 function wholeBatches(bytes: Buffer): Pick<FetchedPartition, 'records' | 'nextOffset'> {
   let last = -1
   let end = 0
@@ -64,6 +71,6 @@ function wholeBatches(bytes: Buffer): Pick<FetchedPartition, 'records' | 'nextOf
   }
   if (last < 0) return noRecords
   const delta = bytes[magicAt]! >= 2 ? bytes.readInt32BE(last + lastOffsetDeltaAt) : 0
-  // The bytes are copied: a subarray would keep the whole response in memory while one partition is slow.
+  // The bytes are copied, because a subarray would keep the whole response in memory until its slowest partition is handled.
   return { records: Buffer.from(bytes.subarray(0, end)), nextOffset: bytes.readBigInt64BE(last) + BigInt(delta) + 1n }
 }

@@ -2,25 +2,26 @@ import Module from 'node:module'
 import { assume } from './assumptions'
 import type { KafkaJSCluster, Modules, Runner } from './internals'
 
-/** Runs the consumer in place of kafkajs' runner. Returns null to leave this run to kafkajs. */
+/** Is called instead of kafkajs' `Runner.start()`, and runs the consumer. If it returns null, kafkajs' own `start()` runs. */
 export type Start = (runner: Runner, modules: Modules) => Promise<void> | null
 
-/** The `Start` function of each consumer, keyed by the kafkajs cluster object that only this consumer uses. */
+/** The `Start` function of each consumer. The key is kafkajs' cluster object, of which each consumer has its own. */
 const starts = new WeakMap<object, Start>()
 const hookedPrototypes = new WeakSet<object>()
 
 /**
- * The one change to a class of kafkajs: wraps `Runner.prototype.start`, so that it calls `start` for the consumer of this
- * cluster. Other consumers run as before.
+ * Wraps kafkajs' `Runner.prototype.start`, so that it calls `start` for the consumer that owns `cluster`. Consumers without this
+ * package's assignors still get the original method. This is the only change that the package makes to a kafkajs class.
  *
- * @throws if that copy of kafkajs is not found, or is not as expected
+ * @throws if the modules of the kafkajs copy that made `cluster` are not found, or differ from what `assumptions.ts` lists
  */
 export function hookRunner(cluster: KafkaJSCluster, start: Start): void {
   const modules = peerModules(cluster) ?? loadedModules(cluster)
   if (!modules) throw new Error('the modules of kafkajs')
   assume({ modules })
   assume({ batch: new modules.Batch('', '0', { messages: [] }) })
-  // The prototype is read from an instance, because some tracers replace the class with a wrapper.
+  // The prototype is read from an instance, because some tracing libraries replace the exported class with a wrapper, whose
+  // `prototype` need not be the one that the instances use.
   const prototype: Runner = Object.getPrototypeOf(new modules.Runner({ logger: cluster.rootLogger }))
   starts.set(cluster, start)
   if (hookedPrototypes.has(prototype)) return
@@ -31,7 +32,10 @@ export function hookRunner(cluster: KafkaJSCluster, start: Start): void {
   }
 }
 
-/** Loads the modules from the kafkajs peer dependency. The paths are literals, so that bundlers follow them. */
+/**
+ * Loads kafkajs' internal modules from the peer dependency. Returns undefined if another copy of kafkajs has made
+ * `cluster`. The `require` paths are string literals, so that bundlers can resolve them.
+ */
 function peerModules(cluster: KafkaJSCluster): Modules | undefined {
   try {
     if (!(cluster instanceof require('kafkajs/src/cluster/index.js'))) return undefined
@@ -43,12 +47,15 @@ function peerModules(cluster: KafkaJSCluster): Modules | undefined {
       protocolErrors: require('kafkajs/src/protocol/error.js'),
     }
   } catch {
-    // Only a fork with another name is installed.
+    // `require` fails if no package named kafkajs is installed, as with a renamed fork. The caller then tries `loadedModules`.
     return undefined
   }
 }
 
-/** Finds the modules through Node's module cache: for a second copy of kafkajs, a fork, or one outside the bundle. */
+/**
+ * Finds the copy of kafkajs that has made `cluster` in Node's module cache, and loads its internal modules. This covers a
+ * second installed copy, a fork with another name, and a kafkajs that is outside the bundle which contains this package.
+ */
 function loadedModules(cluster: KafkaJSCluster): Modules | undefined {
   const cache = (Module as unknown as { _cache?: NodeJS.Require['cache'] })._cache ?? {}
   const filename = Object.keys(cache).find(name => cache[name]?.exports === cluster.constructor)

@@ -5,12 +5,15 @@ import type { KafkaJSLogger } from './assigner-types'
 
 // The parts of kafkajs 2.2 that this package touches and that kafkajs' own types leave out. assumptions.ts checks them.
 
-/** Made for each `consumer.run()` and each restart. The consumer calls only `start`, `stop` and `commitOffsets`. */
+/**
+ * kafkajs' class that runs the consume loop. kafkajs makes a new instance for each `consumer.run()` and each restart after
+ * a crash. The public consumer object calls only its methods `start`, `stop` and `commitOffsets`.
+ */
 export interface Runner {
   start(): Promise<void>
   stop(): Promise<void>
   commitOffsets(offsets: Offsets): Promise<void>
-  /** Logs, disconnects, emits CRASH, and schedules a restart. */
+  /** Logs the error, disconnects the consumer, emits CRASH, and schedules a restart if the error is retriable. */
   onCrash(error: unknown): Promise<void>
   retrier(attempt: () => Promise<void>): Promise<void>
   eachMessage: ((payload: object) => unknown) | null
@@ -31,7 +34,7 @@ export interface Runner {
   consumerGroup: ConsumerGroup
 }
 
-/** Holds the consumer's options, and receives its `seek()`, `pause()` and `resume()`. */
+/** kafkajs' internal class that holds the consumer's options. The public `seek()`, `pause()` and `resume()` delegate to it. */
 export interface ConsumerGroup extends GroupConfig {
   cluster: KafkaJSCluster
   logger: KafkaJSLogger
@@ -58,14 +61,16 @@ export interface KafkaJSBatch extends Batch {
   messagesWithinOffset: Batch['messages']
 }
 
-/** A record as kafkajs decodes it. In the message formats before Kafka 0.11, the two optional fields are missing. */
+/** A record as kafkajs decodes it. Records in the formats before Kafka 0.11 lack `isControlRecord` and `batchContext`. */
 export interface DecodedMessage {
   offset: string
   isControlRecord?: boolean
   batchContext?: { producerId: string; inTransaction: boolean }
 }
 
-/** Modules of the copy of kafkajs that has made a consumer. */
+/**
+ * The internal modules of kafkajs that this package uses. `hook.ts` loads them from the copy of kafkajs that made the consumer.
+ */
 export interface Modules {
   Runner: new (options: object) => Runner
   Batch: new (topic: string, fetchOffset: string, partitionData: object) => KafkaJSBatch
@@ -81,13 +86,16 @@ export interface KafkaJSCluster {
   findGroupCoordinator(options: { groupId: string }): Promise<Broker>
   refreshMetadataIfNecessary(): Promise<void>
   addMultipleTargetTopics(topics: string[]): Promise<void>
-  /** Offsets by topic and partition, shared within a Kafka instance. A transaction's `sendOffsets()` writes them. */
+  /**
+   * Returns a group's offsets by topic and partition, from a cache that all consumers and producers of one `Kafka` instance
+   * share. A transaction writes the offsets of its `sendOffsets()` into that cache.
+   */
   committedOffsets(options: { groupId: string }): Record<string, Record<string, string>>
   brokerPool: {
     brokers: Record<number, KafkaJSBroker>
     metadata: MetadataResponse | null
     metadataMaxAge?: number
-    /** Calls `attempt` until it succeeds, calls `bail`, or has failed too often. */
+    /** Repeats `attempt` until it succeeds, until `attempt` gives up by calling `bail`, or until the retries are used up. */
     retrier<Result>(
       attempt: (bail: (error: unknown) => void, count: number, ms: number) => Promise<Result>,
     ): Promise<Result>
@@ -100,7 +108,9 @@ export interface KafkaJSCluster {
 export interface KafkaJSBroker extends Broker {
   connect(): Promise<void>
   disconnect(): Promise<void>
-  /** Set by `connect()`: finds the encoder of a request, in the highest version that both sides know. */
+  /**
+   * Returns the encoder of a request type, in the highest version that kafkajs and the broker support. Exists after `connect()`.
+   */
   lookupRequest(
     apiKey: number,
     formats: unknown,
@@ -121,9 +131,9 @@ export interface ConnectionPool {
   clientId?: string
 }
 
-/** One socket of a pool. */
+/** kafkajs' `Connection` class, which wraps one socket of a `ConnectionPool`. */
 export interface KafkaJSConnection {
-  /** `host:port`. */
+  /** The broker's address, as `host:port`. */
   broker: string
   send(request: ProtocolRequest): Promise<unknown>
   requestQueue: {
@@ -132,7 +142,7 @@ export interface KafkaJSConnection {
     pending: readonly unknown[]
     scheduleCheckPendingRequests(): void
   }
-  /** The very `sasl` object that the service has passed to `new Kafka()`. */
+  /** The `sasl` object that the service has passed to `new Kafka()`: the same object, not a copy. */
   sasl: {
     oauthBearerProvider?: () => Promise<unknown>
     authenticationProvider?: (place: unknown) => { authenticate(): Promise<void> }
@@ -141,7 +151,10 @@ export interface KafkaJSConnection {
   connect(): Promise<unknown>
   disconnect(): Promise<unknown>
   rejectRequests(error: Error): void
-  /** The chunks of a partly received response, their total length, and the length that completes the response. */
+  /**
+   * kafkajs collects a partly received response in `chunks`. `bytesBuffered` is their total length, and `bytesNeeded` is
+   * the length at which kafkajs next tries to decode them.
+   */
   chunks: Buffer[]
   bytesBuffered: number
   bytesNeeded: number

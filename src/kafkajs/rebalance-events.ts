@@ -4,15 +4,15 @@ import type { ConsumeLoop } from '../records/consume-loop'
 import type { Events } from './events'
 
 /**
- * When REBALANCING and GROUP_JOIN are emitted. Not simply before and after each round, because listeners rely on three things
- * that stock kafkajs does:
- * - No handler runs between the two events. So a member that keeps consuming emits them back to back.
+ * Decides when kafkajs' events REBALANCING and GROUP_JOIN are emitted. They are not simply emitted before and after each
+ * round, because listeners rely on three guarantees of stock kafkajs:
+ * - No handler runs between the two events. So a member that keeps consuming emits them back to back, after the round.
  * - GROUP_JOIN lists every partition whose handler runs. So a revoked partition stays listed until its handler has returned.
- * - A commit at REBALANCING reaches the next owner. So REBALANCING is emitted after the handler of a revoked partition has
- *   returned, and before the partition is released.
+ * - The next owner of a partition starts at the offset that a REBALANCING listener commits. So REBALANCING is emitted after
+ *   the handler of a revoked partition has returned, and before the partition is released.
  */
 export class RebalanceEvents {
-  /** REBALANCING has been emitted, and GROUP_JOIN has not followed yet. */
+  /** True from a REBALANCING event until the GROUP_JOIN event that follows it. */
   private isRebalancing = false
   /** The partitions that the last GROUP_JOIN has listed. */
   private listed: ReadonlySet<Partition> = new Set()
@@ -32,8 +32,9 @@ export class RebalanceEvents {
   }
 
   /**
-   * Whether the member has to give up all its partitions in a rebalance, as stock kafkajs does. Stock then delivers uncommitted
-   * records again, so a listener may discard buffered ones. On a partition that is kept, those records would be lost.
+   * Whether the member has to revoke all its partitions in a rebalance, as stock kafkajs does. After a rebalance, stock delivers
+   * all uncommitted records again, so some services discard their buffered records in a REBALANCING or GROUP_JOIN listener. A
+   * kept partition is not rewound, so the discarded records would be lost. Returns true for a service that might do this.
    */
   needsEagerRebalance(): boolean {
     const { commits } = this.loop
@@ -47,19 +48,25 @@ export class RebalanceEvents {
     return true
   }
 
-  /** A JoinGroup is about to be sent. */
+  /** Called before a JoinGroup is sent. A member that consumes no partition meanwhile emits REBALANCING now, as stock does. */
   joining(): void {
     if (this.inUse.length === 0) this.emitRebalancing()
   }
 
-  /** A round has ended. If it has only revoked partitions whose handlers still run, `releasing()` emits the events later. */
+  /**
+   * Called after each round, to emit REBALANCING and GROUP_JOIN. If the round has only revoked partitions whose handlers
+   * still run, GROUP_JOIN would list the same partitions as before. The events are then left to `releasing()`.
+   */
   joined(): void {
     const { inUse, listed } = this
     const isUnchanged = inUse.length === listed.size && inUse.every(partition => listed.has(partition))
     if (!(isUnchanged && inUse.some(({ phase }) => phase === 'draining'))) this.emitBoth()
   }
 
-  /** The handlers of these revoked partitions have returned, and their offsets can still be committed. */
+  /**
+   * Called just before revoked partitions are released, when their handlers have returned. The events are emitted now,
+   * because a listener can still commit offsets of these partitions.
+   */
   releasing(partitions: readonly Partition[]): void {
     if (this.inUse.length === 0) this.emitRebalancing()
     else if (partitions.some(partition => this.listed.has(partition))) this.emitBoth()
@@ -78,7 +85,8 @@ export class RebalanceEvents {
     this.isRebalancing = false
     this.listed = new Set(inUse)
     const emit = () => events.groupJoin(round, inUse)
-    // The next tick comes after the promises of an async REBALANCING listener, and before I/O can continue a handler.
+    // GROUP_JOIN is emitted on the next tick. By then an async REBALANCING listener that awaits no I/O has finished, and no
+    // I/O callback has had a chance to resume a handler between the two events.
     process.nextTick(events.hasListeners('group_join') ? () => loop.seeks.duringGroupJoin(emit) : emit)
   }
 
@@ -88,13 +96,19 @@ export class RebalanceEvents {
     this.events.rebalancing()
   }
 
-  /** The service commits manually, listens to one of the two events, and was not written for cooperative rebalancing. */
+  /**
+   * Whether the service might discard buffered records in a rebalance: it commits manually, listens to REBALANCING or
+   * GROUP_JOIN, and has no `onPartitionsRevoked` callback, which would show that it was written for cooperative rebalancing.
+   */
   private get mayDiscardRecords(): boolean {
     const hasListeners = this.events.hasListeners('rebalancing') || this.events.hasListeners('group_join')
     return !this.autoCommit && hasListeners && !this.membership.group.reporter.hasCallback('onPartitionsRevoked')
   }
 
-  /** Warns a service that `needsEagerRebalance` does not cover, because it has no committed offset to go back to. */
+  /**
+   * Logs a warning if the member keeps partitions with uncommitted records, although a listener might discard those records.
+   * That happens when `needsEagerRebalance()` was false, for example because there is no committed offset to rewind to.
+   */
   private warnOfKeptRecords(): void {
     if (!this.mayDiscardRecords || this.loop.commits.uncommitted().topics.length === 0) return
     this.membership.group.reporter.warnOnce(

@@ -10,7 +10,8 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
   const group = runner.consumerGroup
   const { isolationLevel, rackId, groupId } = group
   return {
-    // Services pass strings from the environment, which kafkajs tolerates.
+    // The numeric options are converted, because services often pass strings from environment variables, and kafkajs
+    // accepts that.
     fetch: {
       maxWaitTime: Number(group.maxWaitTime),
       minBytes: Number(group.minBytes),
@@ -28,7 +29,8 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
     eachBatch: runner.eachBatch ? payload => runner.eachBatch!(payload) : undefined,
     events,
     fromBeginning: topic => Boolean(group.topicConfigurations[topic]?.fromBeginning),
-    // Without a handler, kafkajs joins the group and commits its seeks, but consumes nothing.
+    // If `run()` got neither `eachMessage` nor `eachBatch`, stock kafkajs joins the group and commits seeks, but consumes
+    // nothing. Treating all partitions as paused has the same effect.
     isPaused: ({ topic, id }) =>
       !(runner.eachMessage || runner.eachBatch) || group.subscriptionState.isPaused(topic, id),
     pause({ topic, id }) {
@@ -44,8 +46,8 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
     },
     retry: attempt => runner.retrier(attempt),
     async decode(topic, fetchOffset, { partition, highWatermark, abortedTransactions, records }) {
-      // kafkajs reads the length of the records first. `readInt32` is replaced to supply that length, because prepending it
-      // to the buffer would copy the records.
+      // `decodeMessages` expects a 4-byte length in front of the records, which `records` lacks. Prepending the length
+      // would copy all the bytes, so the decoder's `readInt32` is replaced to return it.
       const decoder = Object.assign(new modules.Decoder(records), { readInt32: () => records.length })
       const messages = await modules.decodeMessages(decoder)
       const batch = new modules.Batch(topic, String(fetchOffset), {
@@ -53,8 +55,9 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
         highWatermark: String(highWatermark),
         messages: [],
       })
-      // Filled here, because the constructor would parse the offset of every record. Only the first few records can lie
-      // before `fetchOffset`.
+      // A broker returns whole batches, so the first few records may lie before `fetchOffset`, and have to be dropped.
+      // kafkajs' `Batch` constructor would parse the offset of every record for that. It is faster to pass it no messages,
+      // search only for the first record to keep, and fill the batch's three lists here.
       const first = messages.findIndex(({ offset }) => BigInt(offset) >= fetchOffset)
       const withinOffset = first < 0 ? [] : messages.slice(first)
       batch.rawMessages = messages
@@ -71,7 +74,10 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
   }
 }
 
-/** Concatenates batches. They are decoded first, because each Fetch response lists its own aborted transactions. */
+/**
+ * Concatenates consecutive decoded batches of one partition. Their bytes could not be concatenated before decoding, because
+ * each Fetch response has its own list of aborted transactions, by which its records are filtered.
+ */
 function join(batches: readonly KafkaJSBatch[]): Batch {
   const first = batches[0]!
   if (batches.length === 1) return first
@@ -82,9 +88,9 @@ function join(batches: readonly KafkaJSBatch[]): Batch {
 }
 
 /**
- * kafkajs keeps `partitionsConsumedConcurrently` only as the number of its workers, and exposes the workers only through a
- * fetcher.
- * So a fetcher is started and stopped here. It fetches nothing, because its runner is not running.
+ * Finds out the option `partitionsConsumedConcurrently`. kafkajs does not store it: it only creates that many workers, and
+ * they can be reached only through a fetcher. So this function starts a fetcher for a made-up broker, stops it, and counts
+ * its workers. The fetcher sends no request, because kafkajs' runner has not been started.
  */
 function concurrencyOf({ fetchManager, consumerGroup }: Runner): number {
   const { getNodeIds } = consumerGroup

@@ -20,9 +20,9 @@ import type { KafkaJSCluster } from './internals'
 type State = 'out' | 'joining' | 'consuming'
 
 /**
- * A run that is left to kafkajs: kafkajs joins, fetches and commits as it would without this package. This class observes
- * the group requests,
- * so that the member can claim its partitions in the next round, and the service gets its callbacks and reports.
+ * The fallback for a consumer that this package does not take over (see "Is it the package?" in docs/differences.md).
+ * kafkajs then joins, fetches and commits by itself. This class observes kafkajs' group requests, so that the member can
+ * still claim its partitions in the next round, and the service still gets its partition callbacks and rebalance reports.
  */
 export class StockMember {
   private state: State = 'out'
@@ -38,7 +38,12 @@ export class StockMember {
     private readonly onJoin: () => void,
   ) {}
 
-  /** @param ownCoordinator what kafkajs gets as the coordinator during a run that this package has taken over; else null */
+  /**
+   * Wraps `findGroupCoordinator` and `disconnect` of kafkajs' cluster object, so that this class sees kafkajs' group requests.
+   *
+   * @param ownCoordinator returns null unless this package has taken over the consumer. In that case it returns the object
+   *   that serves `consumer.describeGroup()` in place of the coordinator that kafkajs would find
+   */
   install(cluster: KafkaJSCluster, ownCoordinator: () => Pick<Broker, 'describeGroups'> | null): void {
     const find = cluster.findGroupCoordinator.bind(cluster)
     cluster.findGroupCoordinator = async options => {
@@ -55,7 +60,7 @@ export class StockMember {
     }
   }
 
-  /** The fields of `status()` that differ while kafkajs runs by itself. */
+  /** The fields that override those of the assignor's `status()` while kafkajs runs its own consume loop; otherwise none. */
   status() {
     const { state } = this
     if (state === 'out') return {}
@@ -66,10 +71,12 @@ export class StockMember {
   async assign(members: readonly GroupMember[]): Promise<MemberAssignment[]> {
     const { cluster, coordinator, leader } = this.group
     const { groupProtocol } = this.joined
-    // If members still hold partitions under the stock protocol, plan cooperatively, so that no partition gets two owners.
+    // Members that use this package may still be consuming partitions although the group has chosen stock kafkajs' protocol. The
+    // plan is then cooperative: it withholds a held partition from its new owner, so that two members never read it at once.
     const strategy =
       groupProtocol === stockName && members.some(holdsPartitions) ? 'cooperative-sticky' : strategyOf(groupProtocol)
-    // The leader reads the other members' topics on a connection of its own.
+    // Planning needs the metadata of all members' topics. The leader reads them on this package's own connections, which
+    // are opened only for the duration of the plan.
     cluster.open([])
     coordinator.open(null)
     this.plan = await leader.plan(strategy, members).finally(() => this.closeConnections())
@@ -95,12 +102,14 @@ export class StockMember {
     const { subscription } = this.group
     this.onJoin()
     await this.release('joining')
-    // Stock kafkajs' protocol is offered here too, so that this member can share a group with stock members.
+    // The name of stock kafkajs' default assigner is added to the offered protocols, unless it is among them already. The
+    // coordinator admits a member only if it has a protocol in common with the others, which may be stock members.
     const added = request.groupProtocols.some(({ name }) => name === stockName) ? [] : [subscription.under(stockName)]
     const startedAt = now()
     const response = await coordinator.joinGroup({ ...request, groupProtocols: [...request.groupProtocols, ...added] })
     this.joined = { ...response, startedAt, joinMs: now() - startedAt, sessionMs: request.sessionTimeout }
-    // On the group leader, kafkajs looks the assigner up by protocol name, and has none for the name added above.
+    // The group leader's kafkajs looks up the assigner by the name of the chosen protocol, and would fail for the name that
+    // was added above. So kafkajs is given the name of this package's assignor instead.
     const needsOurName = response.groupProtocol === added[0]?.name && response.leaderId === response.memberId
     return needsOurName ? { ...response, groupProtocol: subscription.strategies[0]! } : response
   }
@@ -108,7 +117,7 @@ export class StockMember {
   private async sync(coordinator: Broker, request: SyncGroupRequest): Promise<{ memberAssignment: Buffer }> {
     const { subscription, reporter, leader } = this.group
     const { plan } = this
-    // A plan that the coordinator refuses must not be reported with a later round.
+    // The stored plan is cleared before the request, so that it is not reported with a later round if this SyncGroup fails.
     this.plan = null
     const response = await coordinator.syncGroup(request)
     const { partitions } = decodeAssignment(response.memberAssignment)
@@ -136,7 +145,8 @@ export class StockMember {
     this.hasJoined = true
     this.enter('consuming')
     await this.callService('onPartitionsAssigned')
-    // Some leaders name a topic twice, and kafkajs would keep the second entry only.
+    // Some group leaders list a topic twice in one assignment, and kafkajs would keep only the second entry. So kafkajs
+    // gets the assignment encoded afresh, with the entries of each topic merged.
     return { ...response, memberAssignment: toBuffer(encodeAssignment({ partitions })) }
   }
 

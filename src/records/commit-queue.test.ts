@@ -9,7 +9,10 @@ const { createErrorFromCode } = require('kafkajs/src/protocol/error')
 beforeEach(() => void jest.useFakeTimers())
 afterEach(() => void jest.useRealTimers())
 
-/** A queue whose coordinator responds when the test says so. Commits are written `partition@offset`. */
+/**
+ * Makes a `CommitQueue` with a fake coordinator. `commit('0@5')` commits offset 5 of partition 0. `respond(27, 0)` answers
+ * the oldest open request, with one Kafka error code for each of its partitions; 0 or no code means success.
+ */
 function start() {
   const sent: string[] = []
   const settled: string[] = []
@@ -47,7 +50,7 @@ function start() {
   return { commit, respond, sent, settled, states }
 }
 
-test('a partition has one commit in flight and the latest behind it; other partitions do not wait', async () => {
+test('a partition has one commit in flight and only its newest queued; other partitions do not wait', async () => {
   const { commit, respond, sent, settled } = start()
   for (const each of ['0@1', '0@2', '0@3', '1@1']) commit(each)
   expect([sent, settled]).toEqual([['0@1', '1@1'], []])
@@ -55,7 +58,7 @@ test('a partition has one commit in flight and the latest behind it; other parti
   expect([sent, settled]).toEqual([['0@1', '1@1', '0@3'], ['0@1 ok']])
 })
 
-test('a refused commit is retried, but never after a later one', async () => {
+test('a refused commit is retried, unless a newer commit of its partition replaces it', async () => {
   const { commit, respond, sent, settled } = start()
   commit('0@1')
   await respond(27)
@@ -66,7 +69,7 @@ test('a refused commit is retried, but never after a later one', async () => {
   expect(settled).toEqual(['0@1 ok', '0@2 ok'])
 })
 
-test('a final refusal fails the commit of its own partition only', async () => {
+test('a non-retriable error fails the commit of its own partition only', async () => {
   const { commit, respond, settled } = start()
   commit('0@1', '1@1')
   await respond(12, 0)

@@ -5,22 +5,24 @@ import { Condition, now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
 /**
- * The coordinator refuses commits between its responses to JoinGroup and SyncGroup. That period is short, so the retry
- * delay is constant.
+ * The delay before a commit is retried after REBALANCE_IN_PROGRESS. The coordinator returns that error between its
+ * responses to JoinGroup and SyncGroup. That period is short, so the delay does not grow with each attempt.
  */
 const duringRebalanceMs = 50
-/** A warning is logged after this many failures in a row, which take about three seconds. */
+/** The warning `commit-failed` is logged after this many consecutive failures of a commit, which take about three seconds. */
 const failuresToLog = 6
 
 export interface Commit {
   readonly topic: string
   readonly name: string
   readonly entry: PartitionOffset
-  /** Undefined for a topic that the consumer does not subscribe. */
+  /** Undefined if the service commits an offset of a topic that this consumer does not subscribe to. */
   readonly state: PartitionState | undefined
 }
 
-/** Called with null when the offset, or a later one of the same partition, is committed; else with the reason why not. */
+/**
+ * Receives the outcome of a commit: null once its offset, or a newer commit that replaced it, is accepted; otherwise the error.
+ */
 type Callback = (error: unknown) => void
 
 interface Pending extends Commit {
@@ -30,14 +32,17 @@ interface Pending extends Commit {
 }
 
 /**
- * Sends OffsetCommit requests, and retries them while the partition is this member's. Each partition has one commit in
- * flight at most, and only its latest commit waits behind that one, so offsets are sent in order. Partitions do not wait
- * for each other.
+ * Sends OffsetCommit requests, and retries them as long as this member holds the partition. Each partition has at most one
+ * commit in flight and one queued, and a newer commit replaces the queued one. So an older commit never overwrites a newer
+ * one. The commits of different partitions do not wait for each other.
  */
 export class CommitQueue {
-  /** The last attempt has failed or is late. Handlers do not wait for auto commits meanwhile. */
+  /**
+   * True if the last OffsetCommit request has failed or its response is overdue. While this is true, handlers do not wait
+   * for auto commits (`Commits.waitBriefly`), so that a slow coordinator does not hold up consumption.
+   */
   isStalled = false
-  /** Notified after each response. */
+  /** Notified after each OffsetCommit response, and whenever a commit succeeds or finally fails. */
   readonly changed = new Condition()
   private readonly queued = new Map<string, Pending>()
   private readonly inFlight = new Map<string, Pending>()
@@ -49,7 +54,7 @@ export class CommitQueue {
     return this.inFlight.size === 0
   }
 
-  /** The partition's latest commit that is not settled. */
+  /** The partition's newest commit that is queued or in flight; undefined if it has none. */
   latest(name: string): Commit | undefined {
     return this.queued.get(name) ?? this.inFlight.get(name)
   }
@@ -113,11 +118,13 @@ export class CommitQueue {
         if (!cluster.partitions(pending.topic)[Number(pending.entry.partition)]) throw error
         void cluster.refresh()
       }
-      // After `stop()` commits are retried only while brokers respond, and for one session at most.
+      // `stop()` waits for the last commits, and must not wait for ever. So after `stop()` a commit is retried only while
+      // brokers respond, and for one session timeout at most. Before `stop()`, `stoppingMs` is -Infinity.
       const stoppingMs = now() - stoppedAt
       if (stoppingMs >= (membership.mayConsume ? membership.config.sessionTimeout : 0)) throw error
       const keepsFailing = pending.backoff.failures >= failuresToLog
-      // An invalid generation lasts until the next round ends, and that round may wait a whole session for a dead member.
+      // After ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID, no commit succeeds until the next round has ended, and that round
+      // may wait a whole session timeout for a dead member. A stopping consumer gives up after a few attempts instead.
       if (stoppingMs >= 0 && keepsFailing && isMembershipLost(error)) throw error
       if (keepsFailing)
         reporter.warnOnce(
@@ -139,7 +146,7 @@ export class CommitQueue {
     }
     const callbacks = [...new Set([...pending.callbacks, ...(newer?.callbacks ?? [])])]
     this.queued.set(pending.name, { ...(newer ?? pending), callbacks, backoff: pending.backoff, isBackingOff: true })
-    // All partitions share one timer, so that their retries go in one request.
+    // All partitions share one retry timer, so that their commits are retried together in one OffsetCommit request.
     this.retryTimer ??= setTimeout(() => this.retryNow(), delayMs)
   }
 

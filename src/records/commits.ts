@@ -4,24 +4,35 @@ import { now } from '../timing'
 import { CommitQueue, offsetOf } from './commit-queue'
 import type { PartitionState, RunState } from './state'
 
-/** The longest that an auto commit holds up its partition. After this time the commit goes on in the background. */
+/** The longest time that a partition's handler waits for an auto commit. After that the commit continues in the background. */
 const maxWaitMs = 500
-/** Offsets are committed at this interval even if no batch ends, as when long batches share one worker. */
+/**
+ * An auto commit normally follows the end of a batch. With `eachMessage`, partitions that share a worker take turns, and it
+ * may be long before any batch ends. So a switch between partitions also commits, if the last commit is this old.
+ */
 const overdueMs = 1500
 
-/** Decides what is committed, and when: automatically by the options of `run()`, or because the service asks. */
+/**
+ * Decides which offsets are committed and when: automatically, by the `autoCommit` options of `run()`, or on the service's
+ * request.
+ */
 export class Commits {
   /**
-   * Whether the service defers its commits: true once a handler has returned before the service committed its records.
-   * Null until a handler has returned, and always null with `autoCommit`.
+   * Whether the service commits records only after their handler has returned, as a service that buffers records does. It
+   * becomes true, and stays so, the first time that a handler returns with its records uncommitted. Null until a handler
+   * has returned, and always null with `autoCommit`.
    */
   areDeferred: boolean | null = null
   private readonly queue: CommitQueue
-  /** Partitions whose position has changed since it was last sent. An auto commit covers only these. */
+  /**
+   * The partitions whose position has changed since their last commit was queued. An auto commit checks these, not all
+   * partitions.
+   */
   private readonly dirty = new Set<PartitionState>()
   /**
-   * Partitions for which the service has committed an offset below their position. As in stock kafkajs, the auto commit after the
-   * next batch of any partition overwrites that offset, but a stop does not: the service may want to rewind the group.
+   * The partitions for which the service has manually committed an offset below their position. As in stock kafkajs, the
+   * auto commit after the next batch of any partition overwrites that offset with the position. The auto commit at `stop()`
+   * does not, because a service may commit a lower offset and then stop in order to rewind the group.
    */
   private readonly lowered = new Set<PartitionState>()
   private lastCommitAt = now()
@@ -30,15 +41,17 @@ export class Commits {
     this.queue = new CommitQueue(run)
   }
 
-  /** The handler is done with the records before `position`. */
+  /** Marks the records before `position` as handled, so that the next auto commit includes them. */
   resolve(state: PartitionState, position: bigint): void {
     state.position = position
     this.dirty.add(state)
   }
 
   /**
-   * `areDeferred`, or a guess while that is unknown. The guess is true, because records that arrive during a rebalance might be
-   * buffered. It is false while the first handler runs, because an eager rebalance would make the group wait for that handler.
+   * Whether the service may leave records uncommitted after their handler has returned, which can force an eager rebalance
+   * (`RebalanceEvents.needsEagerRebalance`). Until the first handler has returned, `areDeferred` is unknown and this is a guess.
+   * The guess is true while no handler runs, because the service might buffer records that arrive during the rebalance. It is
+   * false while the first handler runs, because an eager rebalance would make the whole group wait for that handler.
    */
   get mayBeDeferred(): boolean {
     return this.areDeferred ?? this.run.turns.size === 0
@@ -48,15 +61,18 @@ export class Commits {
     if (!this.run.service.autoCommit) this.areDeferred ||= state.stored > this.sentOffset(state)
   }
 
-  /** A seek or a reset has set the position. Stock kafkajs commits that at once, too. */
+  /**
+   * Called after a seek or an offset reset has set the position. With `autoCommit`, commits it at once, as stock kafkajs does.
+   */
   moved(state: PartitionState): void {
-    // Without an initial offset, even a seek to where the partition began counts as uncommitted.
+    // A position equal to `state.initial`, the offset at which reading began, counts as committed. Clearing `initial` makes
+    // sure that a seek to that very offset is committed too.
     if (this.run.service.autoCommit) state.initial = -1n
     this.dirty.add(state)
     this.autoCommitIdlePartitions()
   }
 
-  /** Moves the position back to the committed offset, but not below `limit`. */
+  /** Moves the position back to the last offset that was committed or is being committed, but not below `limit`. */
   rewindToCommitted(state: PartitionState, limit: bigint): void {
     const committed = this.sentOffset(state)
     if (committed < state.position) state.position = committed > limit ? committed : limit
@@ -77,8 +93,8 @@ export class Commits {
   }
 
   /**
-   * With `autoCommit`, commits the resolved offsets. Unless `isUrgent`, they wait for the OffsetCommit in flight and are
-   * then sent in one request.
+   * With `autoCommit`, commits the resolved offsets. If an OffsetCommit request is in flight, the offsets wait for its response,
+   * so that they can share the next request. With `isUrgent` they skip that wait, unless their own partition is in that request.
    */
   autoCommit(isUrgent = false): void {
     if (this.run.service.autoCommit) this.lastCommitAt = now()
@@ -86,8 +102,9 @@ export class Commits {
   }
 
   /**
-   * The auto commit of a stop, a hand-over or a seek. It leaves out the partitions of a running `eachBatch`, which may have
-   * resolved records that it has yet to write. Stock kafkajs does not commit those at such moments either.
+   * The auto commit at a stop, at a seek, and before partitions are released. It skips partitions whose `eachBatch` is
+   * still running, because that handler may have resolved records that it has not finished processing. Stock kafkajs does
+   * not commit such offsets at these moments either.
    */
   autoCommitIdlePartitions(): void {
     const { service, turns } = this.run
@@ -104,7 +121,10 @@ export class Commits {
     if (isUrgent || this.queue.isIdle) this.queue.send()
   }
 
-  /** Waits for the commits of a partition, unless the coordinator is slow or refuses them: kept partitions must not pause. */
+  /**
+   * Waits until the partition's pending commits are sent, or accepted by the coordinator. The wait ends after `maxWaitMs`, or as
+   * soon as any commit fails: the coordinator refuses commits during a rebalance, and kept partitions must not pause then.
+   */
   async waitBriefly({ name }: PartitionState, until: 'sent' | 'accepted'): Promise<void> {
     const { queue } = this
     const deadline = now() + maxWaitMs
@@ -114,11 +134,14 @@ export class Commits {
     }
   }
 
-  /** Sends the last commits of partitions that are handed over, and waits for the responses. */
+  /**
+   * Sends the last commits of partitions that this member is about to release, and waits until they have succeeded or failed.
+   */
   async flush(states: readonly PartitionState[]): Promise<void> {
     const { queue, run } = this
     this.autoCommitIdlePartitions()
-    // Without any commit the next owner would begin at the end again, and skip what was produced meanwhile.
+    // With `fromBeginning: false`, the next owner of a partition without a committed offset would start at the end of the
+    // log, and skip the records produced during the move. So the position is committed even if no record was handled.
     for (const state of states)
       if (
         run.service.autoCommit &&
@@ -132,12 +155,18 @@ export class Commits {
       await queue.changed.wait()
   }
 
-  /** Retries failed commits as soon as a rebalance round ends: handlers of kept partitions may be waiting for one. */
+  /**
+   * Called when a rebalance round has ended, so that the coordinator accepts commits again. Retries the failed commits
+   * without waiting for their back-off, because handlers of kept partitions may be waiting for them.
+   */
   roundEnded(): void {
     this.queue.retryNow()
   }
 
-  /** Called when the member no longer owns the partition. Its queued commit fails. */
+  /**
+   * Called when the member has released or lost the partition. A commit that is still queued for it fails with a rebalance
+   * error.
+   */
   drop(state: PartitionState): void {
     this.dirty.delete(state)
     this.lowered.delete(state)
@@ -145,7 +174,9 @@ export class Commits {
     this.queue.changed.notify()
   }
 
-  /** `uncommittedOffsets()` of `eachBatch`. */
+  /**
+   * Implements `uncommittedOffsets()` of `eachBatch`: returns the positions that differ from their partition's committed offset.
+   */
   uncommitted(): Offsets {
     const states = [...this.run.partitions.values()].filter(
       state => state.position >= 0n && state.position !== this.committedOffset(state),
@@ -154,8 +185,8 @@ export class Commits {
   }
 
   /**
-   * A commit that the service asks for. Resolves when the coordinator has accepted it. Rejects if the coordinator refuses it for
-   * good, or the partition is lost first.
+   * Makes a manual commit, for `commitOffsets()` or `commitOffsetsIfNecessary()`. Resolves when the coordinator has
+   * accepted the offsets. Rejects on an error that is not retried, or if a partition is lost before its offset is accepted.
    */
   async commit({ topics }: Offsets): Promise<void> {
     this.lastCommitAt = now()
@@ -170,7 +201,8 @@ export class Commits {
     const name = nameOf(topic, entry.partition)
     const state = partitions.get(name)
     const turn = turns.get(name)
-    // The partition was lost while its handler ran: other members may have committed later offsets meanwhile.
+    // The running handler dates from before the member lost this partition. Other members may have committed later offsets
+    // since then, and this commit could overwrite them, so it is rejected.
     if (turn && turn.state !== state) throw service.rebalanceError()
     if (!state && membership.group.subscription.topics.includes(topic))
       return membership.group.reporter.warnOnce(
@@ -188,7 +220,8 @@ export class Commits {
       turn.pendingCommits--
       turn.progressAt = now()
     }
-    // A deleted topic has no offsets to keep, and must not fail the commits of the other topics.
+    // UNKNOWN_TOPIC_OR_PARTITION for a held partition means that its topic was deleted. That error is ignored: the offset
+    // no longer matters, and throwing would fail the service's whole call, which may include other topics.
     if (error && !(state && typeOf(error) === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
   }
 
@@ -197,25 +230,31 @@ export class Commits {
     this.queue.add({ topic: state.topic, name: state.name, entry: entryOf(state), state }, this.autoCommitEnded)
   }
 
-  /** Nobody awaits an auto commit, so a fatal error crashes the consumer, as in stock kafkajs. `Member` handles fencing. */
+  /**
+   * Receives the outcome of an auto commit. The service cannot catch its errors, so an error that is not retriable crashes
+   * the consumer, as in stock kafkajs. FENCED_INSTANCE_ID is left to `Member`, whose next heartbeat gets the same error.
+   */
   private readonly autoCommitEnded = (error: unknown): void => {
     if (error && !isFenced(error) && (kindOf(error) === 'fatal' || kindOf(error) === 'denied')) this.run.crash(error)
   }
 
-  /** The offset that the coordinator will have once the pending commits have succeeded. */
+  /** The partition's committed offset as it will be once its pending commits have succeeded. */
   private sentOffset(state: PartitionState): bigint {
     const latest = this.queue.latest(state.name)
     return latest?.state === state ? offsetOf(latest.entry) : this.committedOffset(state)
   }
 
-  /** The committed offset, updated with what the service has sent through a transaction's `sendOffsets()`. */
+  /**
+   * The partition's committed offset, including one that the service has committed through a transaction's `sendOffsets()`.
+   * If there is none, returns the offset at which reading began.
+   */
   committedOffset(state: PartitionState): bigint {
     state.committed = this.run.service.takeTransactionOffset(state.partition) ?? state.committed
     return state.committed < 0n ? state.initial : state.committed
   }
 }
 
-/** The partition id is a string, as in the result of kafkajs' `uncommittedOffsets()`. */
+/** A partition's position as an entry of a commit. The partition id is a string, as in kafkajs' `uncommittedOffsets()`. */
 const entryOf = ({ partition, position }: PartitionState) => ({
   partition: String(partition.id),
   offset: String(position),

@@ -13,20 +13,24 @@ import type { Service } from './service'
 import { PartitionState, RunState } from './state'
 import { Workers } from './workers'
 
-/** The longest that `run()` waits for the start offsets. Lookups that take longer or fail go on in the background. */
+/**
+ * The longest time that `consumer.run()` waits for the partitions' start offsets. After that time `run()` resolves anyway,
+ * and the offset lookups continue in the background.
+ */
 const startOffsetsMs = 1000
 
 /** Why a partition is not being read. */
 export interface Obstacle {
   /** A phrase for the log and for `status()`. */
   readonly reason: string
-  /** Changes whenever the partition makes progress. */
+  /** A value that changes whenever the partition makes progress. The health check compares it with the previous value. */
   readonly progress: unknown
 }
 
 /**
- * The consume loop of one `run()`: positions → fetcher → a fetch buffer for each partition → workers → handler → commits.
- * Every event calls `wake()`, and `update()` lets each stage start what it can.
+ * The consume loop of one `consumer.run()`. Its stages are: positions → fetcher → a fetch buffer for each partition →
+ * workers → handler → commits. Whatever may give a stage new work (a response, a timer, a handler that returns) calls
+ * `wake()`. That schedules `update()`, in which each stage starts the work that is due.
  * In this folder "the service" is the user's application: its handlers and options.
  */
 export class ConsumeLoop implements PartitionConsumer {
@@ -40,7 +44,8 @@ export class ConsumeLoop implements PartitionConsumer {
   private readonly workers: Workers
 
   constructor(service: Service, membership: Membership, crash: (error: unknown) => void) {
-    // Handlers run in the async context of `run()`, not in that of the HTTP request that happened to call `resume()`.
+    // `update()` starts the handlers, so it is bound to the async context of `consumer.run()`. Otherwise a handler would
+    // inherit the AsyncLocalStorage values of whatever woke the loop, such as an HTTP request that called `resume()`.
     this.run = new RunState(
       service,
       membership,
@@ -57,8 +62,9 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   /**
-   * Looks up the end of the log before `run()` resolves, so that a record produced after that is not skipped. It
-   * takes two passes: one for the committed offsets, and one for the log ends of partitions without any.
+   * With `fromBeginning: false`, a partition without a committed offset starts at the end of its log. This method looks
+   * that offset up before `run()` resolves, so that a record which is produced right after `run()` is not skipped. The
+   * first `positions.update()` reads the committed offsets, and the second one the log ends of partitions that have none.
    */
   async findStartOffsets(): Promise<void> {
     const { positions, run } = this
@@ -74,7 +80,7 @@ export class ConsumeLoop implements PartitionConsumer {
     this.wake()
   }
 
-  /** Resolves when the running handlers have returned. */
+  /** Stops fetching and calling handlers. Resolves when the handlers that are still running have returned. */
   async stop(): Promise<void> {
     this.run.stop()
     this.fetcher.close()
@@ -98,7 +104,8 @@ export class ConsumeLoop implements PartitionConsumer {
   assigned(partitions: readonly Partition[]): void {
     const { service, membership } = this.run
     for (const partition of partitions) {
-      // An offset that a transaction sent during an earlier ownership says nothing about this one.
+      // Discard any offset that `sendOffsets()` left when this member owned the partition earlier. Other members may have
+      // committed since then, so that offset must not be taken for the committed offset.
       service.takeTransactionOffset(partition)
       this.run.partitions.set(partition.name, new PartitionState(partition, service))
     }
@@ -134,8 +141,10 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   /**
-   * Whether the service can count on stock kafkajs to deliver its uncommitted records again after a rebalance. Without a
-   * committed offset that needs `fromBeginning`. And a service that seeks but never commits stores its offsets elsewhere.
+   * Whether stock kafkajs would deliver this service's uncommitted records again after a rebalance, so that the service may
+   * rely on that. Stock does so for a partition that has a committed offset, which is assumed until the offset has been
+   * looked up. A partition without one is read again only with `fromBeginning`. That case does not count if the service has
+   * called `seek()`: a service that seeks and has never committed keeps its offsets outside Kafka.
    */
   get mayRelyOnRedelivery(): boolean {
     const { partitions, service } = this.run
@@ -155,7 +164,8 @@ export class ConsumeLoop implements PartitionConsumer {
     const state = this.run.partitions.get(name)
     const turn = this.run.turns.get(name)
     if (!state) return null
-    // After a seek past the bad record there may be nothing left to fail on.
+    // The handler's last error counts only while the partition may have records. If the service has skipped the failing
+    // record with `seek()` and no record follows, the partition is idle and not failing.
     const error = state.buffer.mayHaveRecords && this.retries.errorOf(state)
     if (turn?.pendingCommits) return { reason: 'its handler waits for a commit', progress: turn.progressAt }
     if (turn && !error) return { reason: 'its handler makes no progress', progress: turn.progressAt }

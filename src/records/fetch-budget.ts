@@ -1,14 +1,19 @@
 import type { PartitionState, RunState } from './state'
 
-/** A partition is not fetched while this share of `maxBytesPerPartition` waits in its buffer: that is a whole batch already. */
+/**
+ * A partition is not prefetched while its buffer holds this fraction of `maxBytesPerPartition` or more, not counting the
+ * batch that is being handled. That much is nearly a full batch, so the handler's next call already has its records.
+ */
 const fullShare = 0.8
 
 /**
- * Which partitions of one broker may be fetched now, and how much. Their buffers hold twice `maxBytes` at most, plus one batch for
- * each worker.
+ * Limits the memory for prefetched records. Returns which partitions of one broker may be fetched now, the `maxBytes` of
+ * that Fetch, and whether the buffers are full. Together, the buffers of a broker's partitions hold at most twice the
+ * consumer's `maxBytes`, plus one batch for each worker.
  *
+ * @param states all partitions that are fetched from this broker
  * @param candidates the partitions among `states` that are ready to be fetched if the memory limit allows
- * @param expectedBytes what the requests in flight will bring
+ * @param expectedBytes how many bytes the Fetch requests in flight are expected to return
  */
 export function fetchBudget(
   { service, idleWorkers }: RunState,
@@ -19,20 +24,22 @@ export function fetchBudget(
   const { fetch, maxBytesPerPartition, concurrency, eachMessage } = service
   const buffered = states.reduce((sum, { buffer }) => sum + buffer.bytes, 0)
 
-  // 1. There is room: fetch ahead.
+  // Case 1: the buffers hold less than `maxBytes`. Prefetch every partition whose own buffer has room.
   if (buffered + expectedBytes < fetch.maxBytes) {
     const hasRoom = ({ buffer, resolvesInPart }: PartitionState) =>
       buffer.isEmpty || (!resolvesInPart && buffer.waitingBytes < fullShare * maxBytesPerPartition)
     return { fetchable: candidates.filter(hasRoom), maxBytes: fetch.maxBytes, isFull: false }
   }
 
-  // 2. The buffers are full, but some workers have nothing to do: fetch one batch for each of them.
+  // Case 2: the buffers are full, but their records belong to so few partitions that some workers have nothing to do. Fetch
+  // the partitions whose buffer is empty, limited to one batch for each of those workers.
   const empty = candidates.filter(({ buffer }) => buffer.isEmpty)
   const unfedWorkers = Math.min(idleWorkers, concurrency - states.filter(({ buffer }) => !buffer.isEmpty).length)
   const maxBytes = Math.min(fetch.maxBytes, Math.max(1, unfedWorkers) * maxBytesPerPartition)
   if (unfedWorkers > 0) return { fetchable: empty, maxBytes, isFull: true }
 
-  // 3. The workers are busy too. `eachMessage` alternates between partitions, so fetch those without a backlog.
+  // Case 3: the buffers are full and no worker lacks records. With `eachMessage`, a worker switches partitions in the middle of
+  // a batch, so a low-traffic partition need not wait for the backlog of the others. Keep fetching such partitions.
   const mayOvertake = eachMessage && buffered < 2 * fetch.maxBytes
   return { fetchable: mayOvertake ? empty.filter(({ buffer }) => !buffer.mayHaveBacklog) : [], maxBytes, isFull: true }
 }

@@ -2,40 +2,42 @@ import type { FetchedPartition } from '../cluster/requests'
 import type { Partition } from '../group/partitions'
 import type { Batch, BatchSummary, Service } from './service'
 
-/** One partition's part of one Fetch response. */
+/** The records that one Fetch response contained for one partition. */
 interface Chunk {
   readonly fetchOffset: bigint
   readonly fetched: FetchedPartition
   decoded?: Promise<Batch>
 }
 
-/** A batch that has been taken for a handler. */
+/** A decoded batch that a worker has taken from the buffer, and whose records are not all handled yet. */
 export interface OpenBatch {
   readonly batch: Batch
-  /** How many of its messages `eachMessage` has handled. */
+  /** How many of the batch's messages `eachMessage` has handled so far. */
   handled: number
-  /** The part that is not handled yet, and the position before it. */
+  /** The size and offsets of the part of the batch that is not handled yet. */
   rest: BatchSummary
+  /** The offset at which the unhandled part begins: the offset after the last handled message, or at first the fetch offset. */
   startOffset: bigint
 }
 
 /**
- * The records of one partition that are fetched and not yet handled. They stay encoded until a handler is about to get them,
- * so that the memory they take is what `maxBytes` counts.
+ * The records of one partition that are fetched and not yet handled. Decoded records take many times more memory than the
+ * fetched bytes, which are what `maxBytes` limits. So the records stay encoded until a handler is about to get them.
  */
 export class FetchBuffer {
-  /** Whether the broker had more records than it sent. Null before the first response. */
+  /** Whether the partition had more records at the broker than the last Fetch returned. Null before the first response. */
   hasBacklog: boolean | null = null
   open: OpenBatch | null = null
-  /** Encoded sizes: of the open batch, and of the records behind it. */
+  /** The size that the batch in `open` had before it was decoded. */
   openBytes = 0
+  /** The size of the encoded records in `waiting`, which no worker has taken yet. */
   waitingBytes = 0
   private readonly waiting: Chunk[] = []
 
   constructor(
     private readonly partition: Partition,
     private readonly service: Service,
-    /** Where the next Fetch begins; negative while that is unknown. */
+    /** The offset at which the partition's next Fetch begins; negative while that offset is unknown. */
     public fetchOffset: bigint,
   ) {}
 
@@ -56,7 +58,7 @@ export class FetchBuffer {
     return !this.isEmpty || this.mayHaveBacklog
   }
 
-  /** The offset at which the handler goes on. */
+  /** The offset of the first buffered record that is not handled yet; `fetchOffset` if the buffer is empty. */
   get startOffset(): bigint {
     return this.open?.startOffset ?? this.waiting[0]?.fetchOffset ?? this.fetchOffset
   }
@@ -64,16 +66,22 @@ export class FetchBuffer {
   add(fetched: FetchedPartition): void {
     this.waiting.push({ fetchOffset: this.fetchOffset, fetched })
     this.waitingBytes += fetched.records.length
-    // Always forward: a broker may send a batch that ends before the requested offset, where compaction has left a gap.
+    // In a compacted log, a broker may return a batch that ends before the requested offset. The fetch offset then advances
+    // by one, because a Fetch at the same offset would return that batch again, for ever.
     this.fetchOffset = fetched.nextOffset > this.fetchOffset ? fetched.nextOffset : this.fetchOffset + 1n
   }
 
-  /** Decodes the next records while a handler works on others. A decoding error is thrown later, by `take()`. */
+  /**
+   * Starts to decode the next records before a worker needs them. A decoding error is ignored here; `take()` throws it later.
+   */
   decodeAhead(): void {
     if (this.waiting[0]) this.decode(this.waiting[0]).catch(() => {})
   }
 
-  /** Returns the open batch, or opens the next. Responses are merged up to one Fetch's size, to save handler calls. */
+  /**
+   * Returns the batch that is partly handled, if there is one. Otherwise decodes the next records into a new batch. The records
+   * of several small Fetch responses are merged into one batch, up to `maxBytesPerPartition`, to save handler calls.
+   */
   async take(): Promise<OpenBatch> {
     if (this.open) return this.open
     const maxBytes = Math.min(this.service.maxBytesPerPartition, this.service.fetch.maxBytes)

@@ -2,15 +2,16 @@ import { now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
 /**
- * When FETCH_START and FETCH are emitted for one broker. Not simply with each request, because services rely on two things that
- * stock kafkajs does:
- * - two FETCH_START without an END_BATCH_PROCESS between them mean that all is read. So prefetching may emit no event;
- * - the events come every `maxWaitTimeInMs` even with nothing to fetch. Liveness probes listen to them.
+ * Decides when kafkajs' events FETCH_START and FETCH are emitted for one broker. They are not simply emitted around each
+ * Fetch request, because services rely on two habits of stock kafkajs:
+ * - Stock fetches only after all fetched batches are handled. So services take two FETCH_START events without an
+ *   END_BATCH_PROCESS between them to mean that everything is read. A prefetch must not give that impression.
+ * - Stock emits both events every `maxWaitTimeInMs`, even with nothing to fetch. Liveness probes listen to them.
  */
 export class FetchEvents {
-  /** When FETCH_START was emitted; null once FETCH has followed. */
+  /** When the last FETCH_START event was emitted; null once the matching FETCH event has been emitted. */
   private startedAt: number | null = null
-  /** How many batches of this broker's partitions had ended at the last FETCH_START. */
+  /** How many END_BATCH_PROCESS events this broker's partitions had emitted when a FETCH_START was last due. */
   private batchesEnded = -1
 
   constructor(
@@ -22,14 +23,16 @@ export class FetchEvents {
     const { run } = this
     const unpaused = () => states.filter(({ partition }) => !run.service.isPaused(partition))
     const isIdle = !isFetching && unpaused().length === 0
-    // With nothing to fetch, FETCH follows FETCH_START after `maxWaitTimeInMs`, as if a request had returned empty.
+    // If the broker has no unpaused partition, no request is sent. The FETCH event is then emitted `maxWaitTimeInMs` after
+    // FETCH_START, as if a request had returned no records.
     const idleMs = Math.max(1, run.service.fetch.maxWaitTime)
     if (isIdle && this.startedAt !== null && run.isDueOrWake(this.startedAt + idleMs)) this.ended()
     if (this.startedAt !== null || !(isFetching || isIdle) || !run.isRunning) return
     const batchesEnded = states.reduce((sum, state) => sum + state.batchesEnded, 0)
     const hasProgress = batchesEnded > this.batchesEnded
     this.batchesEnded = batchesEnded
-    // A second FETCH_START without a finished batch would tell the service that it has read everything.
+    // Skip this FETCH_START if no batch has ended since the previous one and records may remain. Services take two
+    // FETCH_START events in a row to mean that everything is read.
     if (!hasProgress && unpaused().some(({ buffer }) => buffer.mayHaveRecords)) return
     this.startedAt = now()
     run.service.events.fetchStarted(this.nodeId)

@@ -7,17 +7,23 @@ import { FetchEvents } from './fetch-events'
 import type { Retries } from './retries'
 import type { PartitionState, RunState } from './state'
 
-/** While all workers are busy, partitions without a backlog are fetched at this interval, and so in larger batches. */
+/**
+ * While all workers are busy, partitions without a backlog are fetched only this long after the broker's previous response.
+ * No handler could take their records sooner, and the delay makes the batches larger.
+ */
 const lingerMs = 100
 /**
- * Bounds of the `maxWaitTime` of `shortPoll()`. A response with records resets the wait to `minMs`; an empty response
- * doubles it.
+ * The bounds of `maxWaitTime` in a short poll, which is a Fetch that must return soon (see `BrokerFetcher`). The wait
+ * starts at `minMs`, doubles with each empty response up to `maxMs`, and returns to `minMs` when records arrive.
  */
 const shortWait = { minMs: 10, maxMs: 200 }
-/** While a Fetch is overdue by this long, metadata are refreshed: its broker may be frozen and no longer the leader. */
+/**
+ * When a Fetch response is this late, the metadata are refreshed, and again at this interval. The broker may be frozen, and
+ * the metadata then name the new leaders of its partitions.
+ */
 const overdueMs = 500
 
-/** Fills the fetch buffers while the handlers work. */
+/** Fetches records into the partitions' buffers while the handlers run. Keeps one `BrokerFetcher` for each broker. */
 export class Fetcher {
   private readonly brokers = new Map<number, BrokerFetcher>()
 
@@ -43,12 +49,15 @@ export class Fetcher {
     }
   }
 
-  /** Abandons the requests in flight. */
+  /** Closes the fetch connections, without waiting for the responses to Fetch requests in flight. */
   close(): void {
     for (const fetcher of this.brokers.values()) fetcher.close()
   }
 
-  /** The id of the partition's leader, or of the replica that the leader has named; undefined if it has neither. */
+  /**
+   * The id of the broker to fetch the partition from: its preferred read replica (KIP-392) if it has one, otherwise its
+   * leader. Undefined if it has no leader either.
+   */
   brokerOf({ topic, partition, readReplica }: PartitionState): number | undefined {
     const { cluster } = this.run.membership.group
     const hasReplica = readReplica && readReplica.until > now() && cluster.brokers.has(readReplica.nodeId)
@@ -56,7 +65,7 @@ export class Fetcher {
   }
 }
 
-/** A connection for fetches, and the offsets of the Fetch that is in flight on it. */
+/** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if it has one. */
 interface FetchConnection {
   readonly connection: Connection
   inFlight: ReadonlyMap<PartitionState, bigint> | null
@@ -65,20 +74,22 @@ interface FetchConnection {
 const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
   inFlight?.get(state) === state.buffer.fetchOffset
 
-/** What the partitions of one broker need at this moment. */
+/** Which partitions of one broker can be fetched at this moment, and with which size limits. */
 interface Demand {
-  /** The partitions that know their offset, and are neither paused nor backing off. */
+  /** The active partitions whose fetch offset is known, and which are neither paused nor backing off after an error. */
   readonly wanted: readonly PartitionState[]
-  /** Those of `wanted` that have room in their buffer. */
+  /** The partitions in `wanted` that the memory limit (`fetchBudget`) allows to be fetched now. */
   readonly fetchable: readonly PartitionState[]
-  /** Whether more partitions will be wanted in a moment, when their offsets have been looked up. */
+  /** Whether the start offsets of further partitions are being looked up, so that they will be added to `wanted` shortly. */
   readonly isStarting: boolean
   readonly size: { minBytes: number; maxBytes: number }
 }
 
 /**
- * Fetches from one broker. The main connection long-polls with the consumer's own settings. Such a Fetch can neither be changed
- * nor cancelled, so a second connection serves the partitions that it lacks: those assigned, resumed, sought or drained since.
+ * Fetches from one broker, over two connections. The main connection sends long polls: Fetch requests that wait at the
+ * broker for up to the consumer's `maxWaitTimeInMs`. A waiting Fetch can be neither changed nor cancelled, and meanwhile
+ * other partitions may become fetchable, through an assignment, `resume()`, `seek()`, or new room in their buffer. The
+ * second connection fetches those partitions with short polls: Fetch requests with a short `maxWaitTime`.
  */
 class BrokerFetcher {
   private readonly main: FetchConnection
@@ -86,9 +97,12 @@ class BrokerFetcher {
   private readonly events: FetchEvents
   private shortWaitMs = shortWait.minMs
   private respondedAt = 0
-  /** When a short poll first left a partition out. The next long poll subtracts that wait from `maxWaitTimeInMs`. */
+  /**
+   * Since when a fetchable partition has been waiting for the next long poll, because `shortPoll()` skipped it; else null.
+   * That long poll subtracts the time waited from its `maxWaitTime`, so the partition waits `maxWaitTimeInMs` in all.
+   */
   private leftOutAt: number | null = null
-  /** End of the back-off after a Fetch has failed as a whole; 0 if the last one succeeded. */
+  /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last request succeeded. */
   private retryAt = 0
   private isClosed = false
 
@@ -118,7 +132,7 @@ class BrokerFetcher {
     this.events.update(states, this.main.inFlight !== null)
   }
 
-  /** Which partitions can be fetched now; null if all should wait. */
+  /** Determines which of this broker's partitions can be fetched now. Returns null if no Fetch should be sent yet. */
   private demandOf(states: readonly PartitionState[]): Demand | null {
     const { minBytes } = this.run.service.fetch
     const running = states.filter(state => !this.isSuspended(state))
@@ -126,11 +140,13 @@ class BrokerFetcher {
     const starting = running.filter(({ lookup, retryAt }) => lookup && retryAt === 0)
     const { fetchable, maxBytes, isFull } = fetchBudget(this.run, states, wanted, this.expectedBytes)
     if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
-    // The partitions of a Fetch reach `minBytes` together. So wait for the lookup of a start offset: otherwise that
-    // partition would be fetched later, and have to reach `minBytes` alone.
+    // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is still
+    // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So wait for the lookup.
     if (minBytes > 1 && starting.some(({ lookup }) => lookup === 'earliest')) return null
     const isStarting = starting.length > 0
-    // Stock kafkajs fetches all partitions at once, so it would reach `minBytes` with a backlog that this Fetch leaves out.
+    // Stock kafkajs fetches all partitions of a broker in one request, so the backlog of one partition satisfies `minBytes`
+    // for all. This Fetch may leave that partition out, and would then wait longer than stock. So `minBytes` is lowered to
+    // 1 while any partition has a backlog, or may turn out to have one when its start offset is known.
     const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
     return {
       wanted,
@@ -140,32 +156,36 @@ class BrokerFetcher {
     }
   }
 
-  /** Fetches on the main connection, normally with the whole `maxWaitTimeInMs`. */
+  /** Sends a Fetch on the main connection. It normally waits at the broker for up to the consumer's `maxWaitTimeInMs`. */
   private longPoll({ wanted, fetchable, isStarting, size }: Demand): void {
     const { main, second } = this
     const { maxWaitTime, minBytes } = this.run.service.fetch
-    // Partitions without a backlog are included even if a short poll is fetching them. If both responses bring the same
-    // records, the later one is dropped.
+    // A partition that the second connection is fetching is left out only if it may have a backlog, which would be
+    // transferred twice. An idle partition is included, so that this long poll still covers it after the second
+    // connection's Fetch has returned. If both responses contain the same records, the later response is ignored.
     const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
     if (!this.isNeeded(due)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
-    // With both connections busy, the partitions that this Fetch leaves out could not be fetched until it returns.
+    // If the second connection is busy too, a partition that this Fetch leaves out cannot be fetched until one of the two
+    // requests returns. So this Fetch gets a short wait, as it does when more partitions are about to become fetchable.
     if (second.inFlight && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
     void this.fetch(main, due, { ...size, maxWaitTime: waitMs })
   }
 
-  /** Fetches on the second connection the partitions that the long poll in flight lacks. */
+  /** Sends a Fetch with a short wait on the second connection, for partitions that the main connection is not fetching. */
   private shortPoll({ wanted, fetchable, size }: Demand): void {
     const { maxWaitTime, minBytes } = this.run.service.fetch
     const lacking = fetchable.filter(state => !isInFlight(this.main, state))
-    // A service that sets `minBytes` prefers large batches, so its partitions without a backlog wait for the next long poll.
+    // A service that sets `minBytes` prefers large batches, and a Fetch with a short wait would return small ones. So in
+    // that case partitions without a backlog are skipped here, and wait for the next Fetch on the main connection.
     const due = lacking.filter(({ buffer }) => minBytes <= 1 || buffer.mayHaveBacklog)
     if (due.length < lacking.length) this.leftOutAt ??= now()
-    // Polling only idle partitions would block this connection just before a partition with a backlog needs it. So the idle
-    // partitions wait briefly, to be fetched together with that partition.
+    // A Fetch of only idle partitions occupies this connection for its whole `maxWaitTime`. That would delay a partition
+    // with a backlog, which needs the connection as soon as its buffer has room. So the idle partitions wait until
+    // `shortWait.minMs` after the last response, in the hope of sharing a Fetch with that partition.
     const wouldDelayBacklog =
       !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
       wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
@@ -174,7 +194,10 @@ class BrokerFetcher {
       void this.fetch(this.second, due, { ...size, maxWaitTime: Math.min(this.shortWaitMs, maxWaitTime) })
   }
 
-  /** A backlog is fetched ahead. New records are fetched when their partition has nothing left, as in stock kafkajs. */
+  /**
+   * Whether a Fetch for these partitions should be sent now. A partition that may have a backlog is always prefetched.
+   * Without a backlog, a Fetch is sent only once one of the partitions has an empty buffer, much as in stock kafkajs.
+   */
   private isNeeded(states: readonly PartitionState[]): boolean {
     if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
     if (!states.some(({ buffer }) => buffer.isEmpty)) return false
@@ -185,7 +208,10 @@ class BrokerFetcher {
     return !this.run.isWanted(state) || this.retries.isBackingOff(state)
   }
 
-  /** Paused and failing partitions give up what they have fetched when others need the room. */
+  /**
+   * Discards the buffered records of partitions that are paused or backing off, so that they do not use up the memory limit
+   * while other partitions need it. The discarded records are fetched again later.
+   */
   private makeRoom(states: readonly PartitionState[]): void {
     for (const state of states) {
       if (!this.isSuspended(state) || state.buffer.isEmpty || this.run.turns.has(state.name)) continue
@@ -194,7 +220,7 @@ class BrokerFetcher {
     }
   }
 
-  /** The most bytes that the requests in flight can return for partitions with a backlog. */
+  /** An estimate of the bytes that the Fetch requests in flight will return: a full batch for each partition with a backlog. */
   private get expectedBytes(): number {
     const states = [this.main, this.second].flatMap(({ inFlight }) => [...(inFlight?.keys() ?? [])])
     return states.filter(({ buffer }) => buffer.hasBacklog).length * this.run.service.maxBytesPerPartition
@@ -207,7 +233,8 @@ class BrokerFetcher {
   ): Promise<void> {
     const { service, membership } = this.run
     const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
-    // The response does not count for a partition whose offset a seek or another Fetch has changed meanwhile.
+    // The partitions to which the response still applies. If a seek or the other connection's Fetch has changed a
+    // partition's fetch offset since this request was sent, the result for that partition is ignored.
     const current = () => states.filter(state => !this.isClosed && offsets.get(state) === state.buffer.fetchOffset)
     const topics = byTopic(states, ({ partition, buffer }) => ({
       partition: partition.id,
@@ -258,7 +285,8 @@ class BrokerFetcher {
     }
     if (fetched.records.length > 0) buffer.add(fetched)
     const end = service.fetch.isolationLevel === 1 && lastStableOffset >= 0n ? lastStableOffset : highWatermark
-    // After a response without any records there is no backlog, even below the end offset: the rest is not readable.
+    // If the whole response had no records, the partition has no backlog even if its fetch offset is below `end`: the
+    // broker had room for records and sent none, so nothing readable is left.
     buffer.hasBacklog = responseHasRecords && end > buffer.fetchOffset
   }
 

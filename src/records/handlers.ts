@@ -7,21 +7,33 @@ import type { Seeks } from './seeks'
 import type { BatchSummary } from './service'
 import type { PartitionState, RunState, Turn } from './state'
 
-/** How long `eachMessage` keeps a worker while other partitions wait for one. */
+/** After this time, a partition handled by `eachMessage` gives up its worker if other partitions are waiting for one. */
 const turnMs = 100
-/** The loop yields at this interval, because a CPU-bound handler would else block heartbeats and fetches. */
+/**
+ * At this interval, control returns to the event loop between two messages or in `heartbeat()`. Otherwise a CPU-bound
+ * handler would block heartbeats and fetches for its whole batch.
+ */
 const yieldMs = 5
-/** The time that the handler of a revoked partition gets to finish or to commit its work, before `heartbeat()` rejects. */
+/** How long the handler of a revoked partition may go on, to finish or commit its work, before its `heartbeat()` rejects. */
 const graceMs = 3000
 
-/** Calls the service's handler during one turn, with the payloads of kafkajs. */
+/**
+ * Calls the service's handler for one partition, with the same arguments as kafkajs: `eachBatch` once, or `eachMessage` for
+ * a series of messages. `Workers` makes a new instance each time that a worker takes a partition.
+ */
 export class HandlerTurn implements Turn {
   progressAt = now()
   pendingCommits = 0
   callEndOffset: bigint
-  /** `heartbeat()` has rejected because the partition is revoked or lost. What the handler throws then is no failure. */
+  /**
+   * True once the handler's `heartbeat()` has rejected because the partition is revoked or lost. An error that the handler
+   * throws after that is expected, so it is neither logged nor counted as a retry.
+   */
   wasInterrupted = false
-  /** The handler has learned that it should return early. Its batch is not resolved automatically then. */
+  /**
+   * True once `isRunning()`, `isStale()` or `heartbeat()` has signalled the handler to return early. The handler may then
+   * have skipped records, so `eachBatchAutoResolve` does not resolve its batch.
+   */
   private wasToldToReturn = false
   private hasResolved = false
   private revokedAt: number | undefined
@@ -40,7 +52,10 @@ export class HandlerTurn implements Turn {
     return this.run.mayHandle(this.state) && !this.seeks.has(this.state)
   }
 
-  /** Handles messages until the batch or the turn ends. Returns the part of the batch that was handled. */
+  /**
+   * Calls `eachMessage` for the batch's messages until the batch ends, the partition may no longer be handled, or `turnMs`
+   * have passed while other partitions wait. Returns a summary of the messages that were handled.
+   */
   async eachMessage(open: OpenBatch, othersWait: () => boolean): Promise<BatchSummary> {
     const { state, run, commits, heartbeat, pause } = this
     const { topic, id: partition } = state.partition
@@ -56,7 +71,8 @@ export class HandlerTurn implements Turn {
       open.startOffset = state.stored = next
       commits.handlerReturned(state)
       run.handledAt = this.progressAt = now()
-      // A handler that seeks to its own record wants it again: that record must not be committed.
+      // If a seek is pending, the record is not resolved. A handler may seek to its own record to get it again, and an auto
+      // commit must not move past that record.
       if (this.seeks.has(state)) break
       commits.resolve(state, next)
       if (run.service.autoCommit && commits.isDue) await this.autoCommit()
@@ -82,13 +98,15 @@ export class HandlerTurn implements Turn {
       pause,
       resolveOffset: (offset: unknown) => {
         const next = offsetOf({ offset }) + 1n
-        // The last message resolves the control records behind it too.
+        // Handlers never see control records (transaction markers). So resolving the batch's last message also resolves the
+        // control records that follow it.
         this.resolve(next >= afterLast && next < rest.nextOffset ? rest.nextOffset : next)
       },
       commitOffsetsIfNecessary: (offsets?: Partial<Offsets>) => this.commitIfNecessary(offsets),
       uncommittedOffsets: () => commits.uncommitted(),
       isRunning: () => !this.tellToReturn(!run.isRunning),
-      // A revocation does not make a batch stale: services would skip the rest of it, and yet resolve its last offset.
+      // `isStale()` stays false for a partition that is revoked but still held. Some services skip the rest of a stale
+      // batch and still resolve its last offset. That offset would be committed, and the skipped records lost.
       isStale: () => this.tellToReturn(this.seeks.has(state) || state.partition.phase === 'gone'),
     })
     if (run.service.eachBatchAutoResolve && !this.wasToldToReturn) commits.resolve(state, rest.nextOffset)
@@ -96,17 +114,19 @@ export class HandlerTurn implements Turn {
     state.buffer.closeBatch()
     state.stored = state.position === rest.nextOffset ? afterLast : state.position
     commits.handlerReturned(state)
-    // What is not resolved is fetched again: the handler may have changed the messages, or wait for more to come with them.
+    // Unresolved records are fetched again and not taken from the buffer: the handler may have modified the message
+    // objects, or may have left them unresolved to get them again together with newer records.
     state.resolvesInPart = state.position < rest.nextOffset
     if (state.position !== rest.nextOffset) state.refetchFrom(state.position)
-    // The unresolved rest counts as a backlog, so that it does not wait for `minBytes` a second time.
+    // The unresolved records have already waited for `minBytes` once. Marked as a backlog, they are fetched without that wait.
     if (state.resolvesInPart && state.position > rest.firstOffset) state.buffer.hasBacklog = true
     return rest
   }
 
   private resolve(position: bigint): void {
     const { state, run } = this
-    // After the handler has returned, the partition may be gone, or be looking up the target of a seek.
+    // A service may call `resolveOffset()` long after its handler has returned. The call is ignored if the member no longer
+    // holds the partition, or if the position is unknown because the target of a seek is being looked up.
     if (state.partition.phase === 'gone' || state.position < 0n) return
     this.hasResolved = true
     run.handledAt = this.progressAt = now()
@@ -114,7 +134,10 @@ export class HandlerTurn implements Turn {
     if (run.turns.get(state.name) !== this) run.wake()
   }
 
-  /** `commitOffsetsIfNecessary()`. As in kafkajs, an argument without `topics` commits all resolved offsets. */
+  /**
+   * Implements `commitOffsetsIfNecessary()` of `eachBatch`. As in kafkajs, an argument without `topics` commits all resolved
+   * offsets, and a call without an argument does so only if `autoCommitInterval` or `autoCommitThreshold` is reached.
+   */
   private async commitIfNecessary(offsets: Partial<Offsets> | undefined): Promise<void> {
     const { commits } = this
     if (offsets?.topics) return commits.commit({ topics: offsets.topics })
@@ -127,22 +150,27 @@ export class HandlerTurn implements Turn {
   }
 
   /**
-   * The handler's `heartbeat()`. Real heartbeats run in the background; this one notes progress, or interrupts the
-   * handler.
+   * The `heartbeat()` function that the handler gets. It sends no request, because heartbeats are sent in the background.
+   * It records that the handler is making progress, and rejects with REBALANCE_IN_PROGRESS if the handler should stop.
    */
   private readonly heartbeat = async (): Promise<void> => {
     this.run.heartbeatCalledAt = this.progressAt = now()
     if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     if (this.run.turns.get(this.state.name) !== this || !this.shouldInterrupt()) return
-    // A handler that resolves nothing and still returns normally has ignored the rejection, and finished its batch.
+    // The handler may catch the rejection below and return normally. If it has resolved offsets itself, it probably stopped
+    // early, so the rest of its batch must not be auto-resolved. If it has resolved none, it is taken to have ignored the
+    // rejection (as with heartbeats sent from a timer) and finished the batch, which is then auto-resolved as usual.
     this.tellToReturn(this.hasResolved)
     this.wasInterrupted = true
     throw this.run.service.rebalanceError()
   }
 
   /**
-   * A revocation interrupts a handler that resolves offsets. A handler that has resolved none would lose all its work,
-   * so it is interrupted only by an eager rebalance, in which the whole group waits for it.
+   * Whether the handler's `heartbeat()` should reject. For a lost partition it always does. For a revoked partition:
+   * - A handler that has resolved no offset would lose all its work. It is interrupted only `graceMs` into an eager
+   *   rebalance, because there the whole group waits for it.
+   * - Any other handler is interrupted at once if its resolved offsets are committed or will be auto-committed. Otherwise
+   *   it gets `graceMs` to commit them.
    */
   private shouldInterrupt(): boolean {
     const { partition, position } = this.state

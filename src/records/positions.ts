@@ -5,17 +5,20 @@ import type { Commits } from './commits'
 import type { Retries } from './retries'
 import type { PartitionState, RunState } from './state'
 
-/** The timestamps by which ListOffsets asks for the two ends of a log. */
+/** The special timestamps with which a ListOffsets request gets the start offset and the end offset of a log. */
 const earliest = -2
 const latest = -1
-/** While a lookup takes longer than this, the metadata are refreshed: the leader may have moved. */
+/** While a ListOffsets request is unanswered, the metadata are refreshed at this interval, in case the leader has changed. */
 const overdueMs = 1000
 
 type Results = ReturnType<typeof byName<{ offset: string }>>
 
-/** Finds out where partitions begin: at their committed offset, or at one end of their log. */
+/** Looks up the offset at which each partition is read: its committed offset, or else the start or the end of its log. */
 export class Positions {
-  /** Where each partition's lookup in flight was sent. If the leader moves, the lookup is repeated at once. */
+  /**
+   * For each partition with an offset lookup in flight, the id of the broker that got the request, or `coordinator`. If the
+   * partition gets another leader meanwhile, `update()` sends a new request without waiting for the old one.
+   */
   private readonly inFlight = new Map<PartitionState, number | 'coordinator'>()
 
   constructor(
@@ -25,8 +28,8 @@ export class Positions {
   ) {}
 
   /**
-   * Sends the lookups that are due, one request to each broker. Paused partitions are looked up too. Resolves when these
-   * requests have ended, and never rejects.
+   * Sends the offset lookups that are due, grouped by broker, also for paused partitions. Resolves when these requests have
+   * succeeded or failed, and never rejects.
    */
   async update(): Promise<void> {
     const { cluster } = this.run.membership.group
@@ -56,7 +59,8 @@ export class Positions {
     states.forEach((state, i) => {
       if (this.inFlight.get(state) !== target) return
       this.inFlight.delete(state)
-      // A new buffer means that a seek came during the lookup. The seek's offset wins.
+      // A seek replaces the partition's buffer. If that happened during the request, the seek's offset applies, and the
+      // result of the lookup is ignored.
       if (state.buffer !== buffers[i]) return
       try {
         apply(state)
@@ -125,28 +129,31 @@ export class Positions {
   }
 
   /**
-   * After OFFSET_OUT_OF_RANGE. That error alone proves nothing: a replica that lags sends it too, and a former leader serves
-   * fetches as a replica. Only the leader responds to ListOffsets.
+   * After a Fetch has failed with OFFSET_OUT_OF_RANGE, resets the position if the offset really is outside the log. The error
+   * alone does not prove that, because a lagging replica, such as a former leader, also returns it for offsets that it has yet
+   * to replicate. So the offset is compared with the bounds from ListOffsets, which only the current leader answers.
    */
   private checkRange(state: PartitionState, start: bigint, end: bigint, highWatermark: bigint): void {
     const { buffer, partition } = state
     const offset = buffer.fetchOffset
-    // No reset if the offset is valid after all, or while fetched records wait. If the next Fetch fails too, this check is
-    // repeated.
+    // The position is not reset if the offset is within the log after all, or while the buffer has unhandled records, which
+    // a reset would discard. The Fetch is retried after a back-off, and if it fails again this check is repeated.
     if ((offset >= start && offset <= highWatermark) || !buffer.isEmpty) {
       this.retries.requestFailed(state, retriableError(`Offset ${offset} is out of range`))
       return
     }
-    // If retention has deleted the offset, resume at the oldest record, whatever `fromBeginning` says.
+    // An offset below `start` was deleted by retention. Reading then resumes at the oldest record even with
+    // `fromBeginning: false`, because a jump to the end would also skip the records that still exist.
     const resetTo = offset < start || this.run.service.fromBeginning(state.topic) ? start : end
     this.begin(state, resetTo)
-    // Marked as a backlog, the partition is fetched at once and does not wait alone for `minBytes`.
+    // There are records after the new position. Marking them as a backlog makes the fetcher get them without waiting for
+    // `minBytes`.
     if (resetTo < end) state.buffer.hasBacklog = true
     this.run.service.events.offsetOutOfRange(partition, offset, resetTo)
   }
 }
 
-/** The offset of a partition in a response. Throws the partition's error. */
+/** Returns a partition's offset from an OffsetFetch or ListOffsets response. Throws if the response has an error for it. */
 function offsetOf(results: Results, { name }: PartitionState): bigint {
   const result = results.get(name)
   const error = errorOf(result)

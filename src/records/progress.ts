@@ -2,42 +2,50 @@ import { now } from '../timing'
 import type { Fetcher } from './fetcher'
 import type { PartitionState, RunState, Turn } from './state'
 
-/** Tells a handler that hangs from one that is only slow, for `maxPollIntervalMs` and for liveness probes. */
+/**
+ * Distinguishes handlers that hang from handlers that are only slow. The result decides whether the member leaves its group
+ * (`isStuck`), and whether it stops emitting the HEARTBEAT event (`hangsFor`).
+ */
 export class Progress {
   constructor(
     private readonly run: RunState,
     private readonly fetcher: Fetcher,
   ) {}
 
-  /**
-   * Whether the member has to leave its group, because a handler has made no progress for `maxPollIntervalMs`. After
-   * `stop()` the session timeout is a limit too, because the handler itself may be awaiting `stop()`.
-   */
+  /** Whether the member has to leave its group, because a handler has made no progress for `maxPollIntervalMs`. */
   isStuck(): boolean {
     const { options, config } = this.run.membership
+    // A handler that awaits `consumer.stop()` is deadlocked, because `stop()` waits for that handler. So after `stop()` the
+    // limit is shorter: one session timeout without progress.
     if (Math.min(this.longestSilenceMs, now() - this.run.stoppedAt) > config.sessionTimeout) return true
-    // A long job looks like a hang, and would be repeated for ever. So unless the service has set `maxPollIntervalMs`, the
-    // member leaves only if stock kafkajs would have lost its membership too.
+    // A long job looks the same as a hang. If the member left the group because of a long job, the partition's next owner
+    // would start the same job and leave too, for ever. So the default `maxPollIntervalMs` applies only where stock kafkajs
+    // would have lost its membership as well. A value that the service has set always applies.
     return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
   }
 
   /**
-   * Whether stock kafkajs would have lost its membership over the running handlers. It cannot rejoin while a handler runs,
-   * and it sends heartbeats only as long as the fetcher of some broker does not wait for a handler.
+   * Whether the coordinator would have evicted a stock kafkajs consumer whose handlers ran as long as the current ones.
+   * That takes a handler without progress for a whole session timeout, and one of the two cases below.
    */
   private wouldEvictStock(): boolean {
     const { turns, membership, service } = this.run
     const silent = [...turns.values()].filter(turn => silenceOf(turn) > membership.config.sessionTimeout)
+    // Stock is evicted if the group rebalances while a handler hangs, because it cannot rejoin until its handlers have returned.
     if (silent.some(({ state, progressAt }) => state.partition.phase !== 'active' || progressAt < membership.syncedAt))
       return true
+    // Stock is also evicted if it sends no heartbeats. It has one fetch loop for each broker, and each loop sends heartbeats
+    // unless its records wait for a handler. So heartbeats stop once a hanging handler blocks a partition of every broker.
     const waitingForWorker = silent.length === service.concurrency ? this.withRecords : []
     return this.coversAllBrokers([...silent.map(({ state }) => state), ...waitingForWorker])
   }
 
   /**
-   * Whether stock kafkajs would have stopped emitting HEARTBEAT, which liveness probes listen to. It does so when no
-   * handler has made progress for `ms` and records of every broker wait; the fetcher of an idle broker would still send
-   * heartbeats. While a worker is idle, a handler has to be silent for a whole session.
+   * Whether the handlers hang in a way that would stop the HEARTBEAT event of stock kafkajs, which liveness probes listen
+   * to. All of these must hold:
+   * - a handler is running, and no handler has made progress in the last `ms`;
+   * - records from every broker are waiting, because stock's fetch loop for a broker without records keeps sending heartbeats;
+   * - all workers are busy, or a handler has made no progress for a whole session timeout.
    */
   hangsFor(ms: number): boolean {
     const { run } = this
@@ -56,7 +64,7 @@ export class Progress {
     return new Set(states.map(state => this.fetcher.brokerOf(state))).size >= brokers.size
   }
 
-  /** The longest time for which a running handler has made no progress; 0 if none runs. */
+  /** The longest time for which any running handler has made no progress; 0 if no handler is running. */
   get longestSilenceMs(): number {
     return Math.max(0, ...[...this.run.turns.values()].map(silenceOf))
   }

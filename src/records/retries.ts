@@ -3,31 +3,42 @@ import { describeError } from '../errors'
 import { Condition, now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
-/** Consecutive errors of one partition's handler. */
+/** A series of consecutive errors of one partition's handler. One call of kafkajs' retrier counts them and sets the delays. */
 interface Streak {
   readonly since: number
   error: unknown
-  /** The attempt whose outcome kafkajs' retrier waits for; null during the back-off. */
+  /**
+   * Settles the promise on which kafkajs' retrier waits for the outcome of the current retry. Null during the back-off
+   * between two retries, when the handler must not be called.
+   */
   attempt: { resolve(): void; reject(error: unknown): void } | null
   /**
-   * Before each retry, stock kafkajs waits for the long polls of the other brokers, which delays its CRASH. To outlast the same
-   * outages, all retries but the first wait until these brokers have sent records, for `maxWaitTimeInMs` at most.
+   * The brokers that the next retry waits for, and since when. Before a retry, stock kafkajs waits until its pending Fetch
+   * requests to the other brokers have returned. Its retries therefore last longer than the `retry` option says, and a
+   * service may survive a database outage only thanks to that. To last as long, every retry but the first waits until each
+   * of these brokers has returned records, or `maxWaitTimeInMs` has passed.
    */
   awaited: { readonly brokers: readonly number[]; readonly since: number }
-  /** Set by a rebalance: the next error counts retries from zero again. */
+  /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
   isForgiven: boolean
-  /** The retrier has given up, and the consumer is about to crash. */
+  /** True once kafkajs' retrier has given up on this streak. The consumer is then about to crash. */
   isOver: boolean
 }
 
-/** Retries after errors. Only the failing partition backs off; when its retries are used up, the consumer crashes. */
+/**
+ * Decides when a partition is tried again after its handler, its Fetch or its offset lookup has failed. Only the failing
+ * partition backs off. When a handler has used up the retries of the consumer's `retry` option, the consumer crashes.
+ */
 export class Retries {
   private readonly streaks = new WeakMap<PartitionState, Streak>()
   private readonly backoffEnded = new Condition()
 
   constructor(private readonly run: RunState) {}
 
-  /** A lookup or a Fetch has failed for this partition. */
+  /**
+   * Backs the partition off after its offset lookup or Fetch has failed. If `Backoff` refuses to retry the error, an
+   * authentication or authorization error crashes the consumer, and any other error is treated like a handler's error.
+   */
   requestFailed(state: PartitionState, error: unknown): void {
     if (!this.run.isRunning || state.partition.phase === 'gone') return
     try {
@@ -39,10 +50,14 @@ export class Retries {
     }
   }
 
-  /** Counts an error by the consumer's `retry` option. kafkajs' own retrier sets the delays and decides what is retriable. */
+  /**
+   * Counts an error, usually the handler's, against the consumer's `retry` option, and backs the partition off. kafkajs'
+   * own retrier sets the delay and decides whether the error is retriable.
+   */
   failed(state: PartitionState, thrown: unknown): void {
     if (!this.run.isRunning) return
-    // A handler can get rebalance errors from `sendOffsets()`. Stock kafkajs survives them, so they count as retriable.
+    // A handler that calls a transaction's `sendOffsets()` during a rebalance can throw errors such as ILLEGAL_GENERATION.
+    // Stock kafkajs rejoins after them and does not crash, so they are made retriable here.
     const error = isRebalancing(thrown) || isMembershipLost(thrown) ? retriableError(describeError(thrown)) : thrown
     const streak = this.streaks.get(state)
     if (streak && !streak.isForgiven) {
@@ -53,8 +68,10 @@ export class Retries {
   }
 
   /**
-   * kafkajs' retrier wants to make the attempts itself, but here workers call the handler. So each of its attempts is a promise
-   * that ends the partition's back-off, and that the next `failed()` or `succeeded()` settles.
+   * Starts kafkajs' retrier for a partition's first error. The retrier expects a function that makes one attempt, but only
+   * `Workers` may call the handler. So the retrier gets a stand-in, `attempt`. Its first call rejects with the error that
+   * has already happened. Each later call ends the partition's back-off, so that a worker calls the handler again, and
+   * returns a promise that the next `failed()` or `succeeded()` settles.
    */
   private beginStreak(state: PartitionState, error: unknown): void {
     const streak: Streak = {
@@ -87,8 +104,9 @@ export class Retries {
   }
 
   /**
-   * Crashes the consumer, after the back-offs of other failing partitions have ended. Back-offs have jitter, so without
-   * that wait a consumer with many partitions would crash sooner than one with a single partition.
+   * Crashes the consumer because one partition has used up its retries, but first lets the current back-offs of the other
+   * failing partitions end. Back-offs have random jitter, so among many failing partitions one is always early. Without
+   * this wait, a consumer with many partitions would crash sooner in an outage than a consumer with one partition.
    */
   private async giveUp(streak: Streak, error: { retryCount?: number }): Promise<void> {
     streak.isOver = true
@@ -103,7 +121,11 @@ export class Retries {
     this.streaks.delete(state)
   }
 
-  /** As in stock kafkajs a rebalance restarts the count. Else members whose database is down would all crash in turn. */
+  /**
+   * Resets the retry counts of all partitions. It is called after each rebalance round, because stock kafkajs resets its
+   * count then too. When a database that all members use is down, the rebalance after one member's crash thus gives the
+   * other members new retries. Otherwise they would all crash, one after the other.
+   */
   forgiveAll(): void {
     for (const state of this.run.partitions.values()) {
       const streak = this.streaks.get(state)
@@ -127,7 +149,7 @@ export class Retries {
     return !streak.attempt || (isAwaiting && !this.run.isDueOrWake(since + this.run.service.fetch.maxWaitTime))
   }
 
-  /** The last error, while the handler has not succeeded since. */
+  /** The last error of the partition's handler; undefined if the handler has succeeded since, or has never failed. */
   errorOf(state: PartitionState): unknown {
     return this.streaks.get(state)?.error
   }

@@ -3,21 +3,27 @@ import { now } from '../timing'
 import type { Commits } from './commits'
 import type { PartitionState, RunState } from './state'
 
-/** How long after GROUP_JOIN its listeners' seeks are recognised. Tracking async context slows every promise on Node 20. */
+/**
+ * For this long after a GROUP_JOIN event, a `seek()` is recognised as coming from a listener of that event. The time is
+ * limited because the recognition needs an AsyncLocalStorage, which slows every promise on Node 20 while it is enabled.
+ */
 const listenerMs = 10_000
 /**
- * Within a GROUP_JOIN listener: each partition's `stored` offset at the event. All consumers of a process share it, because
- * each enabled AsyncLocalStorage adds to the cost of every promise.
+ * Has a value only in the async context of a GROUP_JOIN listener: each partition's `PartitionState.stored` offset at the
+ * time of the event. All consumers of a process share this one instance, because each enabled AsyncLocalStorage adds to the
+ * cost of every promise.
  */
 const atGroupJoin = new AsyncLocalStorage<ReadonlyMap<PartitionState, bigint>>()
 let disableTimer: NodeJS.Timeout | undefined
 
-/** `consumer.seek()`. A seek takes effect when its partition is this member's and no handler runs for it. */
+/**
+ * Implements `consumer.seek()`. A seek stays pending until this member holds the partition and no handler is running for it.
+ */
 export class Seeks {
   /** Whether the service has called `seek()` during this run. */
   wereUsed = false
   private readonly pending = new Map<string, bigint>()
-  /** When each partition was last revoked but still held at a GROUP_JOIN. */
+  /** By partition name, the time of the last GROUP_JOIN event at which the partition was draining (revoked but still held). */
   private readonly revokedAtJoin = new Map<string, number>()
 
   constructor(
@@ -25,7 +31,12 @@ export class Seeks {
     private readonly commits: Commits,
   ) {}
 
-  /** @param offset -1 and -2 stand for the default offset */
+  /**
+   * Registers a call of `consumer.seek()`, which `update()` carries out.
+   *
+   * @param name the partition, as `topic-partition`
+   * @param offset the target; for the special values -1 and -2 see `lookupFor`
+   */
   request(name: string, offset: bigint): void {
     this.wereUsed = true
     if (this.isOvertaken(name, offset) || this.isTooLate(name)) return
@@ -37,7 +48,10 @@ export class Seeks {
     return this.pending.size > 0 && this.pending.has(name)
   }
 
-  /** The partition has gone. Its pending seek must not apply if the partition returns after other members have read on. */
+  /**
+   * Discards the pending seek of a partition that this member no longer holds. Otherwise the seek would apply when the
+   * partition is assigned to this member again, and undo what other members have read in between.
+   */
   drop({ name }: PartitionState): void {
     this.pending.delete(name)
   }
@@ -60,8 +74,10 @@ export class Seeks {
   }
 
   /**
-   * Where a seek to -1 or -2 leads. Not a bug: with stock kafkajs both mean the default offset, or offset 0 without
-   * `autoCommit`, and services store -1 for "nothing yet".
+   * Which offset to look up for a seek to -1 or -2. In Kafka these mean "latest" and "earliest", but stock kafkajs does not
+   * treat them so. With `autoCommit` it goes to the default offset, which `fromBeginning` selects, and without `autoCommit`
+   * to offset 0. This method follows stock on purpose: services seek to -1 for "nothing stored yet", and would skip records
+   * if that always meant "latest".
    */
   private lookupFor({ topic }: PartitionState, offset: bigint): PartitionState['lookup'] {
     const { service } = this.run
@@ -71,8 +87,11 @@ export class Seeks {
   }
 
   /**
-   * Emits GROUP_JOIN. A service that stores its own offsets seeks to them at this event. With stock kafkajs no handler runs then.
-   * Here kept partitions go on, so the stored offset is old by the time of the seek, which would repeat records.
+   * Calls `emit`, which emits GROUP_JOIN, in an async context that lets `request()` recognise the seeks of the event's
+   * listeners. A service that keeps offsets in its own database reads them in such a listener, and seeks to them. With
+   * stock kafkajs that is harmless, because all handlers have stopped for the rebalance. With this package, kept partitions
+   * are handled on: the listener may read offset 100, and seek when the handler is at 120. That seek would repeat 20
+   * records, so `request()` ignores it.
    */
   duringGroupJoin(emit: () => void): void {
     const kept = [...this.run.partitions.values()].filter(({ lookup }) => lookup !== 'committed')
@@ -86,12 +105,19 @@ export class Seeks {
     atGroupJoin.run(new Map(kept.map(state => [state, state.stored])), emit)
   }
 
-  /** Whether the partition was released since a recent GROUP_JOIN. A listener's seek would rewind it when it comes back. */
+  /**
+   * Whether the member has released the partition since a recent GROUP_JOIN event that still listed it. A seek for it then
+   * probably comes from a slow listener of that event, and is ignored. Otherwise the seek would stay pending, and rewind
+   * the partition whenever it is assigned to this member again.
+   */
   private isTooLate(name: string): boolean {
     return !this.run.partitions.has(name) && now() - (this.revokedAtJoin.get(name) ?? -Infinity) < listenerMs
   }
 
-  /** Whether a GROUP_JOIN listener seeks to an offset that the partition has passed only since the event. */
+  /**
+   * Whether this seek comes from a GROUP_JOIN listener, and its target lies between the partition's offset at that event
+   * and the offset that the handler has reached since. Such a seek is ignored, because it would only repeat records.
+   */
   private isOvertaken(name: string, offset: bigint): boolean {
     const state = this.run.partitions.get(name)
     const atEvent = state && atGroupJoin.getStore()?.get(state)

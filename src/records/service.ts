@@ -1,17 +1,17 @@
 import type { FetchedPartition, FetchSettings, MemberIdentity, Offsets } from '../cluster/requests'
 import type { Partition } from '../group/partitions'
 
-/** The consuming service as this folder needs it: its options and handlers. `src/kafkajs/service.ts` takes them from kafkajs. */
+/** The options and handlers of the user's application ("the service"). `src/kafkajs/service.ts` reads them from kafkajs. */
 export interface Service {
   readonly fetch: FetchSettings
   readonly maxBytesPerPartition: number
-  /** `partitionsConsumedConcurrently`. */
+  /** How many handlers may run at once: kafkajs' option `partitionsConsumedConcurrently`. */
   readonly concurrency: number
   readonly autoCommit: boolean
   readonly autoCommitInterval: number | null
   readonly autoCommitThreshold: number | null
   readonly eachBatchAutoResolve: boolean
-  /** As in kafkajs, `eachBatch` is ignored if the service has this handler too. */
+  /** If the service passes both `eachMessage` and `eachBatch`, only `eachMessage` is called, as in kafkajs. */
   readonly eachMessage: ((payload: object) => unknown) | undefined
   readonly eachBatch: ((payload: object) => unknown) | undefined
   readonly events: RecordEvents
@@ -19,11 +19,17 @@ export interface Service {
   isPaused(partition: Partition): boolean
   /** Pauses the partition, and returns a function that resumes it. */
   pause(partition: Partition): () => void
-  /** The offset that a producer of the same Kafka instance has sent with a transaction since the last call. */
+  /**
+   * The offset that a transactional producer of the same `Kafka` instance has committed for this partition with
+   * `sendOffsets()`. Each offset is returned only once; undefined if there is no new one.
+   */
   takeTransactionOffset(partition: Partition): bigint | undefined
-  /** Repeats `attempt` by the consumer's `retry` option. Rejects with the error that kafkajs would crash with. */
+  /**
+   * Calls `attempt` until it resolves, with the delays of the consumer's `retry` option. If the retries are used up or the
+   * error is not retriable, rejects with the error that stock kafkajs would report in its CRASH event.
+   */
   retry(attempt: () => Promise<void>): Promise<void>
-  /** Decompresses and decodes records with the service's codecs. */
+  /** Decodes fetched records, and decompresses them with the compression codecs that are registered in kafkajs. */
   decode(topic: string, fetchOffset: bigint, fetched: FetchedPartition): Promise<Batch>
   /** Concatenates consecutive batches of one partition. */
   join(batches: readonly Batch[]): Batch
@@ -31,7 +37,7 @@ export interface Service {
   rebalanceError(): Error
 }
 
-/** What the service gets to see as kafkajs' events and log lines. None of these throws. */
+/** The consume loop calls these methods to emit kafkajs' instrumentation events and log lines. No method throws. */
 export interface RecordEvents {
   fetchStarted(nodeId: number): void
   fetchEnded(nodeId: number, durationMs: number): void
@@ -43,12 +49,15 @@ export interface RecordEvents {
   readReplicaChanged(partition: Partition, nodeId: number): void
 }
 
-/** kafkajs' Batch. */
+/** The members of kafkajs' `Batch` class that the consume loop uses. `eachBatch` gets such an object as `batch`. */
 export interface Batch {
   highWatermark: string
-  /** Without control records and records of aborted transactions. */
+  /** The records for the handler. Control records (transaction markers) and records of aborted transactions are left out. */
   messages: { offset: string }[]
-  /** Both offsets include control records and aborted records. `firstOffset()` is null if compaction has left no record. */
+  /**
+   * Unlike `messages`, `firstOffset()` and `lastOffset()` also count control records and aborted records. `firstOffset()`
+   * is null if log compaction has removed all records of the batch.
+   */
   firstOffset(): string | null
   lastOffset(): string
 }
@@ -58,7 +67,9 @@ export interface BatchSummary {
   readonly size: number
   readonly firstOffset: bigint
   readonly lastOffset: bigint
-  /** The offset after the batch. Beyond `lastOffset + 1` where compaction has removed the last records. */
+  /**
+   * The offset at which the next batch begins. It exceeds `lastOffset + 1` if compaction has removed the batch's last records.
+   */
   readonly nextOffset: bigint
   readonly highWatermark: bigint
 }

@@ -6,41 +6,52 @@ import { FetchBuffer } from './fetch-buffer'
 import type { Service } from './service'
 
 /**
- * How far a partition is consumed since it was last assigned to this member. Normally committed ≤ position ≤
- * `buffer.fetchOffset`.
+ * The offsets, fetched records and retry state of one partition, since it was last assigned to this member. Normally
+ * `committed` ≤ `position` ≤ `buffer.fetchOffset`.
  */
 export class PartitionState {
   readonly topic: string
   readonly name: string
-  /** The offset after the last resolved record: what an auto commit sends. Negative while unknown. */
+  /**
+   * The offset after the last record that the handler has resolved. An auto commit sends this offset. Negative while unknown.
+   */
   position = -1n
   /** The group's committed offset as far as this member knows; -1 if there is none. */
   committed = -1n
   /**
-   * Where a partition without a committed offset began. Nothing counts as uncommitted while `position` equals this offset.
+   * The offset at which reading began, if the partition had no committed offset; otherwise -1. `Commits` uses it in place
+   * of the missing committed offset, so that nothing counts as uncommitted until `position` has moved.
    */
   initial = -1n
   /**
-   * The offset that a service with its own offset store would have saved: the one after the last handled record, or the
-   * target of the last seek. `Seeks` compares it with the seeks of GROUP_JOIN listeners.
+   * The offset that a service which keeps offsets in its own database would have saved by now: the offset after the last
+   * handled record, or the target of the last seek. Such a service seeks to that offset at each GROUP_JOIN event, and
+   * `Seeks` uses this field to recognise those seeks and ignore them.
    */
   stored = -1n
   /**
-   * What `Positions` has to look up before the partition can be fetched. `zero`: offset 0 if the log still has it, else its
-   * end. `range`: both ends, after OFFSET_OUT_OF_RANGE.
+   * Which offset `Positions` has to request from a broker before the partition can be fetched; null if none.
+   * - `committed`: the group's committed offset;
+   * - `earliest`, `latest`: the start or the end of the log;
+   * - `zero`: offset 0 if the log still has it, otherwise the end of the log;
+   * - `range`: both ends of the log, to check the fetch offset after OFFSET_OUT_OF_RANGE.
    */
   lookup: 'committed' | 'earliest' | 'latest' | 'zero' | 'range' | null = 'committed'
   buffer: FetchBuffer
-  /** The preferred read replica that the leader has named, and when that expires (KIP-392). */
+  /** The replica that the partition's leader has told this consumer to fetch from (KIP-392), and until when that applies. */
   readReplica: { readonly nodeId: number; readonly until: number } | null = null
-  /** Counts the partition's failed lookups and fetches. `retryAt` is the time of the next attempt; 0 without a failure. */
+  /** Counts the partition's consecutive failed offset lookups and fetches. */
   readonly backoff = new Backoff()
+  /** The earliest time, by `now()`, at which a failed offset lookup or Fetch is repeated; 0 if nothing has failed. */
   retryAt = 0
-  /** True while the next batch waits for the auto commit of the last one, so that a crash repeats one batch at most. */
+  /**
+   * True while the partition's next batch is held back for the auto commit of its previous batch. Without that wait,
+   * several batches could be uncommitted when the process crashes, and all of them would be handled again.
+   */
   awaitsCommit = false
   /**
-   * `eachBatch` left part of its last batch unresolved. The partition is then not fetched ahead, because those records
-   * would be dropped.
+   * True if `eachBatch` left some records of its last batch unresolved. Those records are fetched again, which discards the
+   * whole buffer. The handler will probably do the same next time, so the partition is not prefetched while this is true.
    */
   resolvesInPart = false
   /**
@@ -60,7 +71,7 @@ export class PartitionState {
     this.buffer = new FetchBuffer(partition, service, -1n)
   }
 
-  /** Sets the position, and drops what was fetched. */
+  /** Sets the position, and discards the buffered records, so that the next Fetch begins at `offset`. */
   moveTo(offset: bigint): void {
     this.position = offset
     this.refetchFrom(offset)
@@ -71,29 +82,33 @@ export class PartitionState {
   }
 }
 
-/** A worker's time with one partition: one call of `eachBatch`, or a series of calls of `eachMessage`. */
+/** The period in which one worker handles one partition: one call of `eachBatch`, or a series of calls of `eachMessage`. */
 export interface Turn {
   readonly state: PartitionState
-  /** When the handler last made progress. */
+  /**
+   * When the handler last made progress: it started, finished or resolved a record, called `heartbeat()`, or ended a commit.
+   */
   progressAt: number
-  /** The service's commits of this partition that are not settled. A handler that waits for one is not stuck. */
+  /** How many manual commits of this partition are pending. A handler that waits for a commit does not count as stuck. */
   pendingCommits: number
-  /** The offset after the records that the running call of the handler was given. */
+  /** The offset after the last record that was passed to the running `eachMessage` or `eachBatch` call. */
   callEndOffset: bigint
 }
 
-/** The state that the stages of one `run()` share. */
+/** The state that all parts of the consume loop (fetcher, workers, commits and so on) share during one `consumer.run()`. */
 export class RunState {
   /** The partitions that this member holds, keyed by `topic-partition`. */
   readonly partitions = new Map<string, PartitionState>()
   /**
-   * The running handlers. Keyed by partition name, because a handler may outlast its `PartitionState`. Written by
-   * `Workers`.
+   * One entry for each running handler, written by `Workers`. The key is the partition's name and not its `PartitionState`,
+   * because a handler may still run after its partition was lost and assigned again with a new `PartitionState`.
    */
   readonly turns = new Map<string, Turn>()
-  /** When each broker last sent records, by its id. Written by `Fetcher`. */
+  /**
+   * When each broker last returned records in a Fetch response, keyed by broker id. `Fetcher` writes it, `Retries` reads it.
+   */
   readonly receivedAt = new Map<number, number>()
-  /** True from the first GROUP_JOIN until `stop()`. */
+  /** True from the consumer's first GROUP_JOIN event until `stop()`. */
   isRunning = false
   stoppedAt = Number.POSITIVE_INFINITY
   /** When a handler last finished a record; 0 if none has. */
@@ -109,7 +124,7 @@ export class RunState {
     readonly membership: Membership,
     /** One pass of the consume loop: starts the lookups, fetches and handlers that are due. */
     private readonly update: () => void,
-    /** Ends the run with a CRASH. */
+    /** Stops the consumer with this error, and makes kafkajs emit its CRASH event. */
     readonly crash: (error: unknown) => void,
   ) {}
 
@@ -117,7 +132,7 @@ export class RunState {
     return this.service.concurrency - this.turns.size
   }
 
-  /** Whether the partition is to be fetched. */
+  /** Whether the partition should be read: the consumer is running, and the partition is active and not paused. */
   isWanted({ partition }: PartitionState): boolean {
     return this.isRunning && partition.phase === 'active' && !this.service.isPaused(partition)
   }
@@ -137,7 +152,7 @@ export class RunState {
     })
   }
 
-  /** Whether `time` has come. If not, a timer is set that calls `wake()` then. */
+  /** Whether `time`, a value of `now()`, has been reached. If not, a timer makes the consume loop run again at that time. */
   isDueOrWake(time: number): boolean {
     if (time === 0 || time <= now()) return true
     if (time < this.timerAt) {

@@ -9,11 +9,12 @@ import type { Service } from './service'
 import { PartitionState, RunState } from './state'
 import { Workers } from './workers'
 
-// A turn that began without `mayConsume` would end at once and wake the consume loop for the next one, in a busy loop.
+// `mayConsume` is false while the member is cut off from the brokers. A worker that took a partition then would return at
+// once without calling the handler, and wake the consume loop, which would start the worker again: a busy loop.
 test.each([
   [true, 1],
   [false, 0],
-])('a turn begins only while the session lasts: mayConsume %p', (mayConsume, turns) => {
+])('a worker takes a partition only while the member may consume: mayConsume %p', (mayConsume, turns) => {
   const decode = () => new Promise(() => {})
   const service = { concurrency: 1, fetch: { maxBytes: 100 }, isPaused: () => false, decode } as unknown as Service
   const ignore = () => {}

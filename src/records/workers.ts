@@ -7,11 +7,12 @@ import type { Seeks } from './seeks'
 import type { PartitionState, RunState } from './state'
 
 /**
- * Gives partitions with records to `partitionsConsumedConcurrently` workers. A partition has one worker at most, and the
- * least recently served partition goes first.
+ * Calls the handlers for partitions that have buffered records. At most `partitionsConsumedConcurrently` handlers run at
+ * once, and each of these slots is called a worker. A partition has one worker at most. A free worker takes the partition
+ * that was served least recently.
  */
 export class Workers {
-  /** The partitions that wait for a worker, in their order. */
+  /** The partitions that have records and wait for a worker, least recently served first. */
   private waiting: PartitionState[] = []
   private turnsBegun = 0
 
@@ -38,9 +39,12 @@ export class Workers {
   }
 
   /**
-   * Limits memory, because decoded records take many times their encoded size. While half-handled batches of `maxBytes`
-   * wait for a worker, only a small batch may be decoded: at most a quarter of `maxBytes`, divided by the number of
-   * partitions.
+   * Whether a worker may take this partition without using too much memory. Decoded records take many times their encoded
+   * size, and they pile up because `eachMessage` switches partitions in the middle of a batch. So once the partly handled
+   * batches exceed `maxBytes`, a new batch is decoded only if it is small: so small that one such batch for every partition
+   * would add up to a quarter of `maxBytes` at most.
+   *
+   * @param decodedBytes the encoded size of the partly handled batches that wait for a worker
    */
   private mayDecode({ buffer }: PartitionState, decodedBytes: number): boolean {
     const { maxBytes } = this.run.service.fetch
@@ -53,7 +57,10 @@ export class Workers {
     return run.isWanted(state) && !this.retries.isBackingOff(state)
   }
 
-  /** Skips fetched records that the service has resolved with `resolveOffset()` after its handler returned. */
+  /**
+   * A service may call `resolveOffset()` after its handler has returned, and so move the position past buffered records.
+   * Those records must not be delivered, so the buffer is discarded and fetching resumes at the position.
+   */
   private skipResolved(state: PartitionState): void {
     if (state.position > state.buffer.startOffset && !this.run.turns.has(state.name)) state.refetchFrom(state.position)
   }
@@ -65,12 +72,12 @@ export class Workers {
     state.lastTurn = ++this.turnsBegun
     run.turns.set(state.name, turn)
     try {
-      // The next Fetch goes out before a handler can block the event loop.
+      // With a backlog, yield to the event loop first, so that the next Fetch is sent before a CPU-bound handler can block it.
       const [open] = await Promise.all([state.buffer.take(), state.buffer.mayHaveBacklog && yieldToEventLoop()])
       if (run.membership.isHeartbeatLate) await run.membership.catchUpHeartbeat()
       if (turn.mayContinue && state.position <= open.startOffset) await this.handle(turn, open)
     } catch (error) {
-      // The records could not be decoded.
+      // `handle()` catches the handler's errors, so this error comes from decoding. The records are fetched again for a retry.
       state.refetchFrom(state.position)
       this.retries.failed(state, error)
     }
@@ -79,8 +86,8 @@ export class Workers {
     if (run.service.autoCommit && (!state.buffer.open || !run.mayHandle(state) || commits.isOverdue)) {
       commits.autoCommit()
       state.awaitsCommit = true
-      // In a backlog the next batch waits only until the commit is sent. That saves a round trip, and the broker stores
-      // the commit even if this process then crashes.
+      // The partition's next batch normally waits until the coordinator has accepted the commit. With a backlog it waits only
+      // until the request is sent. That saves a round trip, and a sent commit is stored even if this process then crashes.
       void commits.waitBriefly(state, state.buffer.hasBacklog ? 'sent' : 'accepted').then(() => {
         state.awaitsCommit = false
         if (!state.buffer.isEmpty) run.wake()
@@ -97,36 +104,44 @@ export class Workers {
     const startedAt = now()
     service.events.batchStarted(open.rest)
     try {
-      // A batch of only control records or aborted ones calls no handler: the loop over its messages is empty.
-      const isWhole = !service.eachMessage && open.rest.size > 0
-      if (isWhole) setImmediate(() => this.decodeAhead(state))
-      const handled = await (isWhole ? turn.eachBatch(open) : turn.eachMessage(open, () => this.waiting.length > 0))
+      // `eachBatch` must not be called for a batch that has only control records or aborted records. Such a batch goes to
+      // `turn.eachMessage()`, which finds no message to handle and only moves the position past the batch.
+      const callsEachBatch = !service.eachMessage && open.rest.size > 0
+      if (callsEachBatch) setImmediate(() => this.decodeAhead(state))
+      const handled = await (callsEachBatch
+        ? turn.eachBatch(open)
+        : turn.eachMessage(open, () => this.waiting.length > 0))
       this.retries.succeeded(state)
       state.batchesEnded++
       service.events.batchEnded(handled, now() - startedAt)
     } catch (thrown) {
-      // An interrupted handler may roll back its uncommitted work. If the partition stays after all, that work is
-      // repeated.
+      // When `heartbeat()` rejects because of a rebalance, the handler may roll back the work that it has not committed. So
+      // the position is rewound: if this member keeps the partition after all, those records are delivered again.
       if (turn.wasInterrupted && !service.autoCommit) this.commits.rewindToCommitted(state, startOffset)
-      // Fetched again, because the handler may have changed the messages.
+      // The retry gets freshly fetched records, because the failed handler may have modified the message objects.
       state.refetchFrom(state.position)
       if (turn.wasInterrupted || state.partition.phase === 'gone') return
-      // A rejection with null or undefined crashes stock kafkajs with a TypeError, so it does here too.
+      // A handler that rejects with null or undefined crashes stock kafkajs with a TypeError. The same error type is used here.
       const error = thrown ?? new TypeError(`The handler rejected with ${thrown}`)
       service.events.handlerFailed(
         state.partition,
         service.eachMessage ? turn.callEndOffset - 1n : open.rest.firstOffset,
         error,
       )
-      // Progress before an error restarts the retry count. Resolving a batch and then failing to commit its transaction
-      // is no progress: those records come back only after a CRASH.
-      const isDurable = service.eachMessage || (service.autoCommit && state.position < open.rest.nextOffset)
-      if (state.position > startOffset && isDurable) this.retries.succeeded(state)
+      // If the handler finished some records before it threw, its retry count starts again at zero. With `eachBatch`,
+      // resolved records are not always finished: a handler may resolve the whole batch and then fail to commit its
+      // transaction. Only a CRASH and restart deliver those records again, so such errors must keep adding up. Therefore
+      // `eachBatch` counts as progress only with `autoCommit`, and only if it failed in the middle of the batch.
+      const countsAsProgress = service.eachMessage || (service.autoCommit && state.position < open.rest.nextOffset)
+      if (state.position > startOffset && countsAsProgress) this.retries.succeeded(state)
       this.retries.failed(state, error)
     }
   }
 
-  /** Decodes the next batch while the `eachBatch` handler of `current` is waiting for I/O. */
+  /**
+   * While the `eachBatch` handler of `current` waits for I/O, uses the idle CPU to decode the batch that is handled next:
+   * that of the first waiting partition, or else the next batch of `current`.
+   */
   private decodeAhead(current: PartitionState): void {
     const [next = current] = this.waiting
     if (this.run.turns.has(current.name)) next.buffer.decodeAhead()

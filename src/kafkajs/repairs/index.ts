@@ -8,10 +8,10 @@ import { closeSilentConnections } from './silent-connections'
 import { retryTokenProviders } from './token-providers'
 
 /**
- * Works around bugs of kafkajs, one in each file of this folder, on the objects of one consumer. This is the one place where its
- * connections are wrapped.
+ * Applies the workarounds for bugs of kafkajs, one from each file of this folder, to one consumer's cluster object and to
+ * every connection that the cluster object builds from now on. Other consumers and producers are not affected.
  *
- * @param sessionMs the session timeout; 0 while it is unknown
+ * @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown
  */
 export function repair(cluster: KafkaJSCluster, sessionMs: () => number): void {
   closeLateConnections(cluster)

@@ -1,25 +1,31 @@
 import type { KafkaJSBroker, KafkaJSCluster } from '../internals'
 
-/** The calls of a starting consumer, and of `describeGroup()`, that connect to a broker. */
+/** The methods of kafkajs' cluster object that can open a connection. A starting consumer and `describeGroup()` call them. */
 const connecting = ['connect', 'refreshMetadataIfNecessary', 'findGroupCoordinator'] as const
 
 /**
- * kafkajs' bug: a call that is under way when a consumer disconnects goes on retrying, connects it again, and the process does
- * not exit. Here such a call is not retried, and what it has opened is closed, unless the consumer was connected again.
+ * Works around a bug of kafkajs: a cluster call that is in progress when the consumer disconnects keeps retrying, and opens
+ * a connection again, which keeps the process from exiting. With this repair such a call is not retried, and the
+ * connections that it has opened are closed when it ends, unless the service has called `connect()` again meanwhile.
  */
 export function closeLateConnections(cluster: KafkaJSCluster): void {
-  /** How often the consumer has disconnected, and whether that was the last thing that it did. */
+  /**
+   * Counts the calls of `disconnect()`. A cluster call compares the count before and after, to notice a disconnect in between.
+   */
   let disconnects = 0
   let isDisconnected = false
-  let underWay = 0
+  let callsInProgress = 0
   const { brokerPool } = cluster
-  /** kafkajs forgets its brokers when it disconnects, also one that a call under way has just connected again. */
+  /**
+   * The brokers that kafkajs knew at a `disconnect()`. kafkajs drops its references to them then, so if a call in progress
+   * connects one of them again, only this set still allows closing that connection.
+   */
   const forgotten = new Set<KafkaJSBroker>()
   const disconnect = cluster.disconnect.bind(cluster)
   cluster.disconnect = () => {
     disconnects++
     isDisconnected = true
-    if (underWay > 0) for (const broker of Object.values(brokerPool.brokers)) forgotten.add(broker)
+    if (callsInProgress > 0) for (const broker of Object.values(brokerPool.brokers)) forgotten.add(broker)
     return disconnect()
   }
 
@@ -28,13 +34,13 @@ export function closeLateConnections(cluster: KafkaJSCluster): void {
     cluster[name] = async (...args: unknown[]) => {
       if (name === 'connect') isDisconnected = false
       const before = disconnects
-      underWay++
+      callsInProgress++
       const [outcome] = await Promise.allSettled([call(...args)])
-      underWay--
+      callsInProgress--
       const isLate = isDisconnected && disconnects > before
       if (isLate) void Promise.allSettled([disconnect(), ...[...forgotten].map(broker => broker.disconnect())])
-      if (underWay === 0) forgotten.clear()
-      // The caller's next request would connect again.
+      if (callsInProgress === 0) forgotten.clear()
+      // The caller would send a request to the coordinator that was found, and so connect again. Throwing prevents that.
       if (isLate && name === 'findGroupCoordinator') throw disconnected()
       if (outcome.status === 'rejected') throw outcome.reason
       return outcome.value
@@ -45,7 +51,7 @@ export function closeLateConnections(cluster: KafkaJSCluster): void {
   brokerPool.retrier = attempt =>
     retry((bail, count, ms) =>
       attempt(bail, count, ms).catch(error => {
-        throw isDisconnected && underWay > 0 ? disconnected() : error
+        throw isDisconnected && callsInProgress > 0 ? disconnected() : error
       }),
     )
 }

@@ -1,21 +1,24 @@
 import { connectionClosed } from '../../cluster/failures'
 import type { KafkaJSConnection } from '../internals'
 
-/** Each response begins with its size in so many bytes. */
+/** Each Kafka response begins with a 4-byte size field, so a fresh connection first waits for that many bytes. */
 const sizeBytes = 4
 
 /**
- * kafkajs' bug: a connection that reconnects keeps state of its previous socket.
- * - The bytes of a response that was cut off stay, and no later response is understood.
- * - Each caller that finds the connection closed opens a socket, and the responses of these sockets mix.
- * - Each attempt to end a dead socket adds a listener, until Node warns.
- * - A socket that opens after its timeout makes the connection count as open, and the next request ends the consumer.
+ * Works around a bug of kafkajs: a connection that reconnects keeps state of its previous socket. With this repair it
+ * starts clean, and opens one socket at a time. Without it:
+ * - The bytes of a response that was cut off stay in the buffer, so no later response can be decoded.
+ * - Each caller that finds the connection closed opens its own socket, and the responses of these sockets get mixed.
+ * - Each attempt to end a dead socket adds a listener to it, until Node prints a MaxListenersExceededWarning.
+ * - A socket that connects after its timeout makes the connection count as open, and the next request crashes the consumer.
  */
 export function resetOnReconnect(connection: KafkaJSConnection): void {
   const connect = connection.connect.bind(connection)
   const disconnect = connection.disconnect.bind(connection)
   let opening: Promise<unknown> | null = null
-  /** Stands in for a dead socket, and rejects a request that is still written to it. */
+  /**
+   * Replaces a destroyed socket, so that kafkajs' `end()` calls add no listeners. A request that is written to it is rejected.
+   */
   const closed = {
     destroyed: true,
     destroy() {},
@@ -26,7 +29,7 @@ export function resetOnReconnect(connection: KafkaJSConnection): void {
     },
   }
   const openAfresh = () => {
-    // Late data and the end of the old socket must not reach the new one.
+    // The old socket is destroyed first, so that its late `data` and `end` events cannot disturb the reopened connection.
     connection.socket?.destroy()
     connection.chunks = []
     connection.bytesBuffered = 0
@@ -34,7 +37,7 @@ export function resetOnReconnect(connection: KafkaJSConnection): void {
     const opened = connect()
     const { socket } = connection
     return opened.catch(error => {
-      // A socket that has timed out could still connect later.
+      // A socket whose connect has timed out could still connect later, and kafkajs would mark the connection as open.
       socket?.destroy()
       throw error
     })

@@ -1,20 +1,27 @@
 import { maxDelayMs, now } from '../../timing'
 import type { KafkaJSConnection, ProtocolRequest } from '../internals'
 
-/** A healthy broker begins its response within this time; within a third of the session, if that is shorter. */
+/**
+ * The usual timeout for the first bytes of a response, after which the connection counts as dead and is closed. If a third
+ * of the session timeout is shorter, that is used instead.
+ */
 const silenceMs = 5000
 /**
- * The timeout while a commit is in flight. It exceeds the 5 s that a coordinator may wait for replicas
- * (offsets.commit.timeout.ms), because a commit from a closed connection is still stored and may overwrite a newer one.
+ * The response timeout while an OffsetCommit is in flight. It exceeds the 5 s for which a coordinator may wait for its
+ * replicas (offsets.commit.timeout.ms). If the connection were closed sooner, the abandoned commit could still be stored,
+ * and overwrite a newer commit that was sent on the next connection.
  */
 const commitMs = 6000
 /**
- * How long a slow broker keeps its longer timeout (`LearnedTimeouts`). The broker may have paused only once, and a longer
- * timeout delays noticing a dead connection.
+ * How long a timeout that was raised for a slow broker stays in force (`LearnedTimeouts`). It expires because the broker
+ * may have been slow only once, and with a raised timeout a dead connection is noticed later.
  */
 const rememberMs = 30_000
 
-/** The longer timeouts that a slow broker gets, by the API that was slow. The longest applies to all its requests. */
+/**
+ * Raises the response timeout for one broker that is slow but alive, so that its connections are not closed again and again. A
+ * timeout is stored for each API (Fetch, Metadata, ...) that was slow, and the longest one applies to all requests.
+ */
 class LearnedTimeouts {
   private readonly byApi = new Map<string, { ms: number; expiresAt: number; isGuess: boolean }>()
 
@@ -22,12 +29,18 @@ class LearnedTimeouts {
     return Math.max(0, ...[...this.byApi.values()].map(({ ms, expiresAt }) => (time < expiresAt ? ms : 0)))
   }
 
-  /** The connection may have been dead, so the doubled timeout is a guess that the next response of this API replaces. */
+  /**
+   * Doubles the timeout after a request has timed out. It is not known whether the broker was slow or the connection dead,
+   * so the new value is marked as a guess, and the next response of this API replaces it.
+   */
   timedOut(apiName: string, afterMs: number): void {
     this.byApi.set(apiName, { ms: 2 * afterMs, expiresAt: now() + rememberMs, isGuess: true })
   }
 
-  /** A quick response does not undo a late one: a broker may be slow for only some of its requests. */
+  /**
+   * Sets the timeout to twice the response time, if that exceeds the usual timeout or replaces a guess. A quick response
+   * does not lower a timeout that a slow response has set, because a broker may be slow for only some of its requests.
+   */
   responded(apiName: string, afterMs: number, usualMs: number): void {
     if (2 * afterMs > usualMs || this.byApi.get(apiName)?.isGuess)
       this.byApi.set(apiName, { ms: 2 * afterMs, expiresAt: now() + rememberMs, isGuess: false })
@@ -35,8 +48,9 @@ class LearnedTimeouts {
 }
 
 /**
- * kafkajs' bug: a connection that has died without being closed counts as open for ever. Each request on it waits for
- * `requestTimeout`, and so does the next one. Here each connection is closed when its oldest request gets no bytes in time.
+ * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one request
+ * after another waits on it for the whole `requestTimeout`. With this repair, a connection is closed when no bytes arrive
+ * in time for its oldest request. The next request then opens a new socket.
  */
 export function closeSilentConnections(sessionMs: () => number): (connection: KafkaJSConnection) => void {
   const byBroker = new Map<string, LearnedTimeouts>()
@@ -44,7 +58,9 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
 
   return connection => {
     const send = connection.send.bind(connection)
-    /** Oldest first: a broker serves the requests of a connection in order. */
+    /**
+     * The requests in flight, oldest first. A broker responds in the order of the requests, so only the oldest one is timed.
+     */
     const inFlight: ProtocolRequest[] = []
     let timer: NodeJS.Timeout | undefined
     let oldestSince = 0
@@ -62,21 +78,23 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       const limitMs = Math.max(hasCommit() ? commitMs : usualMs(), learned.longestAt(oldestSince))
       const dueAt = silentSince + limitMs + mayWaitMs(oldest)
       const check = () => {
-        if (timer !== mine) return
+        if (timer !== thisTimer) return
         const wasThrottled = connection.requestQueue.throttledUntil > Date.now() - limitMs - mayWaitMs(oldest)
-        // A late timer means that this process stood still, perhaps before it had sent the request.
+        // The timeout starts again if bytes have arrived, if the broker has throttled this client, or if the timer fired very
+        // late. A late timer means that this process was blocked or suspended, perhaps before it had even sent the request.
         if (socket?.bytesRead !== bytesRead || wasThrottled || now() - dueAt > limitMs / 4) return watchOldest()
-        // A commit was sent after this timer had started, so the longer timeout applies.
+        // An OffsetCommit was sent after this timer had started. The timer is set again, with the longer timeout `commitMs`.
         if (limitMs < commitMs && hasCommit()) return watchOldest(silentSince)
         learned.timedOut(oldest.request.apiName, limitMs)
-        // kafkajs logs this as an error of the socket, and rejects the requests.
+        // Destroying the socket with an error makes kafkajs log a connection error, and reject the requests in flight.
         socket?.destroy(
           Object.assign(new Error(`no response for ${Math.round(limitMs / 1000)} s`), { code: 'ETIMEDOUT' }),
         )
       }
-      // The event loop reads what has arrived before the check runs.
-      const mine = setTimeout(() => setImmediate(check), Math.min(Math.max(0, dueAt - now()), maxDelayMs)).unref()
-      timer = mine
+      // Node runs timers before it reads sockets. `setImmediate` delays the check until bytes that have already arrived are
+      // read.
+      const thisTimer = setTimeout(() => setImmediate(check), Math.min(Math.max(0, dueAt - now()), maxDelayMs)).unref()
+      timer = thisTimer
     }
 
     connection.send = async request => {
@@ -97,7 +115,10 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
   }
 }
 
-/** How long a broker may rightly hold a request. */
+/**
+ * How long a healthy broker may delay its response on purpose, in ms. JoinGroup and SyncGroup wait for the other members,
+ * and a Fetch waits for records. This time is added to the response timeout.
+ */
 function mayWaitMs({ request: { apiName }, requestTimeout = 0 }: ProtocolRequest): number {
   if (apiName === 'JoinGroup' || apiName === 'SyncGroup') return maxDelayMs
   return apiName === 'Fetch' ? Number(requestTimeout) : 0

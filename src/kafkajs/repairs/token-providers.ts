@@ -3,14 +3,15 @@ import { describeError } from '../../errors'
 import type { KafkaJSConnection } from '../internals'
 
 /**
- * kafkajs' bug: when the service's function that fetches SASL tokens fails, its error becomes that of the request about to be
- * sent, and may end the consumer for good. Here it counts as a broker that is unreachable.
+ * Works around a bug of kafkajs: when the service's function that fetches SASL tokens throws, the request that needed the
+ * token fails with that error, which may stop the consumer without a restart. With this repair the failure counts as a
+ * connection error, so the request is retried.
  */
 export function retryTokenProviders(connection: KafkaJSConnection): void {
   const { sasl } = connection
   if (!sasl) return
   const { oauthBearerProvider, authenticationProvider } = sasl
-  const own: typeof sasl = {
+  const overrides: typeof sasl = {
     ...(oauthBearerProvider && { oauthBearerProvider: () => asRetriable(oauthBearerProvider) }),
     ...(authenticationProvider && {
       authenticationProvider: place => {
@@ -19,15 +20,17 @@ export function retryTokenProviders(connection: KafkaJSConnection): void {
       },
     }),
   }
-  // Reads fall back to the service's `sasl` object, where the service may renew a password. kafkajs' writes go to `own`.
-  connection.sasl = new Proxy(own, { get: (_, key) => Reflect.get(key in own ? own : sasl, key) })
+  // A proxy is used and not a copy, because the service may later change the password in its own `sasl` object. Properties that
+  // `overrides` lacks are read from that object. What kafkajs writes goes to `overrides`, as that object may be frozen.
+  connection.sasl = new Proxy(overrides, { get: (_, key) => Reflect.get(key in overrides ? overrides : sasl, key) })
 }
 
 async function asRetriable<Result>(call: () => Promise<Result>): Promise<Result> {
   try {
     return await call()
   } catch (error) {
-    // Errors of kafkajs, such as a broker's refusal, are not the token provider's, and pass unchanged.
+    // An error of kafkajs itself, such as a broker's refusal of the credentials, is no failure to fetch a token: rethrow it
+    // as is.
     if ((error as { name?: string } | null)?.name?.startsWith('KafkaJS')) throw error
     throw connectionClosed(`No token: ${describeError(error)}`)
   }
