@@ -80,7 +80,7 @@ export class HandlerTurn implements Turn {
       if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     }
     if (open.handled === messages.length) {
-      commits.resolve(state, rest.nextOffset)
+      if (!this.seeks.has(state)) commits.resolve(state, rest.nextOffset)
       state.buffer.closeBatch()
       return rest
     }

@@ -171,16 +171,24 @@ export default {
 
   'a record whose handler seeks back to it is not committed': {
     stockFails: true,
+    cluster: { partitions: 2 },
     async run(sim) {
-      sim.fill(3)
+      // The record is the last of its batch. The handlers of both partitions await one promise, like one write to a database,
+      // so the auto commit of partition 1 comes at the moment of the seek.
+      sim.send(0, 1)
+      sim.send(1, 1)
       let highestCommit = 0
-      sim.onCommit = ({ offset }) => (highestCommit = Math.max(highestCommit, offset))
-      const eachMessage = ({ message }) => sleep(100).then(() => message.offset === '1' && consumer.seek(at(1)))
-      const { consumer } = await sim.start({ eachMessage, autoCommitThreshold: 1 })
+      sim.onCommit = ({ key, offset }) => key === 'orders-0' && (highestCommit = Math.max(highestCommit, offset))
+      let write = null
+      const eachMessage = async ({ partition }) => {
+        await (write ??= sleep(100).finally(() => (write = null)))
+        if (partition === 0) consumer.seek(at(0))
+      }
+      const { consumer } = await sim.start({ eachMessage, autoCommitThreshold: 1, partitionsConsumedConcurrently: 2 })
       await sleep(1000)
-      return { highestCommit }
+      return { highestCommit, other: sim.committed[1] }
     },
-    expect: { highestCommit: 1 },
+    expect: { highestCommit: 0, other: 1 },
   },
 
   'resolveOffset() takes effect after the handler has returned': {
