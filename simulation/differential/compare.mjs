@@ -3,10 +3,10 @@ import { isDeepStrictEqual as same } from 'node:util'
 import { durations } from './durations.mjs'
 
 /** The differences between two results of `runPhases`, each as `{ kind, text, row? }`. */
-export function compare(plan, stock, ours) {
+export function compare(spec, stock, ours) {
   const checks = [records, contents, batches]
   if (!stock.isStuck && !ours.isStuck) checks.push(commits, lifecycle, payloads, logLines, durations)
-  return checks.flatMap(check => [...check({ plan, stock, ours })])
+  return checks.flatMap(check => [...check({ spec, stock, ours })])
 }
 
 const emitted = ({ services }, type) => services.flatMap(service => service.emitted(type))
@@ -15,17 +15,17 @@ const mistakes = ({ ledger }) => ledger.mistakes
 const seeks = ({ rewind, incidents }) => rewind || incidents.some(({ action }) => action === 'seek')
 
 /** The package must handle exactly the expected records. If stock does not, that must be a documented difference. */
-function* records({ plan, stock, ours }) {
+function* records({ spec, stock, ours }) {
   for (const { kind, text } of mistakes(ours)) yield { kind: `records ${kind}`, text }
   const [first] = mistakes(stock)
   if (first) {
-    const { start, committed, keepsEmpty } = plan.partitions.find(p => `${p.topic}-${p.id}` === first.key)
+    const { start, committed, keepsEmpty } = spec.partitions.find(p => `${p.topic}-${p.id}` === first.key)
     const isOvertaken = committed >= 0 && committed < start
     let row
     if (first.kind === 'from an aborted transaction') row = 'aborted transactions'
     else if (first.kind !== 'repeated' && (isOvertaken || keepsEmpty)) row = 'no skipped records'
-    else if (first.kind === 'repeated' && plan.second) row = 'rebalance'
-    else if (seeks(plan)) row = 'seek'
+    else if (first.kind === 'repeated' && spec.second) row = 'rebalance'
+    else if (seeks(spec)) row = 'seek'
     yield { kind: `records ${first.kind} by stock only`, text: first.text, row }
   }
 }
@@ -38,7 +38,7 @@ function* contents({ stock, ours }) {
   }
 }
 
-function* commits({ plan, stock, ours }) {
+function* commits({ spec, stock, ours }) {
   const { logs, handled, readUncommitted } = ours.ledger
   for (const [i, log] of [...logs.values()].entries())
     for (const when of ['committedBeforeStop', 'committed']) {
@@ -47,11 +47,11 @@ function* commits({ plan, stock, ours }) {
       const isAtEnd = offset =>
         offset >= 0 && offset <= log.end && log.nextRecord(offset, readUncommitted) === undefined
       let row
-      if (isAtEnd(mine) && theirs < 0 && plan.run.autoCommit && !plan.consumer.fromBeginning) row = 'no skipped records'
+      if (isAtEnd(mine) && theirs < 0 && spec.run.autoCommit && !spec.consumer.fromBeginning) row = 'no skipped records'
       // If retention has deleted the committed offset, stock commits -1 or -2, even without autoCommit.
-      else if (theirs < 0 && mine >= 0 && mine === plan.partitions[i].committed && mine < log.start)
+      else if (theirs < 0 && mine >= 0 && mine === spec.partitions[i].committed && mine < log.start)
         row = 'no skipped records'
-      else if (isAtEnd(mine) && theirs < 0 && plan.run.autoCommit && plan.partitions[i].committed >= 0)
+      else if (isAtEnd(mine) && theirs < 0 && spec.run.autoCommit && spec.partitions[i].committed >= 0)
         row = 'no skipped records'
       // Whether a transaction marker is committed with the record before it depends on where their batch ends.
       else if (isAtEnd(mine) && isAtEnd(theirs)) row = 'prefetch'
@@ -59,18 +59,18 @@ function* commits({ plan, stock, ours }) {
     }
 }
 
-function* lifecycle({ plan, stock, ours }) {
+function* lifecycle({ spec, stock, ours }) {
   const always = ['CONNECT', 'CRASH', 'STOP', 'DISCONNECT', 'RECEIVED_UNSUBSCRIBED_TOPICS']
   const order = types =>
     [stock, ours].map(side => side.services.map(s => s.events.map(e => e.type).filter(type => types.includes(type))))
   const all = order([...always, 'REBALANCING', 'GROUP_JOIN'])
   if (same(...all)) return
-  const row = plan.second && same(...order(always)) ? 'rebalance' : undefined
+  const row = spec.second && same(...order(always)) ? 'rebalance' : undefined
   yield { kind: 'order of events', text: both('events', ...all), row }
 }
 
 /** Events and the arguments of handlers have the same fields, of the same types. */
-function* payloads({ plan, stock, ours }) {
+function* payloads({ spec, stock, ours }) {
   const shapes = ({ services }) => {
     const last = new Map(services.flatMap(({ events }) => events.map(({ type, payload }) => [type, payload])))
     return new Map([...last].map(([type, payload]) => [type, shapeOf(payload)]))
@@ -79,7 +79,7 @@ function* payloads({ plan, stock, ours }) {
   // The package may finish before the first HEARTBEAT is due.
   const lasts = ({ events }) =>
     (events.find(({ type }) => type === 'STOP') ?? events.at(-1)).at - events[0].at >
-    (plan.consumer.heartbeatInterval ?? 3000) + 1500
+    (spec.consumer.heartbeatInterval ?? 3000) + 1500
   const hasSameWork = mistakes(stock).length === 0
   const isDue = type =>
     mine.has(type) || (type === 'HEARTBEAT' ? ours.services.some(lasts) : hasSameWork && type !== 'throw')
@@ -93,9 +93,9 @@ const typeOf = (key, value) => (key === 'batch' ? shapeOf(value) : typeof (value
 const shapeOf = payload => Object.fromEntries(Object.entries(payload ?? {}).map(([k, v]) => [k, typeOf(k, v)]))
 
 /** Batch boundaries may differ from stock's, but batch events must describe the records that were handled. */
-function* batches({ plan, stock, ours }) {
+function* batches({ spec, stock, ours }) {
   const counts = [stock, ours].map(side => emitted(side, 'START_BATCH_PROCESS').length)
-  const row = plan.handler === 'message' && counts[1] > counts[0] ? 'turns' : 'prefetch'
+  const row = spec.handler === 'message' && counts[1] > counts[0] ? 'turns' : 'prefetch'
   if (!same(...counts)) yield { kind: 'number of batches', text: both('batches', ...counts), row }
   for (const { events } of ours.services) {
     const [open, paused] = [new Map(), new Set()]
@@ -110,7 +110,7 @@ function* batches({ plan, stock, ours }) {
         if (batch) yield wrong('batch without END_BATCH_PROCESS')
         open.set(key, { ...payload, handled: 0 })
         const working = [...open.values()].filter(({ batchSize }) => batchSize > 0)
-        if (working.length > plan.run.partitionsConsumedConcurrently) yield wrong('too many batches at once')
+        if (working.length > spec.run.partitionsConsumedConcurrently) yield wrong('too many batches at once')
       }
       if (type === 'record') {
         if (batch && payload.offset >= batch.firstOffset && payload.offset <= batch.lastOffset) batch.handled++
@@ -118,7 +118,7 @@ function* batches({ plan, stock, ours }) {
       }
       if (
         type === 'END_BATCH_PROCESS' &&
-        (!batch || (plan.handler === 'message' && batch.handled !== payload.batchSize))
+        (!batch || (spec.handler === 'message' && batch.handled !== payload.batchSize))
       )
         yield wrong('END_BATCH_PROCESS is not what was handled')
       if (type === 'END_BATCH_PROCESS' || type === 'throw') open.delete(key)

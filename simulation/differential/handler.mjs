@@ -2,13 +2,13 @@
 import { sleep } from '../runtime/clock.mjs'
 
 export class Handler {
-  /** `plan` comes from generate.mjs. The handler removes each entry of `plan.incidents` when it acts that entry out. */
-  constructor(service, plan, ledger) {
-    Object.assign(this, { service, plan, ledger })
+  /** `spec` comes from generate.mjs. The handler removes each entry of `spec.incidents` when it acts that entry out. */
+  constructor(service, spec, ledger) {
+    Object.assign(this, { service, spec, ledger })
   }
 
   get options() {
-    const { handler, run } = this.plan
+    const { handler, run } = this.spec
     const name = handler === 'message' ? 'eachMessage' : 'eachBatch'
     return { ...run, [name]: payload => this.call(name, payload) }
   }
@@ -38,7 +38,7 @@ export class Handler {
 
   async eachBatch(payload) {
     const { batch, resolveOffset, heartbeat, isRunning, isStale, commitOffsetsIfNecessary } = payload
-    const { handler, commits } = this.plan
+    const { handler, commits } = this.spec
     const isBulk = handler === 'bulk'
     let last
     try {
@@ -62,14 +62,14 @@ export class Handler {
   }
 
   async work() {
-    if (this.plan.handlerMs > 0) await sleep(this.plan.handlerMs)
+    if (this.spec.handlerMs > 0) await sleep(this.spec.handlerMs)
   }
 
   async handle({ topic, partition }, message, { pause }) {
-    const { service, ledger, plan } = this
+    const { service, ledger, spec } = this
     const [key, offset] = [`${topic}-${partition}`, Number(message.offset)]
-    const index = plan.incidents.findIndex(incident => incident.key === key && incident.offset <= offset)
-    const [{ action = '', ms, back }] = index < 0 ? [{}] : plan.incidents.splice(index, 1)
+    const index = spec.incidents.findIndex(incident => incident.key === key && incident.offset <= offset)
+    const [{ action = '', ms, back }] = index < 0 ? [{}] : spec.incidents.splice(index, 1)
     const { value, timestamp, batchContext, ...more } = message
     const content = JSON.stringify([more, value?.length, typeof timestamp, batchContext.producerId])
     service.record('record', { key, offset, action, content })
@@ -96,7 +96,7 @@ export class Handler {
     const { service } = this
     const offset = String(Number(message.offset) + 1)
     const topics = [{ topic, partitions: [{ partition, offset }] }]
-    switch (this.plan.commits) {
+    switch (this.spec.commits) {
       case 'manual':
         return service.consumer.commitOffsets([{ topic, partition, offset }])
       case 'transaction':

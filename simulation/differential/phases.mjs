@@ -4,18 +4,18 @@ import { Handler } from './handler.mjs'
 import { Ledger } from './ledger.mjs'
 
 /** Returns the observations that compare.mjs compares. */
-export async function runPhases(sim, plan) {
-  prepare(sim, plan)
-  const ledger = new Ledger(sim, plan)
+export async function runPhases(sim, spec) {
+  prepare(sim, spec)
+  const ledger = new Ledger(sim, spec)
   const start = () => {
-    const service = sim.service(plan.consumer)
-    return service.start(new Handler(service, plan, ledger).options)
+    const service = sim.service(spec.consumer)
+    return service.start(new Handler(service, spec, ledger).options)
   }
   const send = ({ topic, id }, batch) => ledger.update(() => sim.cluster.produce(topic, id, batch.count, batch))
   const measure = begin => measureReading(sim, ledger, begin)
 
   const phases = { start: { ms: await sim.time(start()) } }
-  const rebalanced = plan.second && addMember(sim, plan, start)
+  const rebalanced = spec.second && addMember(sim, spec, start)
   phases.backlog = await measure()
   if (ledger.unread.length > 0) return { ledger, phases, services: sim.services, isStuck: true }
   await rebalanced
@@ -27,21 +27,21 @@ export async function runPhases(sim, plan) {
   const sendTraffic = async partition => {
     for (const batch of partition.traffic) await sleep(batch.afterMs).then(() => send(partition, batch))
   }
-  phases.traffic = await measure(() => Promise.all(plan.partitions.map(sendTraffic)))
-  plan.incidents = []
+  phases.traffic = await measure(() => Promise.all(spec.partitions.map(sendTraffic)))
+  spec.incidents = []
   await sim.until(() => ledger.paused.size === 0)
 
-  if (plan.rewind) {
-    const { key, end } = sim.cluster.partitions[plan.rewind.partition]
-    phases.rewind = await measure(() => ledger.seek(sim.services[0].consumer, key, end - plan.rewind.back))
+  if (spec.rewind) {
+    const { key, end } = sim.cluster.partitions[spec.rewind.partition]
+    phases.rewind = await measure(() => ledger.seek(sim.services[0].consumer, key, end - spec.rewind.back))
   }
 
   phases.wait = { ms: 0 }
-  for (const { partition, afterMs } of plan.probes) {
+  for (const { partition, afterMs } of spec.probes) {
     // Without this wait, the measurement could include the commit of the previous record.
     await sim.until(() => ledger.working.size === 0)
     await sleep(afterMs)
-    const { ms } = await measure(() => send(plan.partitions[partition], { count: 1 }))
+    const { ms } = await measure(() => send(spec.partitions[partition], { count: 1 }))
     phases.wait.ms = Math.max(phases.wait.ms, ms)
   }
 

@@ -42,12 +42,12 @@ export async function runDifferential({ seed, script }, modules, trace) {
 const show = value => inspect(value, { breakLength: Number.POSITIVE_INFINITY, compact: true, depth: 4 })
 
 function generated(seed, trace) {
-  const plan = generate(seed)
-  trace?.(JSON.stringify(plan))
+  const spec = generate(seed)
+  trace?.(JSON.stringify(spec))
   return {
-    ...plan,
-    run: sim => runPhases(sim, structuredClone(plan)),
-    differences: (...results) => compare(plan, ...results),
+    ...spec,
+    run: sim => runPhases(sim, structuredClone(spec)),
+    differences: (...results) => compare(spec, ...results),
   }
 }
 
@@ -56,9 +56,9 @@ function scripted(name) {
   function* differences(stock, ours) {
     for (const [figure, expected] of Object.entries({ ...stock, ...expect })) {
       const difference = { kind: name, text: `${figure}: stock ${show(stock[figure])}, ours ${show(ours[figure])}` }
-      const isBound = typeof expected === 'function'
-      if (!(isBound ? expected(ours[figure], stock[figure]) : same(ours[figure], expected))) yield difference
-      else if (!isBound && !stockFails && !same(stock[figure], expected)) yield { ...difference, row }
+      const isPredicate = typeof expected === 'function'
+      if (!(isPredicate ? expected(ours[figure], stock[figure]) : same(ours[figure], expected))) yield difference
+      else if (!isPredicate && !stockFails && !same(stock[figure], expected)) yield { ...difference, row }
     }
   }
   return { ...script, differences }

@@ -58,16 +58,16 @@ export class CallbackInvariants {
     return this.owners.get(key)?.has(member) ?? false
   }
 
-  handlerStarted(run, key) {
+  handlerStarted(call, key) {
     const { checker } = this.sim
-    const { member, offset } = run
+    const { member, offset } = call
     const sought = member.sought.get(key) ?? offset
     if (offset !== sought)
       checker.fail('seek undone', `${member.name} begins ${key}@${offset}, sought ${sought}`, member)
     member.sought.delete(key)
-    if (member.assigning?.includes(key) && !checker.mayOverlap(run))
+    if (member.assigning?.includes(key) && !checker.mayOverlap(call))
       checker.fail('callbacks', `${member.name} handles ${key} before onPartitionsAssigned has returned`, member)
-    if (member.hasCallbacks && !this.has(member, key) && !checker.mayOverlap(run))
+    if (member.hasCallbacks && !this.has(member, key) && !checker.mayOverlap(call))
       checker.fail('callbacks', `${member.name} handles ${key}@${offset}, which is not assigned to it`, member)
   }
 

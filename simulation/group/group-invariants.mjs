@@ -47,11 +47,11 @@ export class GroupInvariants {
     // After any fault, a late rebalance is legitimate.
     if (!member.instance || member.step.onStop === 'leave' || checker.hadFault || !isStable) return null
     const { generation } = group
-    const { steps } = this.sim
+    const { stepCount } = this.sim
     const [owners, goneAt] = [this.owners(), clock.now]
     return next => {
       const check = () => {
-        if (this.sim.steps !== steps || next.gone) return
+        if (this.sim.stepCount !== stepCount || next.gone) return
         if (this.sim.members.some(m => m !== next && m.startedAt >= goneAt)) return
         if (!next.ran) return clock.at(clock.now + 100, null, 11, check)
         if (next.joinedAt - goneAt > config.sessionTimeout * 0.9) return
@@ -130,7 +130,7 @@ export class GroupInvariants {
     }
     // A partition that moves away and returns to the same member does not count as kept.
     known.isKept &&= known.by === undefined || group.loading || this.sim.owns(known.by, key)
-    if ([...checker.running.values()].flat().some(run => run.member === known.by)) known.idleSince = clock.now
+    if ([...checker.running.values()].flat().some(call => call.member === known.by)) known.idleSince = clock.now
     const limit = config.maxStallMs ?? config.sessionTimeout + this.delay + 10_000 + config.slowMs
     if (clock.now - Math.max(known.since, faultAt, this.unstableAt) <= limit) return
     const owner = group.all.find(m => partitionsOf(m.assignment).includes(key))

@@ -30,19 +30,19 @@ export class RecordInvariants {
   /** A handler starts a record, in a batch started at `batchAt`. Returns `done(succeeded)`, to be called at its end. */
   handlerStarted(member, key, offset, batchAt) {
     const { clock } = this
-    const run = { member, offset, batchAt }
+    const call = { member, offset, batchAt }
     // Activity after disconnect() is reported once, by `Member.checkForLeaks`.
     if (member.gone) member.wasActiveAfterStop = true
     const running = this.running.get(key) ?? []
     for (const other of running)
-      if (!this.mayOverlap(run) && !this.mayOverlap(other))
+      if (!this.mayOverlap(call) && !this.mayOverlap(other))
         this.fail(
           'handled by two at once',
           `${member.name} begins ${key}@${offset} while ${other.member.name} is at ${other.offset}`,
           // Blame a stock member that has not released the partition.
           other.member.isStock ? other.member : member,
         )
-    this.running.set(key, [...running, run])
+    this.running.set(key, [...running, call])
     const byOffset = this.handled.get(key) ?? []
     this.handled.set(key, byOffset)
     const before = byOffset[offset]
@@ -52,9 +52,9 @@ export class RecordInvariants {
         `${member.name} begins ${key}@${offset}, which ${before.by.name} ended at ${Math.round(before.at)}`,
         before.by.isStock ? before.by : member,
       )
-    this.sim.callbacks.handlerStarted(run, key)
+    this.sim.callbacks.handlerStarted(call, key)
     return ok => {
-      this.removeRunning(key, r => r === run)
+      this.removeRunning(key, r => r === call)
       if (!ok) return this.allowDuplicates()
       this.records++
       byOffset[offset] = { by: member, at: clock.now }
@@ -83,7 +83,7 @@ export class RecordInvariants {
     for (const key of this.running.keys()) this.removeRunning(key, r => r.member === member)
   }
   removeRunning(key, matches) {
-    this.running.set(key, this.running.get(key)?.filter(run => !matches(run)) ?? [])
+    this.running.set(key, this.running.get(key)?.filter(call => !matches(call)) ?? [])
   }
 
   /** Forgets the records of a topic that has been recreated. */

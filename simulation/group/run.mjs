@@ -13,8 +13,7 @@ class GroupSimulation extends Simulation {
   /** The time at which the effect of the latest step ends. */
   faultAt = 0
   producing = true
-  /** The number of steps executed so far. */
-  steps = 0
+  stepCount = 0
   constructor({ seed, config }, modules, trace) {
     super({ ...config, seed, modules, trace })
     this.config = config
@@ -69,7 +68,7 @@ class GroupSimulation extends Simulation {
   }
 
   step(step) {
-    this.steps++
+    this.stepCount++
     const lasts = steps[step.do](this, step) ?? 0
     if (!nonFaults.includes(step.do)) this.checker.hadFault = true
     this.faultAt = Math.max(this.faultAt, this.clock.now + lasts)
