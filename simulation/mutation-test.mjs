@@ -10,10 +10,13 @@ import { Summary } from './runner/summary.mjs'
 import { seeds } from './runner/tasks.mjs'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
-/** The bugs to inject. A bug must be found by its `saved` scenario or, if it names none, within 100 random scenarios. */
+/**
+ * The bugs to inject: each replaces `from` with `to` in a built `file`. The scenario file named by `saved` must find the bug.
+ * Without `saved`, one of 100 random scenarios must find it.
+ */
 const mutants = [
   {
-    what: 'a partition is given out before it is released',
+    what: 'a partition is assigned to a new owner before the old owner has released it',
     file: 'dist/group/subscription.js',
     from: /ownedPartitions:\s*this\.subscribed\(/,
     to: 'ownedPartitions:[],ignored:this.subscribed(',
@@ -33,7 +36,7 @@ const mutants = [
     saved: 'frozen-member-drops-prefetched-batches',
   },
   {
-    what: 'a stop waits for commits while the brokers are down',
+    what: 'disconnect() keeps waiting for commits while the brokers are down',
     file: 'dist/records/commit-queue.js',
     from: 'stoppingMs >=',
     to: '-1 >=',

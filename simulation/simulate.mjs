@@ -1,4 +1,5 @@
-// The simulation's command line; README.md describes the options. Exits with 1 if the package causes a violation.
+// The simulation's command line. simulation/README.md describes the options. The exit status is 1 if the package violates an
+// invariant, or differs from stock kafkajs in an undocumented way.
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { randomScenario } from './group/generate.mjs'
@@ -29,8 +30,8 @@ const { values } = parseArgs({
 })
 
 /**
- * Yields all saved scenarios and scripted differential tests, then random scenarios and random differential tests.
- * The first ten random tasks of both kinds run twice, to check that they are deterministic.
+ * Yields the runs of `--suite`: all saved scenarios and scripted differential tests, then random scenarios and random differential
+ * tests. The first ten of both random kinds are marked to run `twice`, which checks that a seed always gives the same run.
  */
 function* suite({ seed: first = 1, runs = 1000 }) {
   yield* savedFiles().flatMap(loadScenarios)
@@ -59,7 +60,7 @@ function* tasks() {
 }
 
 if (values.trace || values.shrink) {
-  // Imported only here, because it replaces the clock of this process.
+  // execute.mjs is imported only in this branch, because importing it replaces this process' timers with the virtual clock.
   const { trace, shrink } = await import('./runner/execute.mjs')
   const hasViolation = await (values.shrink ? shrink : trace)(tasks().next().value, values.module, values.shrink)
   process.exit(hasViolation ? 1 : 0)
@@ -68,7 +69,7 @@ if (values.trace || values.shrink) {
 const summaries = {}
 const verdict = failed => (failed ? 'FAILED' : 'ok    ')
 let isInterrupted = false
-// Ctrl-C still prints the results so far.
+// After Ctrl-C no further run is started, and the results so far are printed.
 process.once('SIGINT', () => (isInterrupted = true))
 await runAll(tasks(), {
   module: values.module,

@@ -1,8 +1,12 @@
-// Compares the two runs of a random service. A difference is a violation unless it names a `row` of docs/differences.md.
+// Compares two runs of the same randomly generated service (`spec`, from generate.mjs): one with stock kafkajs, one with the
+// package. A difference fails the test unless its field `row` names the row of the table in docs/differences.md that documents it.
 import { isDeepStrictEqual as same } from 'node:util'
 import { durations } from './durations.mjs'
 
-/** The differences between two results of `runPhases`, each as `{ kind, text, row? }`. */
+/**
+ * Returns the differences between the run with stock kafkajs and the run with the package (`ours`), both results of `runPhases`.
+ * Each is `{ kind, text, row? }`, where `row` names the row of docs/differences.md that allows the difference.
+ */
 export function compare(spec, stock, ours) {
   const checks = [records, contents, batches]
   if (!stock.isStuck && !ours.isStuck) checks.push(commits, lifecycle, payloads, logLines, durations)
@@ -14,7 +18,10 @@ const both = (what, stock, ours) => `${what}: stock ${JSON.stringify(stock)}, ou
 const mistakes = ({ ledger }) => ledger.mistakes
 const seeks = ({ rewind, incidents }) => rewind || incidents.some(({ action }) => action === 'seek')
 
-/** The package must handle exactly the expected records. If stock does not, that must be a documented difference. */
+/**
+ * Compares the records that each run handled with those in the partition logs. A record that the package skips or repeats always
+ * fails the test. One that stock kafkajs skips or repeats is accepted if a `row` of docs/differences.md explains it.
+ */
 function* records({ spec, stock, ours }) {
   for (const { kind, text } of mistakes(ours)) yield { kind: `records ${kind}`, text }
   const [first] = mistakes(stock)
@@ -48,12 +55,14 @@ function* commits({ spec, stock, ours }) {
         offset >= 0 && offset <= log.end && log.nextRecord(offset, readUncommitted) === undefined
       let row
       if (isAtEnd(mine) && theirs < 0 && spec.run.autoCommit && !spec.consumer.fromBeginning) row = 'no skipped records'
-      // If retention has deleted the committed offset, stock commits -1 or -2, even without autoCommit.
+      // If retention has deleted the record at the committed offset, stock kafkajs overwrites the commit with -1 or -2 (latest or
+      // earliest), even without autoCommit. The package leaves the commit unchanged, which is a documented difference.
       else if (theirs < 0 && mine >= 0 && mine === spec.partitions[i].committed && mine < log.start)
         row = 'no skipped records'
       else if (isAtEnd(mine) && theirs < 0 && spec.run.autoCommit && spec.partitions[i].committed >= 0)
         row = 'no skipped records'
-      // Whether a transaction marker is committed with the record before it depends on where their batch ends.
+      // Both runs have committed all records, and differ only in whether the commit also covers a trailing transaction marker.
+      // That depends on where a fetched batch ends, which prefetching is allowed to change.
       else if (isAtEnd(mine) && isAtEnd(theirs)) row = 'prefetch'
       yield { kind: 'commits', text: both(`${log.key} ${when}`, theirs, mine), row }
     }
@@ -69,30 +78,37 @@ function* lifecycle({ spec, stock, ours }) {
   yield { kind: 'order of events', text: both('events', ...all), row }
 }
 
-/** Events and the arguments of handlers have the same fields, of the same types. */
+/** Checks that event payloads and handler arguments have the same fields and field types with the package as with stock kafkajs. */
 function* payloads({ spec, stock, ours }) {
   const shapes = ({ services }) => {
     const last = new Map(services.flatMap(({ events }) => events.map(({ type, payload }) => [type, payload])))
     return new Map([...last].map(([type, payload]) => [type, shapeOf(payload)]))
   }
   const mine = shapes(ours)
-  // The package may finish before the first HEARTBEAT is due.
-  const lasts = ({ events }) =>
+  // A service that stops within one heartbeat interval (plus a margin of 1.5 s) may never emit HEARTBEAT. So that event is
+  // required from the package only if one of its services ran for longer.
+  const ranLongEnough = ({ events }) =>
     (events.find(({ type }) => type === 'STOP') ?? events.at(-1)).at - events[0].at >
     (spec.consumer.heartbeatInterval ?? 3000) + 1500
   const hasSameWork = mistakes(stock).length === 0
   const isDue = type =>
-    mine.has(type) || (type === 'HEARTBEAT' ? ours.services.some(lasts) : hasSameWork && type !== 'throw')
+    mine.has(type) || (type === 'HEARTBEAT' ? ours.services.some(ranLongEnough) : hasSameWork && type !== 'throw')
   for (const [type, shape] of shapes(stock))
     if (isDue(type) && !same(shape, mine.get(type)))
       yield { kind: `payload of ${type}`, text: both('types', shape, mine.get(type)) }
 }
 
-/** Null and undefined count as strings, because an offset field is a string, or null if there is no offset. */
+/**
+ * The type of a payload field. Null and undefined count as 'string', because offset fields are either a string or null, and it is
+ * no difference if only one of the two runs had an offset to report.
+ */
 const typeOf = (key, value) => (key === 'batch' ? shapeOf(value) : typeof (value ?? ''))
 const shapeOf = payload => Object.fromEntries(Object.entries(payload ?? {}).map(([k, v]) => [k, typeOf(k, v)]))
 
-/** Batch boundaries may differ from stock's, but batch events must describe the records that were handled. */
+/**
+ * Checks the package's START_BATCH_PROCESS and END_BATCH_PROCESS events. The package may split records into other batches than
+ * stock kafkajs does, but the events must come in pairs and describe the records that were really handled.
+ */
 function* batches({ spec, stock, ours }) {
   const counts = [stock, ours].map(side => emitted(side, 'START_BATCH_PROCESS').length)
   const row = spec.handler === 'message' && counts[1] > counts[0] ? 'turns' : 'prefetch'
@@ -126,7 +142,7 @@ function* batches({ spec, stock, ours }) {
   }
 }
 
-/** Log lines of kafkajs that operators search for, and that the package must therefore log too. */
+/** Matches the log messages of kafkajs that operators search for. If the stock run logs one, the package's run must log it too. */
 const searched = /^(Starting|Stopped|Consumer has joined|Error when calling|Pausing|Resuming|Crash|The group is rebal)/
 
 function* logLines({ stock, ours }) {

@@ -1,14 +1,18 @@
-// Finds the phases of a random service in which the package is slower than stock kafkajs.
+// Compares how long each phase of a generated service (see phases.mjs) takes with stock kafkajs and with the package.
 
-/** Yields differences as `{ kind, text, row? }`, like the checks in compare.mjs. */
+/**
+ * Yields `{ kind, text, row? }` for each phase in which the package (`ours`) is slower than stock kafkajs. The test fails unless
+ * `row` is set, to the name of the row of docs/differences.md that explains the delay.
+ */
 export function* durations({ spec, stock, ours }) {
-  // If stock has skipped or repeated records, the durations are not comparable.
+  // If stock kafkajs has skipped or repeated records, the two runs did different amounts of work, so durations are not compared.
   if (stock.ledger.mistakes.length > 0) return
   for (const [phase, mine] of Object.entries(ours.phases)) {
     const theirs = stock.phases[phase]
     if (mine.ms <= withNoise(spec, theirs.ms)) continue
     const text = `stock ${JSON.stringify(theirs)}, ours ${JSON.stringify(mine)}`
-    // With a different assignment, one member may get two batches that stock's two members handle in parallel.
+    // If the package assigns the partitions differently, one member may have to handle two batches in sequence that two stock
+    // members handle in parallel. So in that case the package may be slower by one handler call.
     const hasOtherAssignment = phase === 'traffic' && assignmentsOf(ours) !== assignmentsOf(stock)
     const isOneCallMore = hasOtherAssignment && mine.ms <= withNoise(spec, theirs.ms + spec.handlerMs)
     yield {
@@ -21,30 +25,42 @@ export function* durations({ spec, stock, ours }) {
 
 const assignmentsOf = ({ services }) => JSON.stringify(services.map(({ assigned }) => assigned))
 
-/** Adds the tolerance: 10%, four round trips, and three commits of up to 10 ms each. */
+/**
+ * The longest duration that still counts as equal to `ms`. It allows 10% more, four network round trips (`latency` is one-way),
+ * and 30 ms for three commits, each of which the simulated broker delays by up to 10 ms.
+ */
 const withNoise = ({ cluster }, ms) => 1.1 * ms + 8 * cluster.latency + 30
 
+/**
+ * The package took longer than stock kafkajs in `phase`. Returns the name of the row of docs/differences.md that explains the delay,
+ * or undefined if none does, which fails the test. `idleMs` is the time in which records waited although a worker was free.
+ */
 function rowOf(spec, phase, stock, ours) {
   const { minBytes, maxWaitTimeInMs } = spec.consumer
   const isIdleAtMost = moreMs => ours.idleMs <= withNoise(spec, stock.idleMs + moreMs)
-  // The package opens three connections of its own, each in two round trips. Looking up the log ends takes four more.
+  // The package's start may take six round trips longer than stock's, because it opens three connections of its own with two
+  // round trips each. With `fromBeginning: false` it needs four more, to look up the partitions' end offsets.
   const roundTrips = spec.consumer.fromBeginning ? 6 : 10
   if (phase === 'start')
     return ours.ms <= stock.ms + 1.1 * 2 * roundTrips * spec.cluster.latency + 5 ? 'start' : undefined
-  // A handler with a fixed cost per call must not get a backlog in smaller batches.
+  // A 'bulk' handler takes the same time for a batch of any size, so smaller batches slow it down. If the package needed more
+  // calls for the backlog than stock (one more is tolerated), no documented difference excuses the delay.
   if (phase === 'backlog' && spec.handler === 'bulk' && ours.calls > stock.calls + 1) return undefined
-  // Workers were as busy as stock's, but took the partitions in another order.
+  // The package left its workers idle no longer than stock did, so the delay only comes from taking the partitions in another
+  // order. That is documented: as 'turns' for eachMessage, and as 'prefetch' for eachBatch.
   if (isIdleAtMost(0)) return spec.handler === 'message' ? 'turns' : 'prefetch'
-  // With minBytes a new record waits for the Fetch in flight. Stock and the package start it at different times, so allow all of it.
+  // With minBytes, the broker holds a Fetch for up to maxWaitTimeInMs even when a few records have arrived. How long a new record
+  // waits depends on when that Fetch was sent, which differs between the runs. So a whole maxWaitTimeInMs is tolerated.
   if (minBytes && phase === 'wait' && ours.ms <= withNoise(spec, maxWaitTimeInMs + spec.handlerMs)) return 'prefetch'
   if (minBytes && (phase !== 'backlog' || spec.second) && isIdleAtMost(maxWaitTimeInMs)) return 'prefetch'
-  // A seek may wait 200 ms for a Fetch on the package's second connection to the broker.
-  // Stock usually waits for its long poll, but does not wait at all if the seek falls between two fetches.
+  // After a seek (the 'rewind' phase) the package may wait up to 200 ms for a pending Fetch to return before it fetches the new
+  // offset. Stock usually waits longer, but not at all if the seek falls between two fetches. So 200 ms more are tolerated.
   if (phase === 'rewind' && isIdleAtMost(200)) return 'seek'
-  // A moving partition pauses for a round, while stock may finish before it notices the new member. Members learn of the
-  // second round by their next heartbeat: after a quarter of the time since the first round, or at most a second.
+  // When a second member joins, the cooperative assignor (the default if `spec.assigner` is unset) pauses a moving partition
+  // until a second round. Members learn of that round from their next heartbeat, so that wait is tolerated. The package sends the
+  // heartbeat after a quarter of the time since the first round, and after one second at most.
   const heartbeatMs = spec.assigner ? 0 : Math.min(1000, ours.ms / 4)
-  // The remaining records of a moved partition may be less than minBytes.
+  // A moved partition may have less than minBytes of records left. Its new owner's Fetch then waits for the whole maxWaitTimeInMs.
   const fetchMs = minBytes ? maxWaitTimeInMs : 0
   if (phase === 'backlog' && spec.second && isIdleAtMost(heartbeatMs + fetchMs + 25 + 16 * spec.cluster.latency))
     return 'rebalance'

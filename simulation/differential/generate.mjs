@@ -1,9 +1,13 @@
-// Generates a random service and its topics from a seed, as plain data.
+// Generates the `spec` of a differential test from a seed: plain data that describes a consumer service and its topics' records.
 import { createRandom, mix } from '../runtime/random.mjs'
 
 /**
- * `handler`: `message` is eachMessage; the others are eachBatch: `bulk` takes a batch as a whole, `resolving` goes record by record,
- * `partial` resolves a few records and returns. `commits`: see `Handler.commit`.
+ * Returns the spec of a random service. Its field `handler` is one of:
+ * - 'message': an eachMessage handler.
+ * - 'bulk': an eachBatch handler that processes the whole batch at once.
+ * - 'resolving': an eachBatch handler that processes and resolves one record at a time.
+ * - 'partial': like 'resolving', but the handler returns after four records.
+ * The field `commits` says how the service commits: see `commit` in handler.mjs.
  */
 export function generate(seed) {
   const random = createRandom(mix(seed, 20))
@@ -18,7 +22,8 @@ export function generate(seed) {
   )
   const second = commits !== 'never' &&
     random.chance(0.25) && { afterMs: random.int(1, 2000), replaces: random.chance(0.4) }
-  // A seek that is not committed does not outlast a rebalance.
+  // What the handler can do at a chosen record. Seeks are left out if a `second` member joins, because a rebalance undoes a seek
+  // that has not been committed, and the records to expect would then depend on timing.
   const actions = ['throw', 'pause', 'pause and throw', 'slow', ...(second ? [] : ['seek', 'seek'])]
   return {
     assigner: sometimes(0.25, ['stickyAssignor', 'rangeAssignor', 'roundRobinAssignor']),
@@ -34,7 +39,8 @@ export function generate(seed) {
       maxBytesPerPartition: sometimes(0.4, [200, 1000, 3000]),
       heartbeatInterval: sometimes(0.4, [500, 1000]),
       maxInFlightRequests: sometimes(0.1, [1]),
-      // No jitter, which would randomly delay one of the two runs.
+      // `factor: 0` turns off the random jitter of kafkajs' retries, which would delay the stock run and the
+      // package's run differently.
       retry: { factor: 0, initialRetryTime: random.pick([50, 300]) },
     },
     run: {
@@ -44,7 +50,8 @@ export function generate(seed) {
       partitionsConsumedConcurrently: random.pick([1, 1, 2, 3, 8]),
       eachBatchAutoResolve: handler === 'bulk' || (handler === 'resolving' && !second && random.chance(0.5)),
     },
-    // Incidents are tied to offsets, not to times, so that they hit the same record in both runs.
+    // An incident makes the handler throw, pause, seek or be slow once. It is triggered by an offset and not by a time, so that
+    // it hits the same record in the run with stock kafkajs and in the run with the package.
     incidents: Array.from({ length: random.int(0, 3) }, () => {
       const { topic, id } = random.pick(partitions)
       const action = random.pick(actions)
@@ -56,7 +63,7 @@ export function generate(seed) {
         back: random.int(0, 12),
       }
     }),
-    /** A seek from outside a handler, made after all records have been read. */
+    /** If set, the test seeks from outside a handler once all records are read, to `back` offsets before the log's end. */
     rewind: !second &&
       random.chance(0.2) && { partition: random.int(0, partitions.length - 1), back: random.int(1, 10) },
     /** Records that are sent one at a time, to measure how long a new record waits until it is handled. */
@@ -67,7 +74,11 @@ export function generate(seed) {
   }
 }
 
-/** The records that a partition holds at the start (`backlog`), and those that arrive after it is read (`traffic`). */
+/**
+ * Generates the contents of one partition. `backlog` holds the batches that exist before the consumer starts, and `traffic` those
+ * that are produced after it has read the backlog. `obsolete` lists the offsets that compaction removes, `start` is the first
+ * offset that retention has left, and `committed` is the group's initial offset, or -1.
+ */
 function contents(random, { transactions, compaction, retention }) {
   const batches = length => {
     const open = new Set()

@@ -1,8 +1,13 @@
-// The handler of a random service. Which records it handles does not depend on where batches end.
+// The eachMessage or eachBatch handler of a generated service. Stock kafkajs and the package split records into different
+// batches, so this handler is written to process the same records wherever the batches end.
 import { sleep } from '../runtime/clock.mjs'
 
 export class Handler {
-  /** `spec` comes from generate.mjs. The handler removes each entry of `spec.incidents` when it acts that entry out. */
+  /**
+   * `spec` describes the service (generate.mjs), and `ledger` checks the records that it handles (ledger.mjs).
+   * `spec.incidents` lists the records at which the handler throws, pauses, seeks or is slow; the handler removes
+   * each entry, so that it happens once.
+   */
   constructor(service, spec, ledger) {
     Object.assign(this, { service, spec, ledger })
   }
@@ -75,7 +80,8 @@ export class Handler {
     service.record('record', { key, offset, action, content })
     if (action === 'slow') await sleep(ms)
     if (action.includes('pause')) this.pause(key, pause(), ms)
-    // Some services overwrite the value with its parsed form. A redelivered record must have the original.
+    // Some real services overwrite `message.value` with its parsed form. This handler overwrites it too, to check that a record
+    // which is delivered again after an error has its original value.
     message.value = null
     if (action.includes('throw')) throw new Error('the handler failed')
     ledger.add(key, offset)

@@ -1,15 +1,16 @@
-// The test oracle: compares the records that a random service handles with the partitions' logs.
+// Checks each record that a generated service handles against the partition's log, and collects in `mistakes` the records that
+// were skipped, repeated, or part of an aborted transaction. Also measures how long records waited although a worker was free.
 
 export class Ledger {
-  /** By partition: the offsets in the order in which they were handled. */
+  /** By `topic-partition`: the offsets of the handled records, in the order in which they were handled. */
   handled = {}
-  /** By partition: the offset from which the next record is expected. */
+  /** By `topic-partition`: the offset from which the consumer is expected to continue. `add` checks each record against it. */
   positions = {}
   mistakes = []
-  /** The partitions that are in a handler, and those that are paused. */
+  /** `working` holds the partitions for which a handler call is in progress, and `paused` those that the handler has paused. */
   working = new Set()
   paused = new Set()
-  /** For how long a worker was free while a partition had records for it. */
+  /** The total ms in which an unpaused partition had records waiting although the consumer had a free worker. */
   idleMs = 0
   calls = 0
   updatedAt = 0
@@ -31,7 +32,10 @@ export class Ledger {
     return [...this.logs.keys()].filter(key => this.due(key) !== undefined)
   }
 
-  /** Adds up the idle time so far, then applies a `change` that may start or end an idle period. */
+  /**
+   * Adds the time since the last update to `idleMs` if a worker was free while records waited, and then calls `change()`. Whatever
+   * can start or end such a wait (new records, a handler call, a pause) must be done through `change`, to keep `idleMs` exact.
+   */
   update(change) {
     const { working, paused, clock } = this
     const isReady = key => !working.has(key) && !paused.has(key)

@@ -1,9 +1,13 @@
-// Runs a random service through its phases: a backlog, live traffic, a seek, single records, a stop.
+// Runs a generated service through these phases, and measures each: starting, reading a backlog, reading live traffic, reading
+// again after a seek (`rewind`), receiving single records (`wait`), and stopping.
 import { sleep } from '../runtime/clock.mjs'
 import { Handler } from './handler.mjs'
 import { Ledger } from './ledger.mjs'
 
-/** Returns the observations that compare.mjs compares. */
+/**
+ * Runs the service that `spec` describes on the testbed `sim`. Returns what compare.mjs needs: the handled records (`ledger`),
+ * the durations of the `phases`, the `services` with their events and log lines, and the committed offsets.
+ */
 export async function runPhases(sim, spec) {
   prepare(sim, spec)
   const ledger = new Ledger(sim, spec)
@@ -19,9 +23,11 @@ export async function runPhases(sim, spec) {
   phases.backlog = await measure()
   if (ledger.unread.length > 0) return { ledger, phases, services: sim.services, isStuck: true }
   await rebalanced
-  // A pause at the end of the backlog must not count towards the duration of the next phase.
+  // The handler may have paused a partition near the end of the backlog. Wait for the resume, so that the pause does not count
+  // towards the duration of the next phase.
   await sim.until(() => ledger.paused.size === 0)
-  // With fromBeginning false, records are skipped until the consumer has looked up their partition's end offset.
+  // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the partition's end
+  // offset. Give it 500 ms for that lookup before the live traffic starts.
   await sleep(500)
 
   const sendTraffic = async partition => {
@@ -38,7 +44,7 @@ export async function runPhases(sim, spec) {
 
   phases.wait = { ms: 0 }
   for (const { partition, afterMs } of spec.probes) {
-    // Without this wait, the measurement could include the commit of the previous record.
+    // Wait until the previous record's handler has returned. It may still be committing, which would delay the record measured next.
     await sim.until(() => ledger.working.size === 0)
     await sleep(afterMs)
     const { ms } = await measure(() => send(spec.partitions[partition], { count: 1 }))
@@ -51,7 +57,10 @@ export async function runPhases(sim, spec) {
   return { ledger, phases, services: sim.services, committedBeforeStop, committed: sim.committed }
 }
 
-/** Measures the time, idle time and handler calls from `begin()` until all records are read, or progress stops. */
+/**
+ * Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. Returns the duration `ms`, the
+ * part of it in which records waited for no reason (`idleMs`, see ledger.mjs), and the number of handler `calls`.
+ */
 async function measureReading(sim, ledger, begin) {
   ledger.update()
   const [since, idleMs, calls] = [sim.now, ledger.idleMs, ledger.calls]
@@ -59,7 +68,8 @@ async function measureReading(sim, ledger, begin) {
   await begin?.()
   for (let before; ledger.unread.length > 0 && before !== JSON.stringify(ledger.positions); ) {
     before = JSON.stringify(ledger.positions)
-    // Stock fetches in a busy loop at a batch that compaction has emptied.
+    // At a batch that compaction has emptied, stock kafkajs repeats the same Fetch forever, which is slow to simulate. So the
+    // wait also ends after 2000 simulated events, and the loop then gives up unless a partition has advanced.
     const busyAt = sim.clock.events + 2000
     await sim.until(() => ledger.unread.length === 0 || sim.clock.events > busyAt)
   }
@@ -78,7 +88,7 @@ function prepare(sim, { topics, partitions }) {
   }
 }
 
-/** Resolves when all partitions have an owner again. */
+/** Starts a second member and, if `second.replaces`, later stops the first one. Resolves when all partitions are assigned again. */
 async function addMember(sim, { second, partitions }, start) {
   const [first] = sim.services
   await sleep(second.afterMs)

@@ -11,7 +11,10 @@ import { Testbed } from './testbed.mjs'
 
 const table = readFileSync(new URL('../../docs/differences.md', import.meta.url), 'utf8')
 
-/** Runs the named `script`, or else a random service. The result's `rows` are the documented differences that occurred. */
+/**
+ * Runs the test of scripts/ that is named `script`, or without a name a service generated from `seed`. In the result, `rows` names
+ * the rows of docs/differences.md whose differences occurred, and `violations` lists all other differences from stock kafkajs.
+ */
 export async function runDifferential({ seed, script }, modules, trace) {
   const {
     cluster,

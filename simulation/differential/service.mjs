@@ -1,4 +1,4 @@
-// A process with one consumer. Records all that its user could see: events, log lines, requests.
+// A simulated process with one kafkajs consumer. It records the consumer's events, log lines and requests for tests to inspect.
 import { Process } from '../runtime/clock.mjs'
 
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
@@ -8,7 +8,11 @@ export class Service {
   lines = []
   requests = []
 
-  /** `client` holds options for `new Kafka()`, and `assignor` for the assignor. `options` go to `kafka.consumer()`. */
+  /**
+   * `client` holds options for `new Kafka()`, `assignor` options for the package's assignor factory, and
+   * `fromBeginning` goes to `subscribe()`. `plansOnly` sets KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY for this consumer.
+   * All other options go to `kafka.consumer()`.
+   */
   constructor(sim, { client, assignor, fromBeginning = true, plansOnly = false, ...options } = {}) {
     const { kafkajs, plugin } = sim.modules
     const name = `m${sim.services.length}`
@@ -48,7 +52,7 @@ export class Service {
   sent(api) {
     return this.requests.filter(request => request.api === api)
   }
-  /** The partitions of this service, according to its last GROUP_JOIN. */
+  /** The numbers of the partitions that are assigned to this consumer, according to its latest GROUP_JOIN event. */
   get assigned() {
     return Object.values(this.emitted('GROUP_JOIN').at(-1)?.memberAssignment ?? {}).flat()
   }
@@ -58,7 +62,10 @@ export class Service {
     await this.consumer.subscribe({ topics: [...this.sim.cluster.topics.keys()], fromBeginning: this.fromBeginning })
   }
 
-  /** Takes the options of `consumer.run()`. Without a handler, records take no time. */
+  /**
+   * Connects, subscribes to all topics, and calls `consumer.run()` with the options `run`. Unless `run` has an `eachBatch`, each
+   * record is passed to `run.eachMessage` (which may be omitted) and then added to the testbed's list `handled`.
+   */
   async start(run = {}) {
     const eachMessage = async payload => {
       const { partition, message } = payload

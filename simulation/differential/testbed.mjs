@@ -1,4 +1,5 @@
-// One side of a differential test: a cluster, and services that use either stock kafkajs or the package.
+// The environment for one of the two runs of a differential test: a simulated cluster with the topic `orders`, and consumer
+// services that use stock kafkajs in one run and the package in the other. Scripts receive it as `sim`.
 import { Simulation } from '../kafka/simulation.mjs'
 import { sleep } from '../runtime/clock.mjs'
 import { range, sum, topic } from './helpers.mjs'
@@ -6,14 +7,17 @@ import { Service } from './service.mjs'
 
 export class Testbed extends Simulation {
   services = []
-  /** The records whose eachMessage has returned, of all services: `{ partition, offset, waitMs }`. */
+  /**
+   * The records for which any service's eachMessage has returned, as `{ partition, offset, waitMs }`. `waitMs` is the time from
+   * producing the record to the start of the handler.
+   */
   handled = []
 
-  /** `assigner`: `stock`, or the name of a factory of the package. `latency` is one-way, in ms. */
+  /** `assigner` is 'stock' or the name of one of the package's factories, such as 'stickyAssignor'. `latency` is one-way, in ms. */
   constructor({ assigner, brokers = 1, partitions = 1, latency = 1, ...options }) {
     super({ ...options, brokers, latency: [latency * 0.9, latency * 1.1] })
     this.assigner = assigner
-    // Durations are compared, so random latency spikes must not delay one side.
+    // Turn off the network's random latency spikes. They would hit only one of the two runs whose durations the test compares.
     this.network.spikeProbability = 0
     if (this.trace) this.cluster.onFetch = fetch => fetch.log(fetch.describe())
     this.createTopic(topic, partitions)
@@ -22,7 +26,7 @@ export class Testbed extends Simulation {
   get now() {
     return this.clock.now
   }
-  /** The offsets of all partitions at the coordinator; -1 for none. */
+  /** The group's committed offset for each partition, in the order of the partitions. -1 means that nothing is committed. */
   get committed() {
     return this.cluster.partitions.map(({ key }) => this.group.offsets.get(key))
   }
@@ -32,7 +36,7 @@ export class Testbed extends Simulation {
   get duplicates() {
     return this.handled.length - new Set(this.handled.map(r => `${r.partition}@${r.offset}`)).size
   }
-  /** The payloads of one event, of all services. */
+  /** The payloads of all events of one `type`, such as 'CRASH', that the consumers of all services have emitted so far. */
   emitted(type) {
     return this.services.flatMap(service => service.emitted(type))
   }
@@ -41,18 +45,18 @@ export class Testbed extends Simulation {
     this.cluster.grow(name, partitions)
     this.cluster.publish(0)
   }
-  /** Sets a committed offset, as if the group had run before. */
+  /** Stores a committed offset directly at the coordinator, as if an earlier consumer of the group had committed it. */
   commit(partition, offset, name = topic) {
     this.group.offsets.commit('', [{ topic: name, partitions: [{ partition, offset }] }])
   }
   send(partition = 0, count = 1, batch = {}) {
     this.cluster.produce(topic, partition, count, batch)
   }
-  /** Sends `batches` of `count` records to every partition. */
+  /** Produces `batches` batches of `count` records each to every partition. `size` is the size of a record's value in bytes. */
   fill(count, { batches = 1, size } = {}) {
     for (const { id } of this.cluster.partitions) for (const _ of range(batches)) this.send(id, count, { size })
   }
-  /** Sends a batch every `ms`, to the partitions in turn. Returns a function that stops the sending. */
+  /** Every `ms`, produces a batch of `count` records to the next partition in turn. Returns a function that stops the producing. */
   stream(ms, count = 1, size = 1) {
     let [turn, timer] = [0, null]
     const next = () => {
@@ -70,12 +74,12 @@ export class Testbed extends Simulation {
     this.services.push(new Service(this, options))
     return this.services.at(-1)
   }
-  /** Creates a service with consumer `options`, and starts it with the options `run` of `consumer.run()`. */
+  /** Creates and starts a consumer service. `run` is passed to `consumer.run()`, and `options` to `new Service()`. */
   start(run, options) {
     return this.service(options).start(run)
   }
 
-  /** The ms until a condition holds; Infinity if it does not within `limitMs`. */
+  /** Waits until `holds()` returns true. Resolves to the virtual ms that this took, or to Infinity after `limitMs`. */
   until(holds, limitMs = 60_000) {
     const since = this.now
     return new Promise(resolve => {
@@ -88,7 +92,7 @@ export class Testbed extends Simulation {
       check()
     })
   }
-  /** The ms until a promise is fulfilled; Infinity if it is not within `limitMs`. */
+  /** Waits for `promise`. Resolves to the virtual ms that this took, or to Infinity after `limitMs`. */
   time(promise, limitMs = 60_000) {
     const since = this.now
     const never = sleep(limitMs).then(() => Number.POSITIVE_INFINITY)

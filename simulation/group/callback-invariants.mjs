@@ -1,14 +1,18 @@
-// Invariants of onPartitionsAssigned, -Revoked and -Lost: calls come in pairs, never overlap, and imply one owner.
+// Checks the callbacks onPartitionsAssigned, onPartitionsRevoked and onPartitionsLost. A partition must be assigned before it is
+// revoked or lost, a member's callbacks must not overlap, and a partition must not be assigned to two members at once.
 import { sleep } from '../runtime/clock.mjs'
 
 export class CallbackInvariants {
-  /** By partition: its owners according to the callbacks. There may be two only if one may have been evicted. */
+  /**
+   * By `topic-partition`: the set of members for which onPartitionsAssigned has reported the partition, and no callback has taken
+   * it away since. Two members in a set are a violation, unless one may have been evicted from the group without knowing it yet.
+   */
   owners = new Map()
   constructor(sim) {
     this.sim = sim
   }
 
-  /** The three callbacks for a member, as options of the assignor. */
+  /** Returns the three rebalance callbacks for a member's assignor options. Each checks its call against `owners`. */
   of(member) {
     member.hasCallbacks = true
     const call = what => event => this.call(member, what, keysOf(event))
@@ -71,7 +75,7 @@ export class CallbackInvariants {
       checker.fail('callbacks', `${member.name} handles ${key}@${offset}, which is not assigned to it`, member)
   }
 
-  /** After a graceful stop, all partitions of the member must have been revoked. */
+  /** Called after a member's disconnect(). Checks that each partition assigned to the member was also revoked or lost. */
   ended(member) {
     const left = [...this.owners.keys()].filter(key => this.has(member, key))
     for (const key of left) this.owners.get(key).delete(member)

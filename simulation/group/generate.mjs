@@ -1,8 +1,9 @@
-// Generates a random scenario from a seed: settings and timed steps, as plain data so that it can be shrunk.
+// Generates a random scenario from a seed: its settings, and a list of timed steps such as starting a member or killing a broker.
+// The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
 import { createRandom, mix } from '../runtime/random.mjs'
 
 const membershipSteps = ['start', 'start', 'stop', 'stop', 'restart']
-/** What a service may do with its consumer at any time. */
+/** The steps that call `consumer.pause()` and `consumer.seek()`. They also occur in scenarios without faults. */
 const apiSteps = ['pause', 'seek']
 const faultSteps =
   'kill kill freeze freeze reset cut broker broker coordinator coordinator leader leader grow throw deleteTopic describe omitOffsets'.split(
@@ -12,22 +13,26 @@ const faultSteps =
 export function randomScenario(seed, { assigner, faults, ms, statics }) {
   const random = createRandom(mix(seed, 3))
   const config = settings(random, { assigner, ms })
-  // Swarm testing: each scenario uses only some kinds of steps, so that these occur often enough to interact.
+  // Each scenario draws its steps from a random subset of all kinds ("swarm testing"). With fewer kinds, each one occurs often
+  // enough in a scenario to coincide with the others.
   const kinds = [...membershipSteps, ...apiSteps.filter(() => random.chance(0.2))]
-  // A deleted topic makes stock members restart for ever.
+  // A consumer with stock kafkajs restarts forever when its topic is deleted, so scenarios with such members delete no topic.
   const hasStock = ['stock', 'mixed', 'changeover'].includes(assigner)
   if (faults === 'all')
     kinds.push(...faultSteps.filter(kind => random.chance(0.3) && !(hasStock && kind === 'deleteTopic')))
   if (statics && faults === 'all')
     kinds.push('killAndRestart', 'killAndRestart', ...['duplicateInstance'].filter(() => random.chance(0.3)))
-  // kafkajs sees new partitions when it refreshes its metadata.
+  // kafkajs notices added partitions and deleted topics only at a metadata refresh, so force one at least every 10 s.
   if (kinds.includes('grow') || kinds.includes('deleteTopic'))
     config.metadataMaxAge = Math.min(config.metadataMaxAge, 10_000)
-  // Avoids the two bugs of stock kafkajs in rack-aware fetching that simulation/README.md lists.
+  // With racks, stock kafkajs keeps fetching from a dead replica until `metadataMaxAge`, and never reads a partition if
+  // `maxWaitTimeInMs` exceeds `metadataMaxAge`. These two settings keep stock members clear of both bugs.
   if (config.racks && hasStock) Object.assign(config, { metadataMaxAge: 3000, maxWait: 250 })
-  // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch that the handler leaves in a rebalance.
+  // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch when the handler returns early in a rebalance. That
+  // would be reported as lost records, so the option is turned off if the group has stock members.
   if (hasStock) config.autoResolve = false
-  // The allowed stall grows with the latency, because a partition may queue behind handlers that commit each record.
+  // Without faults, a partition that a cooperative member keeps may go unhandled for 4 s plus 50 times the highest network
+  // latency. The latency counts because the partition may have to wait for a handler that awaits a commit after each record.
   if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
   const steps = []
   const add = (at, what, more = {}) => steps.push({ at: Math.round(at), do: what, ...more })
@@ -40,7 +45,7 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
       more.topics = config.topics.map(([name]) => name).filter(() => random.chance(0.6))
     if (more.topics?.length === 0) delete more.topics
     if (assigner === 'mixed') more.assigners = mixed(random)
-    // A migration to the package, or a rollback: each member has one of the two assigners.
+    // 'changeover' simulates a migration to the package or a rollback: each member is either stock kafkajs or cooperative.
     if (assigner === 'changeover') more.assigners = [random.pick(['stock', 'cooperative'])]
     if (config.racks) more.rack = `rack${random.int(0, config.racks - 1)}`
     if (statics) more.instance = `pod${more.who}`
@@ -65,7 +70,7 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
     } else add(at, kind, details(kind, random, config))
   }
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
-  // The name is the command line that reproduces the scenario, together with its seed.
+  // The scenario's name consists of the options of simulate.mjs that generate it again, when given together with `--seed`.
   const name = `--assigner ${assigner} --faults ${faults}${ms ? ` --ms ${ms}` : ''}${statics ? ' --statics' : ''}`
   return { name, seed, config, steps: inTime.sort((a, b) => a.at - b.at) }
 }
@@ -113,7 +118,10 @@ function settings(random, { assigner, ms }) {
   }
 }
 
-/** A random `partitionAssigners` list. It always includes kafkajs' own, so that the group has a common protocol. */
+/**
+ * Random assigner names for one member's `partitionAssigners`. Every list includes kafkajs' own assigner ('stock'), so that the
+ * members always have a protocol in common.
+ */
 function mixed(random) {
   if (random.chance(0.3)) return ['stock']
   const list = ['cooperative', 'sticky', 'range', 'roundrobin'].filter(() => random.chance(0.4))
@@ -121,7 +129,7 @@ function mixed(random) {
   return list
 }
 
-/** Random parameters for a step. */
+/** Draws the parameters for a step of the given `kind`. steps.mjs defines the steps, and what `who`, `part` and `topic` select. */
 function details(kind, random, { sessionTimeout, brokers }) {
   const who = random.int(0, 99)
   const part = random.int(0, 99)

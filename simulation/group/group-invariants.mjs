@@ -1,21 +1,28 @@
-// Invariants of the group: it becomes stable and balanced, no partition stalls, and none moves unnecessarily.
+// Checks the group as a whole: it must become stable and balanced, and no partition may stall or move unnecessarily.
 import { partitionsOf } from '../kafka/protocol.mjs'
 
-/** Identifies a static member by its instance id, which survives a restart. */
+/** A name for a group member that survives its restart if possible: the instance id of a static member, otherwise the member id. */
 const nameOf = ({ id, instanceId }) => instanceId ?? id
 
 export class GroupInvariants {
-  /** By partition: how far it has been handled, by which member, and since when it has made no progress. */
+  /**
+   * By `topic-partition`, what `checkProgress` last saw: the offset up to which records were `handled`, `by` which member, and
+   * `since` when no further record has been handled.
+   */
   progress = new Map()
   stableAt = 0
   unstableAt = 0
-  /** The last complete and balanced assignment. */
+  /** The latest complete and balanced assignment that `checkStickiness` has seen. It compares the next assignment with this one. */
   lastAssignment = null
   constructor(sim) {
     this.sim = sim
     const { sessionTimeout, rebalanceTimeout, options } = sim.config
-    /** How long partitions may wait for a replacement member, in ms. */
+    /** For this many ms the partitions of a member that has left may stay unassigned, waiting for its replacement. */
     this.delay = options.rebalanceDelayMs ?? 0
+    /**
+     * How long the group may take to become stable after a fault, in ms. It allows three session timeouts, because a rebalance
+     * can wait one for a dead member, and two for a member that died while joining.
+     */
     this.convergenceMs = 3 * sessionTimeout + rebalanceTimeout + this.delay + 10_000
   }
 
@@ -33,8 +40,9 @@ export class GroupInvariants {
   }
 
   /**
-   * The restart of a static member must cause no rebalance, unless something else happens meanwhile. Returns a function
-   * to call with the new member, or null if the check does not apply.
+   * Checks that the restart of a static member causes no rebalance and moves no partition. Call this just before `member` is
+   * stopped, and call the returned function with the member that replaces it. Returns null if a rebalance would be legitimate,
+   * for example because the group is not stable.
    */
   expectNoRebalance(member) {
     const { clock, group, config, checker, live } = this.sim
@@ -44,7 +52,7 @@ export class GroupInvariants {
       this.assignmentProblem() === null &&
       group.members.size === live().length &&
       live().every(m => this.sim.inGroup(m))
-    // After any fault, a late rebalance is legitimate.
+    // An earlier fault can still cause a rebalance much later, so the check is skipped in a run that has had a fault.
     if (!member.instance || member.step.onStop === 'leave' || checker.hadFault || !isStable) return null
     const { generation } = group
     const { stepCount } = this.sim
@@ -55,9 +63,10 @@ export class GroupInvariants {
         if (this.sim.members.some(m => m !== next && m.startedAt >= goneAt)) return
         if (!next.ran) return clock.at(clock.now + 100, null, 11, check)
         if (next.joinedAt - goneAt > config.sessionTimeout * 0.9) return
-        if (group.generation !== generation) checker.fail('rebalance for a member that came back', next.name, next)
+        if (group.generation !== generation)
+          checker.fail('restart of a static member causes a rebalance', next.name, next)
         else if ([...this.owners()].some(([key, name]) => owners.get(key) !== name))
-          checker.fail('other partitions for a member that came back', next.name, next)
+          checker.fail('restart of a static member moves partitions', next.name, next)
       }
       clock.at(clock.now + 5000, null, 11, check)
     }
@@ -68,7 +77,10 @@ export class GroupInvariants {
     return this.sim.clock.now < Math.max(faultAt, since) + this.convergenceMs
   }
 
-  /** The owner of each partition according to the coordinator, or an error text if a partition has two. */
+  /**
+   * Maps each `topic-partition` to the name of the member that the coordinator has assigned it to. Returns an error message
+   * instead of the map if a partition is assigned to two members.
+   */
   owners() {
     const owners = new Map()
     for (const member of this.sim.group.all)
@@ -79,29 +91,29 @@ export class GroupInvariants {
     return owners
   }
 
-  /** Whether all members subscribe to the same topics. Only then must their partition counts be even. */
+  /** Whether all members subscribe to the same topics. Otherwise a correct assignment can be uneven, so balance is not checked. */
   isUniform() {
     const sets = this.sim.working().map(m => [...m.topics].sort().join(' '))
     return new Set(sets).size === 1
   }
 
-  /** What is wrong with the assignment, or null. */
+  /** Returns a message if a partition has two owners or none, or if the assignment is unbalanced. Otherwise returns null. */
   assignmentProblem() {
     const { cluster, config, group } = this.sim
     const owners = this.owners()
     if (typeof owners === 'string') return owners
     for (const { topic, key } of cluster.partitions)
       if (!owners.has(key) && this.sim.readers(topic).length) return `${key} belongs to nobody`
-    // The range assignor balances each topic separately.
+    // Skip the balance check if the range assignor may be in use. It balances each topic separately, so the members' total
+    // partition counts can differ by more than one.
     if (['range', 'mixed'].includes(config.assigner) || !this.isUniform()) return null
     const counts = group.all.map(m => partitionsOf(m.assignment).filter(key => this.sim.exists(key)).length)
     return Math.max(...counts) - Math.min(...counts) > 1 ? `unbalanced: ${counts}` : null
   }
 
-  /** Called every 500 ms of virtual time. */
+  /** Runs the checks that repeat every 500 ms. `faultAt` is the time at which the effect of the scenario's latest step ends. */
   check(faultAt) {
     const { clock, checker, group, working } = this.sim
-    // A rebalance may wait one session timeout for each dead member, and two for a member that died while joining.
     if (group.state !== 'stable') this.unstableAt = clock.now
     else this.stableAt = clock.now
     if (working().length > 0 && clock.now - Math.max(this.stableAt, faultAt) > this.convergenceMs) {
@@ -115,7 +127,7 @@ export class GroupInvariants {
     this.checkStickiness()
   }
 
-  /** Fails if a partition has records and no handler has worked on it for too long. */
+  /** Reports a violation if a partition has unhandled records, is not paused, and no handler has worked on it for too long. */
   checkProgress({ topic, key, end }, faultAt) {
     const { clock, checker, config, group } = this.sim
     const handled = checker.handled.get(key)?.length ?? 0
@@ -128,7 +140,8 @@ export class GroupInvariants {
       this.progress.set(key, { handled, by, since: clock.now, idleSince: clock.now, isKept: true })
       return
     }
-    // A partition that moves away and returns to the same member does not count as kept.
+    // `isKept` stays true only while the member that last handled the partition owns it at every check. If the partition moves
+    // away and comes back, its pause is legitimate, so `checkKeptStall` is not applied.
     known.isKept &&= known.by === undefined || group.loading || this.sim.owns(known.by, key)
     if ([...checker.running.values()].flat().some(call => call.member === known.by)) known.idleSince = clock.now
     const limit = config.maxStallMs ?? config.sessionTimeout + this.delay + 10_000 + config.slowMs
@@ -138,17 +151,24 @@ export class GroupInvariants {
     checker.fail('partition stalls', `${key} at ${handled} of ${end} ${since}; owner ${owner?.id}`)
   }
 
-  /** A cooperative member must consume its kept partitions during a rebalance, unless its handlers are busy. */
+  /**
+   * Checks that a cooperative member goes on consuming the partitions that it keeps during a rebalance. Reports a violation if
+   * the partition `key` has had records waiting for more than `maxKeptStallMs` while no handler of the member `by` was running.
+   */
   checkKeptStall(key, { by, idleSince }) {
     const { clock, config, checker } = this.sim
     const ms = Math.round(clock.now - idleSince)
-    // Stock kafkajs sleeps for maxWaitTimeInMs when all partitions of a broker are paused.
+    // Stock kafkajs sleeps for maxWaitTimeInMs when all partitions of a broker are paused, and notices a resume() only
+    // afterwards. So a member that has ever called pause() is allowed that much more time.
     const asleep = by.hasPaused ? config.maxWait : 0
     if (ms > config.maxKeptStallMs + asleep)
       checker.fail('kept partition pauses', `${key} of ${by.name} for ${ms} ms`, by)
   }
 
-  /** With a sticky assignor, remaining members must keep their partitions unless the group has grown. */
+  /**
+   * Compares the current assignment with the previous one. With a sticky assignor, a member that is in both must not have lost a
+   * partition, unless the group has grown. The early returns skip the cases in which moves are legitimate.
+   */
   checkStickiness() {
     const { checker, cluster, config, group, clock } = this.sim
     if (group.state !== 'stable' && group.state !== 'empty') return
@@ -158,7 +178,8 @@ export class GroupInvariants {
     }
     if (group.members.size !== this.sim.working().length || !this.isUniform() || this.assignmentProblem() !== null)
       return
-    // A member that has not received its assignment cannot claim it.
+    // Wait until every member has sent its SyncGroup. A member that has not received its assignment cannot claim those partitions
+    // in the next round, so they could legitimately move.
     if (group.pendingSync.size > 0) return
     const now = {
       at: clock.now,
@@ -174,17 +195,23 @@ export class GroupInvariants {
     const [left, joined] = changed
     const hasSpare = new Set(before.owners.values()).size < before.members.length
     if (changed.length === 1 && now.members.length < before.members.length && !hasSpare)
-      checker.fail('rebalanceDelayMs ignored', `the partitions of ${left.name} are with others already`)
+      checker.fail(
+        'rebalanceDelayMs ignored',
+        `the partitions of ${left.name} were reassigned before the delay was over`,
+      )
     const isReplaced = changed.length === 2 && left.startedAt < before.at && left.stoppedAt <= joined.startedAt
     if (now.members.some(id => !before.members.includes(id)) && !isReplaced) return
-    // A member that joined and left between two checks has also grown the group.
+    // Skip the check if a member has joined and left again since the previous assignment: its share had to move twice.
     if ([...group.removedAt].some(([id, at]) => at >= before.at && !before.members.includes(id))) return
-    // Members may have released partitions for a new member that is not in the group now.
+    // Skip the check if a member that started since the previous assignment is not in the group now. The others may already have
+    // released partitions for that member, and those partitions can end up with a different owner.
     if (this.sim.members.some(m => m.startedAt >= before.at && !this.sim.inGroup(m))) return
-    // Rack-aware assignment may swap partitions when a member leaves, or when a broker's rack becomes known again.
+    // Skip the check if racks may explain the moves: to keep partitions in their consumer's rack, the planner may swap them when
+    // a member leaves, or when a broker returns and its rack is in the metadata again.
     if (config.racks && (now.members.length < before.members.length || cluster.hasBrokerReturned)) return
-    // A static member that restarts during a rebalance claims nothing, and only an unchanged leader remembers its
-    // partitions. An evicted member has no claim at all.
+    // Whether the leader cannot know which partitions the member `id` had, so that moves from or to it are excused. That is so if
+    // the member was removed from the group meanwhile. It is also so if a static member restarted and the leader changed: the
+    // restarted process claims nothing, and only the previous leader remembered its partitions.
     const isForgotten = id =>
       group.removedAt.get(id) >= before.at ||
       (now.leader !== before.leader && this.sim.members.some(m => m.instance === id && m.startedAt >= before.at))
@@ -195,14 +222,20 @@ export class GroupInvariants {
     if (moved.length) checker.fail('unnecessary moves', `${moved.length} partitions: ${moved.map(([key]) => key)}`)
   }
 
-  /** The members that started or stopped since the time `at`. Empty once `rebalanceDelayMs` has passed since `at`. */
+  /**
+   * The members that have started or stopped since the previous assignment, which was seen at the time `at`. The list serves to
+   * check `rebalanceDelayMs`, so it is empty where that check does not apply: after the delay, after a fault, or with racks.
+   */
   changedInDelay({ at }) {
     const { clock, config, checker, members } = this.sim
     if (checker.hadFault || config.racks || clock.now >= at + this.delay) return []
     return members.filter(m => m.startedAt >= at || m.stopAt >= at)
   }
 
-  /** Called when the faults have ended and the group has had time to recover. */
+  /**
+   * Checks the final state, after the faults have ended and the group has had time to recover: the group is stable and consists
+   * of exactly the running members, its assignment is valid, and every record has been handled.
+   */
   checkConverged() {
     const { group, checker, live, working, members } = this.sim
     const missing = working().filter(m => !this.sim.inGroup(m))
@@ -221,12 +254,13 @@ export class GroupInvariants {
       if (m.crashed && !m.crashed.restart) checker.fail('dead consumer', `${m.name}: ${m.crashed.error.message}`, m)
   }
 
-  /** Called after all members were told to stop. */
+  /** Checks, at the end of a scenario, that the disconnect() of every member has resolved, and has not taken too long. */
   checkStopped() {
     const { checker, config, members } = this.sim
     for (const m of members) {
       if (m.killed) continue
-      // kafkajs waits for the fetch of a broker that is cut off until its request times out.
+      // disconnect() may take 20 s by default. There is no limit for a member that was cut off or frozen around that time,
+      // because kafkajs waits for a Fetch to an unreachable broker until the request times out.
       const limit = config.maxStopMs ?? (m.mayBeEvictedUntil < m.stopAt ? 20_000 : Number.POSITIVE_INFINITY)
       const took = Math.round(m.stoppedAt - m.stopAt)
       if (!m.stopped) checker.fail('stop hangs', `${m.name}, stopped at ${Math.round(m.stopAt)}`, m)

@@ -1,4 +1,5 @@
-// The eachMessage and eachBatch handlers of a scenario's members. They report each record to the invariants.
+// The eachMessage and eachBatch handlers of a scenario's consumers. They report the start and end of each record to `checker`
+// (record-invariants.mjs), which detects lost and repeated records.
 import { sleep } from '../runtime/clock.mjs'
 import { createRandom, mix } from '../runtime/random.mjs'
 
@@ -43,12 +44,14 @@ export class Handlers {
     let last = null
     const batchAt = this.member.clock.now
     for (const message of batch.messages) {
-      // Stock kafkajs with eachBatchAutoResolve would resolve the whole batch after an early return.
+      // Leave the batch early only without eachBatchAutoResolve. With that option, stock kafkajs would resolve the whole batch
+      // after an early return, and so skip the remaining records.
       if (!autoResolve && (!isRunning() || isStale())) break
       await this.work(topic, partition, message, batchAt)
       resolveOffset(message.offset)
       last = message
-      // heartbeat() rejects when the partition is revoked. The records handled so far are still committed below.
+      // heartbeat() rejects when the partition is revoked. The handler then leaves the loop instead of throwing, so that the code
+      // after the loop can still commit the records handled so far.
       try {
         await heartbeat()
       } catch {
@@ -65,7 +68,7 @@ export class Handlers {
     await this.commit(list, () => commitOffsetsIfNecessary(offsets))
   }
 
-  /** Commits, and checks that the coordinator has the offsets when the promise resolves. */
+  /** Awaits `send()`, which commits the offsets in `list`, and then checks that the coordinator has really stored those offsets. */
   async commit(list, send) {
     const began = this.member.clock.now
     await send()

@@ -1,23 +1,29 @@
-// One simulated process: a real kafkajs consumer with the assigners under test.
+// One member of a scenario's group: a simulated process that runs a real kafkajs consumer with the assigners under test.
 import { Process, sleep } from '../runtime/clock.mjs'
 import { Handlers } from './handlers.mjs'
 
 export class Member {
   stopping = false
   stopped = false
-  /** The member has been killed or has stopped. */
+  /** True once the member's process has been killed, or its disconnect() has finished. */
   gone = false
-  /** Until this time the coordinator may have evicted the member without its knowledge. */
+  /**
+   * Set when a fault makes the member unresponsive. Until this virtual time the coordinator may have evicted the member without
+   * the member knowing, so the checks tolerate that another member handles the same partitions.
+   */
   mayBeEvictedUntil = -1
-  /** When the package last said that the membership was lost. */
+  /** The virtual time at which the package last logged `partitions-lost` for this member, or -1 if it never has. */
   lostAt = -1
-  /** By partition: the offset of a seek in onPartitionsAssigned, which has to be the next one handled. */
+  /** By `topic-partition`: the offset of a seek() in onPartitionsAssigned. The next handled record must have that offset. */
   sought = new Map()
   /** The partitions that this member has paused with `consumer.pause()`. */
   paused = new Set()
   hasPaused = false
 
-  /** `step` is the `start` step, with optional `topics`, `assigners`, `rack`, `instance` and `onStop`. */
+  /**
+   * `step` is the scenario's `start` step for this member. `step.who` is the member's number. Optional fields: `topics`,
+   * `assigners` (a list of names), `rack`, `instance` (the group.instance.id), and the assignor option `onStop`.
+   */
   constructor(sim, step) {
     const { clock, config } = sim
     Object.assign(this, { sim, step, clock, config, name: `m${step.who}`, id: step.who + 1 })
@@ -51,7 +57,7 @@ export class Member {
     for (let ready = false; !ready; )
       try {
         await consumer.connect()
-        // A member that starts after a topic was deleted does not subscribe to it.
+        // Leave out topics that the scenario has deleted. If none of the member's topics is left, subscribe to all others.
         const known = [...this.sim.cluster.topics.keys()]
         const wanted = known.filter(topic => this.topics.includes(topic))
         this.topics = wanted.length ? wanted : known
@@ -99,7 +105,8 @@ export class Member {
       this.crashed = { restart, error }
       if (error.code === 'STICKY_ERR_FENCED_INSTANCE_ID' && this.hasDuplicate && !restart) this.stop()
       if (!config.stopsOnCrash || this.stopping) return
-      // Disconnect synchronously, inside the listener.
+      // `stopsOnCrash` simulates a service that calls disconnect() directly in its CRASH listener. `end()` makes that call at
+      // once, whereas `stop()` would schedule it as a later event.
       this.stopping = true
       this.end()
     })
@@ -127,7 +134,8 @@ export class Member {
     const { config, sim } = this
     const { kafkajs, plugin } = sim.modules
     if (name === 'stock') return kafkajs.PartitionAssigners.roundRobin
-    // A third-party assigner. Scenarios list it last, so the group never selects it.
+    // 'foreign' stands for a third-party assigner: kafkajs' round robin under another protocol name. Scenarios put it last in
+    // `partitionAssigners`, so the group never selects it; its presence alone makes kafkajs run its own consume loop.
     if (name === 'foreign') return config => ({ ...kafkajs.PartitionAssigners.roundRobin(config), name: 'Foreign' })
     const factories = {
       cooperative: plugin.cooperativeStickyAssignor,
@@ -149,13 +157,14 @@ export class Member {
     const text = JSON.stringify(more, (key, value) => (key === 'stack' ? undefined : value))
     const line = `[${namespace}] ${message} ${text.length > 400 ? `${text.slice(0, 400)}…` : text}`
     this.log(`${{ 1: 'ERROR', 2: 'WARN', 4: 'INFO', 5: 'DEBUG' }[level]} ${line}`)
-    // The member now knows that it was evicted, so it must not handle those partitions any more.
+    // The log event `partitions-lost` shows that the member has noticed its eviction. From now on it must not start records of
+    // partitions that other members own, so the grace period `mayBeEvictedUntil` ends now.
     if (more.event === 'partitions-lost')
       this.mayBeEvictedUntil = Math.min(this.mayBeEvictedUntil, (this.lostAt = this.clock.now))
     this.sim.checker.logged(this, level === 1, line)
   }
 
-  /** Called by the broker that receives a JoinGroup of this member. */
+  /** Called by the broker at each JoinGroup of this member. Notes the first join, and any join after disconnect(). */
   onJoinRequest() {
     if (this.gone) this.wasActiveAfterStop = true
     this.joinedAt ??= this.clock.now
@@ -163,7 +172,10 @@ export class Member {
 
   // ---- Calls of the consumer's API
 
-  /** Runs `code` in the member's process. Errors are only logged: kafkajs throws while the consumer is not running. */
+  /**
+   * Logs `what`, and runs `code` in the member's simulated process. An error from `code` is only logged, because kafkajs'
+   * pause(), resume() and seek() throw whenever the consumer is not running, for example during a restart after a crash.
+   */
   callConsumer(what, code) {
     this.process.run(() => {
       this.log(what)
@@ -197,7 +209,10 @@ export class Member {
     })
   }
 
-  /** Seeks from within onPartitionsAssigned, and notes which offset has to be handled next. */
+  /**
+   * Called from onPartitionsAssigned: seeks to three records before the committed offset of the partition `key`, and notes that
+   * offset in `sought`, so that the next handled record can be checked against it.
+   */
   seekBack(key) {
     const { cluster, group } = this.sim
     const partition = cluster.partitions.find(p => p.key === key)
@@ -207,7 +222,7 @@ export class Member {
     this.sought.set(key, offset)
   }
 
-  /** Commits offsets as a producer's transaction does, bypassing the consumer and the package. */
+  /** Simulates a producer's `transaction.sendOffsets()`: stores offsets at the coordinator without involving the consumer. */
   sendOffsets({ topics }) {
     const member = this.sim.inGroup(this)
     if (!member) return
@@ -215,7 +230,8 @@ export class Member {
     const sent = topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(asNumbers) }))
     this.sim.group.offsets.commit(member.id, sent)
     if (this.config.transactions === 'elsewhere') return
-    // kafkajs caches these offsets for all consumers of the producer's Kafka instance.
+    // A kafkajs producer also writes the offsets of a transaction into a cache that it shares with the consumers of its Kafka
+    // instance. Do the same, unless the scenario's producer belongs to another Kafka instance ('elsewhere', above).
     const cached = Object.getPrototypeOf(this.cluster).committedOffsets.call(this.cluster, { groupId: 'group' })
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) cached[topic] = { ...cached[topic], [partition]: offset }
@@ -242,7 +258,8 @@ export class Member {
     if (this.stopping || this.gone) return
     this.stopping = true
     this.stopAt = this.clock.now
-    // disconnect() leaks sockets during connect(), subscribe() or a stock member's join, so `start` calls it later.
+    // kafkajs leaks sockets if disconnect() is called during connect() or subscribe(), or while a stock member joins. In those
+    // phases `end()` is not called here: `start()` sees `stopping` and calls it when the phase is over.
     this.process.run(() => {
       if (this.isStock ? this.ran : this.runCalled) this.end()
     })
@@ -262,7 +279,10 @@ export class Member {
     this.clock.at(this.clock.now + 10_000, null, this.id, () => this.checkForLeaks())
   }
 
-  /** Checks that no timer or socket outlives disconnect(). Kills a process that leaks, to avoid follow-up violations. */
+  /**
+   * Checks that no timer or socket of the member is left after disconnect(). If one is, this reports a violation and kills the
+   * member's process, so that the leftover activity does not cause further violations.
+   */
   checkForLeaks(isLast = false) {
     const { process, sim } = this
     const { network, checker } = sim
@@ -272,7 +292,8 @@ export class Member {
     if (!checker.hadFault && this.assignor?.status().healthy === false)
       checker.fail('unhealthy after a stop', `${this.name}: ${this.assignor.status().reason}`, this)
     if (timers.length + open.length === 0) return
-    // kafkajs itself keeps retrying unreachable brokers for a while, so check again later.
+    // After a fault or an unfinished start, kafkajs' own retries of unreachable brokers can outlast disconnect(). That is not a
+    // leak of the package, so in those cases wait 30 s and check one last time.
     if ((!this.ran || checker.hadFault) && !this.wasActiveAfterStop && !isLast)
       return this.clock.at(this.clock.now + 30_000, null, this.id, () => this.checkForLeaks(true))
     for (const { origin } of timers) if (origin) this.log(`has a timer left, ${origin}`)

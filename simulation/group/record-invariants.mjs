@@ -1,25 +1,32 @@
-// Invariants of records, commits, events and log lines, checked from outside the package. Collects all violations.
+// Checks what a user of the consumers can observe: handled records, commits, events and log lines. The other invariant classes
+// also report their violations here, through `fail`. A `key` in this file is a partition's name, such as `orders-3`.
 export class RecordInvariants {
   violations = []
-  /** By partition and offset: the member that finished the record, and when. */
+  /** By `topic-partition`: an array, indexed by offset, of which member finished each record and when, as `{ by, at }`. */
   handled = new Map()
-  /** By partition: the handler calls in progress. */
+  /** By `topic-partition`: the handler calls that are in progress, each as `{ member, offset, batchAt }`. */
   running = new Map()
-  /** By partition: the last seek. */
+  /** By `topic-partition`: the latest seek(). After a seek, repeated records and lower commits are no violation. */
   sought = new Map()
   /** Records handled before this time may be handled again, because a fault may have lost their commit. */
   duplicatesAllowedUntil = Number.NEGATIVE_INFINITY
   /** Whether any fault has been injected in this run. */
   hadFault = false
   records = 0
-  /** If a member was killed for leaking timers or sockets: the time at which its session expires. */
+  /**
+   * `Member.checkForLeaks` kills a member that leaks timers or sockets, and sets this to the time at which that member's session
+   * expires. The group checks treat the kill as a fault, and allow the group time to recover from then on.
+   */
   faultAt = 0
   constructor(sim) {
     this.sim = sim
     this.clock = sim.clock
   }
 
-  /** Records the first violation of each kind. Violations by stock members get a prefix, and do not fail the run. */
+  /**
+   * Records a violation, unless this run already has one of the same `kind`. If the `member` to blame runs stock kafkajs, the
+   * kind gets the prefix "stock kafkajs:", and such violations are printed but do not fail the run.
+   */
   fail(kind, text, member = null) {
     const name = member?.isStock ? `stock kafkajs: ${kind}` : kind
     if (this.violations.some(violation => violation.kind === name)) return
@@ -27,11 +34,15 @@ export class RecordInvariants {
     this.violations.push({ kind: name, text, at: this.clock.now })
   }
 
-  /** A handler starts a record, in a batch started at `batchAt`. Returns `done(succeeded)`, to be called at its end. */
+  /**
+   * Called when a handler of `member` starts a record; `batchAt` is the time at which its batch started. Checks
+   * that no other handler is working on the partition, and that the record is no duplicate. Returns
+   * `done(succeeded)`, to be called when the record ends.
+   */
   handlerStarted(member, key, offset, batchAt) {
     const { clock } = this
     const call = { member, offset, batchAt }
-    // Activity after disconnect() is reported once, by `Member.checkForLeaks`.
+    // A handler must not run after disconnect(). That is only noted here; `Member.checkForLeaks` reports the violation later.
     if (member.gone) member.wasActiveAfterStop = true
     const running = this.running.get(key) ?? []
     for (const other of running)
@@ -39,7 +50,7 @@ export class RecordInvariants {
         this.fail(
           'handled by two at once',
           `${member.name} begins ${key}@${offset} while ${other.member.name} is at ${other.offset}`,
-          // Blame a stock member that has not released the partition.
+          // If the member that is still handling the partition runs stock kafkajs, blame that member and not the package.
           other.member.isStock ? other.member : member,
         )
     this.running.set(key, [...running, call])
@@ -62,17 +73,21 @@ export class RecordInvariants {
   }
 
   mayRepeat(key, { by, at }) {
-    // kafkajs ignores `consumer.commitOffsets` once stop() has been called, also from a handler that still runs.
+    // kafkajs ignores `consumer.commitOffsets()` once stop() has been called, even from a handler that is still running. So a
+    // record that was to be committed that way, and finished after the stop began, may be handled again by the next owner.
     const lostCommit = !by.config.autoCommit && by.config.each === 'message' && at >= by.stopAt
     return this.duplicatesAllowedUntil >= at || lostCommit || this.sought.get(key)?.at >= at
   }
 
-  /** After the membership is lost, eachBatch may finish its current batch, but may not start another. */
+  /**
+   * Whether a handler call may run while another member handles the same partition. It may if its member could have been evicted
+   * without knowing, or if its batch started before the member noticed an eviction: a running eachBatch cannot be interrupted.
+   */
   mayOverlap({ member, batchAt }) {
     return this.mayBeZombie(member) || batchAt <= member.lostAt
   }
 
-  /** Whether the member may have been evicted without knowing it, so that another can own its partitions too. */
+  /** Whether the member has stopped or may have been evicted unknowingly, so that another member may own its partitions. */
   mayBeZombie(member) {
     return member.gone || member.mayBeEvictedUntil >= this.clock.now
   }
@@ -94,23 +109,26 @@ export class RecordInvariants {
   }
 
   seeks(member, key, offset) {
-    // A record in progress may finish after the seek, and is then rightly handled again.
+    // Records that finish before the time `at` may be handled again. `at` is 5 s plus the slowest handler's duration from now,
+    // because a record that is in progress at the seek finishes later, and is then rightly repeated.
     this.sought.set(key, { member, offset, at: this.clock.now + 5000 + member.config.slowMs })
   }
 
   committed({ key, offset, before, memberId }) {
     const member = this.sim.members.findLast(m => memberId.startsWith(`${m.instance ?? m.name}-`))
     if (before !== undefined && offset < before && !this.sought.has(key)) {
-      // Blame a stock member that kept consuming a partition which it no longer owned.
+      // If a stock member handled the record just before the higher commit, blame that member instead of the committer: stock
+      // kafkajs can go on consuming and committing a partition that it no longer owns.
       const by = this.handled.get(key)?.[before - 1]?.by
       this.fail('commit goes back', `${memberId} commits ${key}@${offset} after ${before}`, by?.isStock ? by : member)
     }
   }
 
-  /** When an explicit commit resolves, the coordinator must have the offset. */
+  /** Checks that the coordinator has the offset once a handler's commit call, made at the time `began`, has resolved. */
   checkExplicitCommit(member, key, offset, began) {
     const { group } = this.sim
-    // A commit may be dropped after stop(), for a partition of another member, or for one that was never read.
+    // The consumer may legitimately skip a commit, so these cases are not checked: the offset is 0 (nothing was read), the member
+    // is stopping, the partition was deleted, or the partition now belongs to another member.
     const isExempt = offset === 0 || member.stopping || !this.sim.exists(key) || !this.sim.owns(member, key)
     if (isExempt || this.duplicatesAllowedUntil >= began || this.sought.has(key) || group.offsets.get(key) >= offset)
       return
@@ -122,19 +140,21 @@ export class RecordInvariants {
     )
   }
 
-  /** At COMMIT_OFFSETS the coordinator must have the offset. */
+  /** Called for each offset in a COMMIT_OFFSETS event of kafkajs. Checks that the coordinator has already stored that offset. */
   checkCommitEvent(member, key, offset) {
     const stored = this.sim.group.offsets.get(key) ?? 0
-    // A coordinator failover may lose the latest commits, and deleting a topic deletes its offsets.
+    // The stored offset may rightly be lower if the topic was deleted, which deletes its offsets, or within 5 s of a coordinator
+    // failover, which can lose the latest commits.
     const mayBeLost =
       !this.sim.exists(key) || this.clock.now < (this.sim.cluster.movedAt ?? Number.NEGATIVE_INFINITY) + 5000
     if (stored < offset && !mayBeLost && !this.sought.has(key))
       this.fail('COMMIT_OFFSETS too early', `${member.name} reports ${key}@${offset}; it is ${stored}`, member)
   }
 
-  /** At END_BATCH_PROCESS the last record of the event must have been handled. */
+  /** Called for each END_BATCH_PROCESS event of kafkajs. Checks that the record at the event's `last` offset has been handled. */
   checkBatchEvent(member, key, last) {
-    // kafkajs' own loop reports the whole batch even if a stop or a seek has cut it short.
+    // kafkajs' own consume loop reports the whole batch in this event even if a stop or a seek has cut the batch short. So the
+    // check skips stock members, members that are stopping, and partitions that have had a seek.
     if (!this.handled.get(key)?.[last] && !member.stopping && !this.sought.has(key) && !member.isStock)
       this.fail('END_BATCH_PROCESS too early', `${member.name} reports ${key}@${last}`, member)
   }
@@ -146,9 +166,10 @@ export class RecordInvariants {
   }
 
   logged(member, isError, line) {
-    // When kafkajs runs the membership itself, it logs ordinary rebalances as errors.
-    const joinsAlone = member.isStock || member.assigners.includes('foreign')
-    if (isError && !this.hadFault && !member.stopping && !joinsAlone)
+    // A member that is stock or lists a third-party assigner joins with kafkajs' own code, which logs ordinary rebalances as
+    // errors. So error lines of such a member are no violation.
+    const usesStockJoin = member.isStock || member.assigners.includes('foreign')
+    if (isError && !this.hadFault && !member.stopping && !usesStockJoin)
       this.fail('error logged without a fault', line, member)
     for (const text of member.config.neverLogged ?? [])
       if (line.includes(text)) this.fail('forbidden log line', line, member)

@@ -10,7 +10,7 @@ import { nonFaults, steps } from './steps.mjs'
 /** The state of one run, shared by its steps, members and invariants. */
 class GroupSimulation extends Simulation {
   members = []
-  /** The time at which the effect of the latest step ends. */
+  /** The virtual time at which the effects of all steps so far (a freeze, say) end. Deadlines for recovery count from it. */
   faultAt = 0
   producing = true
   stepCount = 0
@@ -31,28 +31,31 @@ class GroupSimulation extends Simulation {
   onCommit = commit => this.checker.committed(commit)
   exists = key => this.cluster.partitions.some(p => p.key === key)
   live = () => this.members.filter(m => !m.gone && !m.stopping)
-  /** The live members, except those that have crashed without a restart. */
+  /** The members that should be consuming: those that are not stopping or gone, and have not crashed without a restart. */
   working = () => this.live().filter(m => !m.crashed || m.crashed.restart)
   readers(topic) {
     return this.working().filter(m => m.topics.includes(topic))
   }
-  /** What the coordinator knows of a member. */
+  /** The coordinator's entry for a simulated member, with its member id and assignment; undefined if it is not in the group. */
   inGroup(member) {
     return this.group.all.find(m => m.id.startsWith(`${member.instance ?? member.name}-`))
   }
-  /** Whether the coordinator has given a partition to this member. */
+  /** Whether the member's assignment at the coordinator contains the partition `key`, a name such as `orders-3`. */
   owns(member, key) {
     return partitionsOf(this.inGroup(member)?.assignment ?? Buffer.alloc(0)).includes(key)
   }
 
-  /** Notes that a member is unresponsive for `ms`. If that is long enough, the coordinator may evict it. */
+  /**
+   * Called when a step makes a member unresponsive for `ms`. If that exceeds half the session or rebalance timeout, the member
+   * may get evicted, so the checks tolerate a second owner of its partitions for `ms` plus one session timeout.
+   */
   mayBeEvicted(member, ms) {
     const { sessionTimeout, rebalanceTimeout } = this.config
     if (ms > Math.min(sessionTimeout, rebalanceTimeout) * 0.5)
       member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, this.clock.now + ms + this.config.sessionTimeout)
   }
 
-  /** Producers write to all partitions of a topic from now on. */
+  /** Starts producing records at random intervals to each partition of the topic that has no simulated producer yet. */
   startProducers(topic) {
     const { clock, config, cluster, random } = this
     const next = partition => {
@@ -91,20 +94,22 @@ class GroupSimulation extends Simulation {
     this.producing = false
     this.log('faults end; nothing is produced any more')
     this.faultAt = Math.max(this.faultAt, clock.now)
-    // Keep waiting while a backlog shrinks, or while the sessions of dead members may still have to expire.
+    // Let the group recover. Keep running as long as it has not converged (stable, with all records handled) and either records
+    // are still being handled, or the time allowed for recovering from the last fault is not over.
     for (
       let before = -1;
       !this.converged && (checker.records > before || groupInvariants.mayStillConverge(this.faultAt));
     ) {
       before = checker.records
       await clock.runUntil(clock.now + config.sessionTimeout + 10_000 + config.slowMs, () => this.converged)
-      // Members that repeat records without end would look like a backlog that shrinks.
+      // Members that repeat the same records endlessly would keep this loop going, so stop at the first reported duplicate.
       if (checker.violations.some(({ kind }) => kind === 'handled twice')) break
     }
     groupInvariants.checkConverged()
     const { generation } = group
     await clock.runUntil(clock.now + 2500)
-    // After a coordinator failover the leader may start one more rebalance, of up to two rounds.
+    // The group has converged, so it should not rebalance again. Two more generations are tolerated, because after a coordinator
+    // failover the leader may start one more rebalance, which takes up to two rounds.
     if (group.generation > generation + 2)
       checker.fail(
         'endless rebalances',
@@ -117,7 +122,7 @@ class GroupSimulation extends Simulation {
   }
 }
 
-/** Returns the violations and statistics of the run. `trace` gets each line of its log. */
+/** Runs a scenario and returns its violations and statistics. The optional function `trace` receives each log line. */
 export async function runScenario(scenario, modules, trace) {
   const sim = new GroupSimulation(scenario, modules, trace)
   const { clock, checker } = sim

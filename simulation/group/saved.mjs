@@ -1,4 +1,4 @@
-// The files in ../scenarios: `{ about, seed?, variations?, config, steps }`. README.md describes the format.
+// Loads the saved regression scenarios from the JSON files in simulation/scenarios/. simulation/README.md describes their format.
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -6,45 +6,50 @@ import { createRandom, mix } from '../runtime/random.mjs'
 
 const folder = fileURLToPath(new URL('../scenarios/', import.meta.url))
 
-/** The settings that a file's `config` may omit. Times are in ms. */
+/** The default for each setting that the `config` of a saved scenario omits. Times are in ms. */
 export const defaults = {
   durationMs: 12_000,
   brokers: 1,
   topics: [['t0', 4]],
   racks: 0,
-  initialDelay: 0, // group.initial.rebalance.delay.ms
-  latency: [0.5, 1], // minimum and maximum, one way
-  producedEveryMs: 500, // to each partition
+  initialDelay: 0, // the broker setting group.initial.rebalance.delay.ms
+  latency: [0.5, 1], // the minimum and maximum one-way network latency
+  producedEveryMs: 500, // the approximate interval between two batches produced to one partition
   assigner: 'cooperative',
-  options: {}, // of the assignor
+  options: {}, // passed to the assignor factory, for example to cooperativeStickyAssignor()
   sessionTimeout: 10_000,
   rebalanceTimeout: 10_000,
   heartbeatInterval: 500,
   maxWait: 500,
   metadataMaxAge: 300_000,
   retries: 5,
-  each: 'message', // or 'batch'
+  each: 'message', // the handler: 'message' for eachMessage, 'batch' for eachBatch
   autoCommit: true,
   autoCommitInterval: null,
   autoCommitThreshold: null,
   autoResolve: true,
   concurrency: 1,
-  commitsUncommitted: false, // eachBatch commits uncommittedOffsets(), not only its own partition
-  commitsIfNecessary: false, // eachBatch calls only commitOffsetsIfNecessary(), without an argument
-  transactions: false, // eachBatch commits in transactions; 'elsewhere': with a producer of another Kafka instance
+  commitsUncommitted: false, // if true, eachBatch commits all of uncommittedOffsets() instead of only its partition
+  commitsIfNecessary: false, // if true, eachBatch commits only by commitOffsetsIfNecessary() without an argument
+  // If true, eachBatch commits its offsets in a producer's transaction. 'elsewhere' does so too, but with a producer that was
+  // created from another `Kafka` instance than the consumer.
+  transactions: false,
   handlerMs: 5,
-  slowProbability: 0, // that a record takes `slowMs`
+  slowProbability: 0, // the probability that handling a record takes `slowMs` instead of about `handlerMs`
   slowMs: 0,
-  callbacks: false, // onPartitionsAssigned, -Revoked and -Lost are set, and take `callbackMs`
+  callbacks: false, // if true, members have onPartitionsAssigned, -Revoked and -Lost callbacks that take `callbackMs`
   callbackMs: 1,
-  seeksBack: false, // onPartitionsAssigned seeks three records back
-  stopsOnCrash: false, // the CRASH listener calls disconnect()
-  cost: null, // CPU time of each event: see `Process`
+  seeksBack: false, // if true, onPartitionsAssigned seeks to three records before the committed offset
+  stopsOnCrash: false, // if true, each member calls disconnect() in its listener for kafkajs' CRASH event
+  cost: null, // simulated CPU time of the members, as `[usual, rare]`: see `Process.cost` in runtime/clock.mjs
 }
 
 export const savedFiles = () => readdirSync(folder).map(file => folder + file)
 
-/** Returns one scenario for each of the file's variations. */
+/**
+ * Loads a scenario file, and returns as many scenarios as its field `variations` says. They have consecutive seeds, and in each a
+ * step with a field `within` is delayed by a random time of up to that many ms.
+ */
 export function loadScenarios(file) {
   const { seed = 1, variations = 1, config, steps } = JSON.parse(readFileSync(file, 'utf8'))
   return Array.from({ length: variations }, (_, i) => {
@@ -57,7 +62,10 @@ export function loadScenarios(file) {
   })
 }
 
-/** Expands a step into `times` copies, `everyMs` apart. Members that the copies start get consecutive numbers. */
+/**
+ * Expands a step into `times` copies that are `everyMs` apart. If the step starts a member, the number of the new member (`who`
+ * in a `start` step, `as` in others) goes up by one with each copy.
+ */
 function repeat({ times = 1, everyMs = 10, ...step }) {
   const key = step.do === 'start' ? 'who' : 'as'
   return Array.from({ length: times }, (_, i) => ({

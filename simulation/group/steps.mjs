@@ -1,14 +1,21 @@
-// The steps of a scenario, by their `do`. A step may return how long its effect lasts, in ms. `who`, `part` and `topic`
-// are indexes, modulo the length, into the live members, partitions and topics. The number of a new member is `who` in
-// a `start` step, and `as` in other steps.
+// The actions that a scenario can take. A step such as `{ at: 5000, do: 'freeze', who: 1, ms: 200 }` calls `steps.freeze` at the
+// virtual time `at`. The function may return how long its effect lasts, in ms.
+// `who` selects a running member, `part` a partition and `topic` a topic, each by its index modulo the length of the list.
+// A step that starts a member gives it a number for its name (3 for `m3`): `who` in a `start` step, and `as` in other steps.
 import { Member } from './member.mjs'
 
 const maxMembers = 6
 const at = (list, index) => list[index % list.length]
-/** These steps are normal operation: after them no record may be handled twice, and no error logged. */
+/**
+ * The steps that are normal operation, not faults. A run with only these steps must not log an error, and must not handle a
+ * record twice unless a seek() asks for that.
+ */
 export const nonFaults = ['start', 'stop', 'restart', 'pause', 'seek', 'describe']
 
-/** Starts a member. If another has the same instance id, the one that joins last fences the other. */
+/**
+ * Starts a member. If a running member has the same instance id, the coordinator will fence one of the two, so the checks are
+ * told to tolerate duplicate records and two owners for a while.
+ */
 function startMember(sim, step) {
   const member = new Member(sim, step)
   const duplicates = sim.members.filter(other => !other.gone && member.instance && other.instance === member.instance)
@@ -22,7 +29,10 @@ function startMember(sim, step) {
   }
 }
 
-/** Ends a member with `end(member)`. After `ms`, once it is gone, starts one with the same settings and instance id. */
+/**
+ * Restarts the member `who`: calls `end(member)` to stop or kill it, waits at least `ms` and until it is gone, and then starts a
+ * new member with the number `as` and the same settings and instance id.
+ */
 function replace(sim, { who, ms, as }, end) {
   const { clock } = sim
   const old = at(sim.live(), who)
@@ -64,7 +74,7 @@ export const steps = {
     if (sim.live().length > 1) kill(sim, at(sim.live(), who))
   },
   killAndRestart: (sim, step) => replace(sim, step, member => kill(sim, member)),
-  /** Starts a second process with the same instance id, which has to fence the first. */
+  /** Starts a second member with the instance id of the running member `who`. The coordinator then fences the running member. */
   duplicateInstance(sim, { who, as }) {
     const old = at(sim.live(), who)
     if (!old?.instance || !old.ran) return
@@ -88,7 +98,7 @@ export const steps = {
     member.handlers.throwNext = true
   },
 
-  // ---- What a service does with its consumer
+  // ---- Calls of the consumer's API: pause(), seek() and describeGroup()
 
   pause(sim, { who, part, ms }) {
     const partition = at(sim.cluster.partitions, part)
@@ -105,7 +115,7 @@ export const steps = {
     at(sim.live(), who)?.describe()
   },
 
-  // ---- The network
+  // ---- Network faults
 
   cut(sim, { who, broker, ms }) {
     const member = at(sim.live(), who)
@@ -125,14 +135,14 @@ export const steps = {
     sim.checker.allowDuplicates()
     link.reset(true)
   },
-  /** A firewall silently drops the member's connections whose last request was of this API. */
+  /** Like a firewall, drops all packets of those connections of a member whose last request was `request`, e.g. 'SyncGroup'. */
   blackhole(sim, { who, request }) {
     const { name, process } = at(sim.live(), who)
     sim.log(`the connection of ${name} for ${request} is blackholed`)
     for (const link of sim.network.links) link.isBlackholed ||= link.process === process && link.lastRequest === request
   },
 
-  // ---- Brokers
+  // ---- Broker faults
 
   brokerStop(sim, step) {
     sim.checker.allowDuplicates(step.failOverMs + sim.config.sessionTimeout + 5000)
@@ -143,7 +153,7 @@ export const steps = {
     sim.checker.allowDuplicates(sim.config.sessionTimeout + 5000)
     sim.cluster.start(broker)
   },
-  /** A broker reports no topics for `ms`, as it does just after its start. */
+  /** For `ms`, the broker's Metadata responses list no topics, like those of a real broker that has just started. */
   emptyMetadata(sim, { broker, ms }) {
     sim.log(`broker ${broker} knows no topics for ${ms} ms`)
     sim.cluster.brokers[broker - 1].emptyMetadataUntil = sim.clock.now + ms
@@ -152,21 +162,22 @@ export const steps = {
   coordinator(sim, { broker, loadMs, loseMs }) {
     if (!sim.cluster.liveBrokers().some(b => b.id === broker)) return
     sim.checker.allowDuplicates(sim.config.sessionTimeout + 5000)
-    // The coordinator is on that broker already, so restart the broker to make it reload the group.
+    // This step moves the coordinator to `broker`. If it is there already, restart that broker instead, which also makes the
+    // coordinator reload the group.
     if (broker === sim.cluster.coordinator) return sim.cluster.restart(broker)
     sim.cluster.moveCoordinator(broker, loadMs, loseMs)
   },
   leader(sim, { part, broker }) {
     sim.cluster.moveLeader(at(sim.cluster.partitions, part), broker)
   },
-  /** OffsetFetch responses omit partitions for `ms`. */
+  /** For `ms`, the coordinator's OffsetFetch responses omit a random half of the requested partitions. */
   omitOffsets(sim, { ms }) {
     sim.log(`OffsetFetch responses are incomplete for ${Math.round(ms)} ms`)
     sim.group.offsets.incompleteUntil = sim.clock.now + ms
     return ms
   },
 
-  // ---- Topics
+  // ---- Changes of topics
 
   grow(sim, { topic, by }) {
     const name = at([...sim.cluster.topics.keys()], topic)

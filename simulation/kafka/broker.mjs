@@ -1,25 +1,26 @@
-// One broker, and the connections to it.
+// A simulated Kafka broker, and its end of each client connection.
 import { decode, encode, int32 } from './codec.mjs'
 import { apis, errorName, errors, requestHeader } from './protocol.mjs'
 import { handlers } from './requests.mjs'
 
 export class Broker {
   up = true
-  /** During a restart: the time at which the broker is up again. */
+  /** The virtual time at which a restart of this broker ends. Before that time `Cluster.start` leaves the broker down. */
   backAt = 0
-  /** Packets to this broker are dropped without an error, as when its host is down. */
+  /** If true, packets to this broker are dropped without an error, as when its host is down. */
   isSilent = false
-  /** The broker's process is frozen, but its host still accepts connections. */
+  /** If true, the broker responds to no request, but its host still accepts TCP connections. */
   isFrozen = false
-  /** The controller has removed this broker from the metadata. */
+  /** If true, the controller has declared this broker dead, so Metadata responses no longer list it. */
   fenced = false
-  /** Until this time the broker knows no topics, like one that has just started. */
+  /** Until this virtual time the broker's Metadata responses list no topics, like those of a broker that has just started. */
   emptyMetadataUntil = 0
   port = 9092
   constructor(cluster, id, rack) {
     Object.assign(this, { cluster, id, rack, host: `broker${id}` })
   }
 
+  /** This broker's copy of the cluster metadata, which can be out of date. `Cluster.publish` updates it. */
   get image() {
     return this.cluster.images.get(this.id)
   }
@@ -28,7 +29,7 @@ export class Broker {
     return new Connection(this, link)
   }
 
-  /** The error code for a request to the partition's leader; 0 if this broker is the leader. */
+  /** The error code with which this broker rejects a request that needs the partition's leader, or 0 if it is that leader. */
   leaderError(topic, id) {
     const leader = this.image.topics.get(topic)?.[id]
     const partition = this.cluster.partition(topic, id)
@@ -36,13 +37,13 @@ export class Broker {
     return leader === this.id && partition.leader === this.id ? 0 : errors.notLeader
   }
 
-  /** The error code for a request to the coordinator; 0 if this broker serves it. */
+  /** The error code with which this broker rejects a request that needs the group coordinator, or 0 if it serves the request. */
   get groupError() {
     return this.cluster.coordinator === this.id ? this.cluster.refusals.group : errors.notCoordinator
   }
 }
 
-/** The broker's end of a connection. As in Kafka, the next request is read only after the response to the last. */
+/** The broker's end of a connection. As in Kafka, a request is read only after the previous one has got its response. */
 class Connection {
   data = Buffer.alloc(0)
   busy = false

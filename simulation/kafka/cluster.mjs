@@ -1,27 +1,34 @@
-// Topics, their leaders and replicas, and the brokers that come and go. A partition's records are the same at every broker.
+// The simulated Kafka cluster: topics, partition leaders and replicas, and brokers that stop and start. Replication is not
+// simulated: all replicas of a partition read from one `Log` object.
 import { Broker } from './broker.mjs'
 import { Log } from './log.mjs'
 
 export class Cluster {
-  /** Partitions by topic. */
+  /** For each topic name, the array of its partitions. A partition is a `Log` (log.mjs) with the fields that `grow` adds. */
   topics = new Map()
-  /** Fetches that wait for records. */
+  /** The Fetch requests that are long-polling at a broker: they wait until enough records arrive or their `maxWait` is over. */
   delayedFetches = new Set()
-  /** Each broker's copy of the metadata, by broker id. Changes reach it with a delay. */
+  /** Each broker's copy of the cluster metadata, by broker id. `publish` updates these copies, normally after a random delay. */
   images = new Map()
   version = 0
-  /** The offsets of open transactions, by transactional id. */
+  /** By transactional id: the consumer offsets that an open transaction has sent. They take effect when the transaction commits. */
   transactions = new Map()
-  /** By kind of request: the error code with which all brokers refuse it, or 0. `group` means any request to the coordinator. */
+  /**
+   * Tests set an error code here to make all brokers reject one kind of request with it; 0 means no error. `group` covers all
+   * requests to the group coordinator.
+   */
   refusals = { fetch: 0, commit: 0, group: 0, authentication: 0 }
-  /** Until this time Heartbeat responses are held back, as by a coordinator that waits for a dead replica. */
+  /** Until this virtual time the coordinator delays its Heartbeat responses. Tests set this to simulate a slow coordinator. */
   heartbeatsWaitUntil = 0
-  /** After how many ms a connection has to authenticate again (KIP-368); 0 for never. */
+  /** The lifetime of a SASL session in ms, within which a client must authenticate again (KIP-368). 0 means unlimited. */
   saslLifetime = 0
   constructor({ clock, random, network, log, group, brokers, racks }) {
     Object.assign(this, { clock, random, network, log, group, coordinator: 1 })
     this.brokers = Array.from({ length: brokers }, (_, i) => new Broker(this, i + 1, racks ? `rack${i % racks}` : null))
-    /** With racks only two brokers hold each partition, so that rack-aware assignment makes a difference. */
+    /**
+     * The replication factor. With racks it is 2, so that a rack can lack a partition and rack-aware assignment has a choice to
+     * make. Without racks every broker has a replica of every partition.
+     */
     this.replication = racks ? Math.min(2, brokers) : brokers
     for (const broker of this.brokers) network.servers.set(`${broker.host}:${broker.port}`, broker)
     this.publish(0)
@@ -57,6 +64,7 @@ export class Cluster {
     this.publish()
   }
 
+  /** Sends the current metadata to all brokers: at once if `lag` is 0, and otherwise to each after a random 1 to 200 ms. */
   publish(lag) {
     const image = {
       version: ++this.version,
@@ -86,7 +94,10 @@ export class Cluster {
     if (this.brokers.length > 1) this.clock.at(this.clock.now + partition.lag, null, 37, wakeFetches)
   }
 
-  /** The end offset of a partition at one broker. Followers lag behind the leader. */
+  /**
+   * The end offset of a partition's log at the broker with the id `broker`. A follower gets each batch `lag` ms after the leader,
+   * but has at least the offsets below `synced`, which is the end of the log at the last leader election.
+   */
   endAt({ leader, lag, batches, end, synced = 0 }, broker) {
     if (broker === leader) return end
     let last = batches.length - 1
@@ -95,8 +106,10 @@ export class Cluster {
   }
 
   /**
-   * Stops a broker, unless it has the last replica of a partition. A `clean` shutdown moves leadership first; otherwise
-   * that takes `failOverMs`. For `silent` and `frozen` see `Broker`, for `loseMs` see `Coordinator.failOver`.
+   * Stops broker `id`. Does nothing if that would leave a partition without a live replica.
+   * - `clean`: other brokers take over its partitions and the group first. Otherwise they take over after `failOverMs`.
+   * - `silent`: its host is down, so its connections are not closed. `frozen`: the same, but new connections are accepted.
+   * - `loseMs`: if the broker is the coordinator and the stop is not clean, the commits of the last `loseMs` ms are lost.
    */
   stop(id, { clean = false, silent = false, frozen = false, failOverMs, loseMs }) {
     const broker = this.brokers[id - 1]
@@ -137,7 +150,8 @@ export class Cluster {
     broker.isSilent = false
     broker.up = true
     broker.fenced = false
-    // A coordinator that returns before the failover still has to reload its group.
+    // If the coordinator's broker is back before another broker has taken over, it has still lost its memory. "Moving" the
+    // coordinator to the same broker makes it load the group from its log again.
     if (this.coordinator === id) this.moveCoordinator(id)
     this.publish()
   }
@@ -148,7 +162,7 @@ export class Cluster {
     if (this.coordinator === broker.id) this.group.end()
   }
 
-  /** Restarts a broker so quickly that no other takes over. Returns the downtime in ms. */
+  /** Kills a broker and starts it again so soon that no other broker takes over its partitions. Returns the downtime in ms. */
   restart(id) {
     const broker = this.brokers[id - 1]
     const ms = this.random.logUniform(500, 5000)
@@ -174,7 +188,7 @@ export class Cluster {
     this.publish()
   }
 
-  /** A clean election: all replicas have the whole log at this moment. */
+  /** Makes `leader` the partition's leader. No record is lost: `synced` notes that all replicas have the whole log now. */
   electLeader(partition, leader) {
     Object.assign(partition, { leader, synced: partition.end })
   }

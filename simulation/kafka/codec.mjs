@@ -1,10 +1,11 @@
-// Kafka's wire format. A schema is one of the types below, `[schema]` for an array, or an object of schemas in wire order.
-// A field that is missing when encoding becomes 0, null or an empty array.
+// Encodes and decodes Kafka's wire format, as described by a schema. A schema is a primitive type from this file (such as `int32`
+// or `string`), `[schema]` for an array, or an object whose values are schemas, in the order of the fields on the wire. `encode`
+// writes a missing field as 0, null or an empty array.
 
-/** Shared by all calls of `encode`, and larger than any simulated response. */
+/** `encode` writes into this buffer and copies the result out, so it need not know sizes in advance. 32 MiB fit any response. */
 const scratch = Buffer.allocUnsafe(32 * 2 ** 20)
 
-/** Moves the cursor on by `size` bytes, and returns where it was. */
+/** Moves the cursor forward by `size` bytes, and returns the position that the cursor had before. */
 const advance = (cursor, size) => (cursor.at += size) - size
 
 const integer = size => ({
@@ -16,7 +17,7 @@ export const int64 = {
   read: cursor => Number(cursor.buffer.readBigInt64BE(advance(cursor, 8))),
   write: (cursor, value = 0) => cursor.buffer.writeBigInt64BE(BigInt(value), advance(cursor, 8)),
 }
-/** Bytes without a length prefix. Reading takes all that is left. */
+/** The schema type for bytes without a length prefix. Decoding it returns the whole rest of the buffer. */
 export const raw = {
   read: cursor => cursor.buffer.subarray(cursor.at),
   write: (cursor, value) => cursor.buffer.set(value, advance(cursor, value.length)),

@@ -1,10 +1,11 @@
-// Extends `Group` with the coordinator's other work: offset commits, persistence in __consumer_offsets, and failover.
+// The simulated group coordinator. Its base class `Group` handles membership. This file adds offset commits, storing the group as
+// Kafka does in __consumer_offsets, and the failover to another broker.
 import { Group, joinError } from './group.mjs'
 import { Offsets } from './offsets.mjs'
 import { errors } from './protocol.mjs'
 
 export class Coordinator extends Group {
-  /** True while a new coordinator reads the group from its log. It refuses most requests meanwhile: see requests.mjs. */
+  /** True until a new coordinator has loaded the stored group. Meanwhile most group requests get COORDINATOR_LOAD_IN_PROGRESS. */
   loading = false
   saved = { generation: 0, protocol: null, leader: null, members: [] }
   constructor({ onCommit, ...more }) {
@@ -33,7 +34,10 @@ export class Coordinator extends Group {
     return this.state === 'completing' ? errors.rebalanceInProgress : 0
   }
 
-  /** Persists the last completed generation. As in Kafka, only the chosen protocol of each member is stored. */
+  /**
+   * Stores the group's current generation and members, for `failOver` to load. As in Kafka, only the protocol that the group has
+   * chosen is stored for each member, so a new coordinator does not know which other protocols the members offered.
+   */
   save() {
     const { generation, protocol, leader } = this
     const members = this.all.map(({ id, instanceId, sessionTimeout, rebalanceTimeout, protocols, assignment }) => ({
@@ -43,7 +47,10 @@ export class Coordinator extends Group {
     this.saved = { generation, protocol, leader, members }
   }
 
-  /** The broker stops being the coordinator: session timers end, and waiting requests get NOT_COORDINATOR. */
+  /**
+   * Called when the broker stops being the coordinator. Cancels all timers, forgets the members, and responds with
+   * NOT_COORDINATOR to the JoinGroup and SyncGroup requests that are still waiting.
+   */
   end() {
     for (const timer of [this.joinTimer, this.syncTimer, ...this.pending.values()]) if (timer) timer.cancelled = true
     for (const member of this.all) {
@@ -56,7 +63,10 @@ export class Coordinator extends Group {
     if (this.loadTimer) this.loadTimer.cancelled = true
   }
 
-  /** Another broker takes over, and loads the group for `ms`. Commits of the last `loseMs` are lost. */
+  /**
+   * Simulates a coordinator failover: the new coordinator needs `ms` to load the group as `save` last stored it. A partition's
+   * latest commit is lost if it is less than `loseMs` old.
+   */
   failOver(ms, loseMs = 0) {
     this.end()
     this.offsets.lose(loseMs)

@@ -1,4 +1,5 @@
-// A fetch that may wait for records, at the leader or at a replica in the consumer's own rack (KIP-392).
+// One Fetch request at a broker, which long-polls until it has `minBytes` or its `maxWait` is over. The partition's leader serves
+// the request, or redirects the consumer to a replica in the consumer's own rack (KIP-392).
 import { errors } from './protocol.mjs'
 
 const empty = { end: -1, stable: -1, start: -1, readReplica: -1, records: Buffer.alloc(0), aborted: [] }
@@ -27,12 +28,16 @@ export class Fetch {
     this.timer = cluster.clock.at(cluster.clock.now + this.maxWait, null, this.link.id, () => this.tryComplete(true))
   }
 
-  /** Reads one partition: an error, a preferred read replica, or records. The response has `size` bytes so far. */
+  /**
+   * Returns one partition's part of the Fetch response: an error code, the id of a preferred read replica, or records. `size` is
+   * the number of record bytes that earlier partitions have put into the response, which count towards its `maxBytes`.
+   */
   read(topic, { partition: id, offset, maxBytes }, size) {
     const { broker, cluster, rack } = this
     const refused = cluster.refusals.fetch || broker.leaderError(topic, id)
     const log = cluster.partition(topic, id)
-    // Since Fetch v11 a follower serves every consumer, even one without a rack.
+    // Since Fetch v11 a follower serves any consumer, even one without a rack. So a broker that has a replica of the partition
+    // returns records instead of NOT_LEADER_OR_FOLLOWER.
     const mayServe = refused === errors.notLeader && log.replicas.includes(broker.id)
     if (refused && !mayServe) return { error: refused }
     const end = cluster.endAt(log, broker.id)

@@ -1,4 +1,5 @@
-// One classic group, by the rules of Kafka 4.x (ClassicGroup, GroupMetadataManager).
+// The membership of one consumer group, as the coordinator keeps it: JoinGroup, SyncGroup, Heartbeat, LeaveGroup and session
+// expiry. Follows Kafka 4.x's classes ClassicGroup and GroupMetadataManager.
 import { mix } from '../runtime/random.mjs'
 import { errors } from './protocol.mjs'
 import { chooseProtocol, hasCommonProtocol, sameProtocols } from './voting.mjs'
@@ -15,11 +16,14 @@ export class Group {
   protocol = null
   leader = null
   members = new Map()
-  /** When each member last left or expired, by instance id or else member id. */
+  /** When each member last left or expired, in virtual ms. The key is the member's instance id, or else its member id. */
   removedAt = new Map()
-  /** Member ids by group.instance.id (KIP-345). */
+  /** The current member id of each static member, by its group.instance.id (KIP-345). */
   staticMembers = new Map()
-  /** Member ids handed out with MEMBER_ID_REQUIRED (KIP-394), with their expiry timers. */
+  /**
+   * The member ids that were sent in a MEMBER_ID_REQUIRED response (KIP-394), and whose client has not yet repeated its
+   * JoinGroup. Each maps to the timer that discards the id after the session timeout.
+   */
   pending = new Map()
   pendingSync = new Set()
   newMemberAdded = false
@@ -28,7 +32,7 @@ export class Group {
     Object.assign(this, { clock, random, log, initialDelay })
   }
 
-  /** Writes the group to __consumer_offsets; `Coordinator` implements it. */
+  /** Called where Kafka writes the group to __consumer_offsets. The subclass `Coordinator` implements this method. */
   save() {}
 
   after(ms, run) {
@@ -55,7 +59,8 @@ export class Group {
       const random = mix(this.random.next() * 2 ** 32, 1)
         .toString(16)
         .padStart(8, '0')
-      // The suffix is as long as a real UUID, because the package cuts it off to get the client id.
+      // A real broker appends a UUID to the client id or instance id. The package relies on the length of that suffix when it
+      // takes a member id apart, so the simulated suffix has the same format.
       const id = `${instanceId ?? clientId}-${random}-0000-0000-0000-000000000000`
       if (this.staticMembers.has(instanceId)) return this.replace(instanceId, id, settings, reply)
       if (instanceId) return this.add(id, instanceId, settings, reply)
@@ -72,12 +77,13 @@ export class Group {
     const same = sameProtocols(member.protocols, protocols)
     if (this.state === 'completing' && same) return reply(this.joinResponse(member))
     if (this.state === 'stable' && memberId !== this.leader && same) return reply(this.joinResponse(member))
-    // As in Kafka, an earlier JoinGroup of this member that still waits never gets a response.
+    // `joining` is the callback that responds to the member's waiting JoinGroup. If an earlier JoinGroup is still waiting, its
+    // callback is overwritten, so that request never gets a response, as in Kafka.
     Object.assign(member, settings, { joining: reply })
     this.rebalanceOrComplete(`${memberId} joins again`)
   }
 
-  /** The error code for a request with these ids; 0 if they are valid. */
+  /** Checks the member id and instance id of a request. Returns UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, or 0 if they are valid. */
   memberError(memberId, instanceId) {
     if (instanceId && !this.staticMembers.has(instanceId)) return errors.unknownMemberId
     if (instanceId && this.staticMembers.get(instanceId) !== memberId) return errors.fencedInstanceId
@@ -96,7 +102,10 @@ export class Group {
     this.rebalanceOrComplete(`${id} joins`)
   }
 
-  /** A static member has restarted, or a second process uses its instance id. */
+  /**
+   * Handles a JoinGroup without a member id whose instance id is already in the group: the static member has restarted, or a second
+   * process uses its instance id. The new member `id` inherits the old member's assignment, and the old member id is fenced.
+   */
   replace(instanceId, id, settings, reply) {
     const old = this.members.get(this.staticMembers.get(instanceId))
     const leader = this.leader
@@ -158,7 +167,8 @@ export class Group {
   complete() {
     if (this.joinTimer) this.joinTimer.cancelled = true
     for (const member of this.all) {
-      // Static members stay until their session ends, whether they have joined or not.
+      // The join phase is over, so members that have not sent a JoinGroup are removed. Static members are exempt: they stay until
+      // their session expires.
       if (member.joining || member.instanceId) continue
       this.log(`group: ${member.id} did not join in time`)
       this.remove(member)
@@ -220,7 +230,8 @@ export class Group {
     if (this.state === 'stable') return reply({ error: 0, assignment: member.assignment })
     member.syncing = reply
     if (memberId !== this.leader) return
-    // The responses wait until the assignment is written to __consumer_offsets.
+    // Kafka responds to the SyncGroup requests only after it has written the assignment to __consumer_offsets. The random delay
+    // of 0.3 to 10 ms simulates that write.
     this.after(this.random.logUniform(0.3, 10), () => {
       if (this.state !== 'completing' || this.generation !== generation || !this.members.has(memberId)) return
       for (const m of this.all) m.assignment = assignments.get(m.id) ?? noBytes
@@ -252,7 +263,8 @@ export class Group {
   renewSession(member, ms = member.sessionTimeout) {
     if (member.timer) member.timer.cancelled = true
     member.timer = this.after(ms, () => {
-      // A member that waits for a JoinGroup or SyncGroup response does not expire, unless it is new.
+      // A member cannot send heartbeats while it waits for a JoinGroup or SyncGroup response, so its session does not expire
+      // then. The exception is a new member, which Kafka removes if its first JoinGroup has waited for five minutes.
       if (!member.isNew && (member.joining || member.syncing)) return
       this.evict(member, 'its session ended')
     })
@@ -282,7 +294,7 @@ export class Group {
     this.members.delete(member.id)
     this.pendingSync.delete(member.id)
     if (this.staticMembers.get(member.instanceId) === member.id) this.staticMembers.delete(member.instanceId)
-    // Kafka never responds to the pending SyncGroup of a removed member.
+    // Drop the response callbacks, because Kafka never responds to a SyncGroup that is still waiting when its member is removed.
     member.joining = member.syncing = null
     if (this.leader === member.id) this.leader = this.members.keys().next().value ?? null
   }

@@ -1,4 +1,5 @@
-// Rules of Kafka 4.x, seen on a real broker, that the simulated coordinator could break without failing a scenario.
+// Tests that the simulated coordinator follows three rules that were observed on a real Kafka 4.x broker. They need tests of
+// their own, because all scenarios would still pass if the simulation got these rules wrong.
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
 import { Clock } from '../runtime/clock.mjs'
@@ -15,7 +16,7 @@ beforeEach(() => {
 const advance = ms => clock.runUntil(clock.now + ms)
 
 const offer = (...names) => names.map(name => ({ name, metadata: Buffer.from(name) }))
-/** Sends a JoinGroup, and repeats it after MEMBER_ID_REQUIRED. The result's `last` is the final response. */
+/** Sends a JoinGroup, and repeats it after MEMBER_ID_REQUIRED. The returned object gets the final response as `last`. */
 function join(clientId, protocols, more = {}) {
   const member = {}
   const request = { clientId, memberId: '', instanceId: null, sessionTimeout: 6000, rebalanceTimeout: 6000, protocols }

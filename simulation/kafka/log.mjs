@@ -6,7 +6,10 @@ import { recordBatch } from './protocol.mjs'
 const [transactional, control] = [0x10, 0x20]
 
 export class Log {
-  /** A batch spans `count` offsets from `base`. Its `offsets` are those that compaction has not removed. */
+  /**
+   * The record batches, in order. Each covers `count` offsets from the offset `base` on, and lists in `offsets` those whose
+   * records compaction has not removed.
+   */
   batches = []
   start = 0
   end = 0
@@ -15,8 +18,9 @@ export class Log {
   aborted = []
 
   /**
-   * Appends a batch of `count` records, whose values have `size` bytes each. With a `producer` id, the batch belongs to
-   * that producer's transaction. A `marker` (`commit` or `abort`) ends the transaction.
+   * Appends a batch of `count` records at the virtual time `at`. Each record's value has `size` bytes. With a
+   * `producer` id, the batch belongs to that producer's transaction. With `marker` ('commit' or 'abort'), it is
+   * the control batch that ends the transaction.
    */
   append({ count, at, size = 1, producer = -1, marker }) {
     const base = this.end
@@ -28,14 +32,15 @@ export class Log {
     if (marker) this.open.delete(producer)
   }
 
-  /** The last stable offset: a consumer of committed records reads no further. */
+  /** The last stable offset, where `read_committed` consumers stop: the start of the oldest open transaction, or the log's end. */
   get stable() {
     return Math.min(this.end, ...this.open.values())
   }
 
   /**
-   * Removes the records for which `isObsolete(offset)` is true, except in the last batch (Kafka's active segment).
-   * With `keepsEmpty`, emptied batches stay in the log, as Kafka keeps the header of an idempotent producer's last batch.
+   * Simulates log compaction: removes the records for which `isObsolete(offset)` is true. The last batch is left alone, like
+   * Kafka's active segment. With `keepsEmpty`, a batch that loses all its records stays in the log as a bare header, as the last
+   * batch of an idempotent producer does in Kafka.
    */
   compact(isObsolete, { keepsEmpty = false } = {}) {
     for (const batch of this.batches.slice(0, -1).filter(({ marker }) => !marker))
@@ -44,8 +49,10 @@ export class Log {
   }
 
   /**
-   * The bytes from the batch that holds `offset` up to offset `end`, cut off at `maxBytes` even inside a batch, and the aborted
-   * transactions among them. A first batch that is too large is sent only if it `isFirst` of the whole response (KIP-74).
+   * Reads the log for a Fetch, from the batch that contains `offset` up to the offset `end`. Returns `{ records, aborted }`: the
+   * encoded batches, cut off at `maxBytes` even inside a batch, and the aborted transactions that overlap them.
+   * If the first batch alone exceeds `maxBytes`, it is returned whole if `isFirst` (the response has no records yet, KIP-74).
+   * Otherwise, and if there are no records, the result is `{}`.
    */
   read(offset, end, maxBytes, isFirst) {
     const { batches } = this
@@ -63,7 +70,10 @@ export class Log {
     }
   }
 
-  /** The first offset from `offset` on that a handler should get, if there is one. */
+  /**
+   * The offset of the first record at or after `offset` that a consumer should pass to its handler; undefined if there is none.
+   * Skips transaction markers, compacted records and, unless `readUncommitted`, records of aborted transactions.
+   */
   nextRecord(offset, readUncommitted) {
     const from = Math.max(offset, this.start)
     for (let i = this.indexOf(from); i < this.batches.length; i++) {
@@ -85,13 +95,13 @@ export class Log {
   }
 }
 
-/** A record batch of magic 2. Its CRC is 0: kafkajs does not check it. */
+/** Encodes a batch in Kafka's record batch format (magic 2). The CRC field is left at 0, because kafkajs does not check it. */
 function encodeBatch({ base, count, offsets, timestamp, size, producer, marker }) {
   const attributes = (producer >= 0 ? transactional : 0) | (marker ? control : 0)
   const key = marker ? Buffer.from([0, 0, 0, marker === 'commit' ? 1 : 0]) : null
   const value = marker ? Buffer.alloc(6) : Buffer.alloc(size, 'x')
   const records = offsets.map(offset => {
-    // Attributes, timestamp delta, offset delta, key, value, number of headers.
+    // The fields of a record, in the order written below: attributes, timestamp delta, offset delta, key, value, header count.
     const record = new Encoder(32).writeInt8(0).writeVarInt(0)
     record.writeVarInt(offset - base)
     record.writeVarIntBytes(key).writeVarIntBytes(value).writeVarInt(0)
@@ -99,7 +109,7 @@ function encodeBatch({ base, count, offsets, timestamp, size, producer, marker }
   })
   const header = { base, magic: 2, attributes, lastOffsetDelta: count - 1, timestamp, maxTimestamp: timestamp }
   const bytes = encode(recordBatch, { ...header, producer, producerEpoch: -1, sequence: -1, records })
-  // The length field counts the bytes behind it.
+  // Fill in the batch's length field (at byte 8). It counts the bytes after the first 12, which are the base offset and itself.
   bytes.writeInt32BE(bytes.length - 12, 8)
   return bytes
 }

@@ -19,7 +19,7 @@ async function offsetsOf({ records, aborted }) {
   return new Batch('t', '0', { messages, abortedTransactions }).messages.map(({ offset }) => Number(offset))
 }
 
-test('maxBytes cuts the last batch off', async () => {
+test('a read ends at maxBytes, even in the middle of a batch', async () => {
   const read = logOf({}, {}, {}).read(0, 3, 450, true)
   assert.equal(read.records.length, 450)
   assert.deepEqual(await offsetsOf(read), [0, 1])
@@ -30,7 +30,7 @@ test('only the first batch of a response may exceed maxBytes', async () => {
   assert.deepEqual(logOf({}, {}).read(0, 2, 10, false), {})
 })
 
-test('an open transaction holds the stable offset back, and an aborted one is hidden', async () => {
+test('the last stable offset stops at an open transaction, and aborted records are not delivered', async () => {
   const log = logOf({}, { producer: 7 }, {})
   assert.equal(log.stable, 1)
   log.append({ count: 1, producer: 7, marker: 'abort' })
@@ -38,7 +38,7 @@ test('an open transaction holds the stable offset back, and an aborted one is hi
   assert.deepEqual([log.nextRecord(1, false), log.nextRecord(1, true), log.nextRecord(3, true)], [2, 1, undefined])
 })
 
-test('compaction leaves gaps, and the header of an emptied batch', async () => {
+test('compaction leaves gaps in the offsets, and can keep the header of an emptied batch', async () => {
   const log = logOf({}, { count: 3 }, {})
   log.compact(offset => offset !== 2, { keepsEmpty: true })
   assert.equal(log.read(0, 5, 1, true).records.length, 61)

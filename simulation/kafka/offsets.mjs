@@ -1,8 +1,8 @@
 /** The committed offsets of the group. */
 export class Offsets {
-  /** By partition: the offset, when it was committed, and the value before. */
+  /** By `topic-partition`: the committed `offset`, the time `at` of its commit, and the previous such entry (`before`). */
   values = new Map()
-  /** Until this time, OffsetFetch responses omit some partitions. */
+  /** Until this virtual time, OffsetFetch responses omit a random half of the requested partitions. Scenarios inject this fault. */
   incompleteUntil = -1
   constructor(clock, onCommit) {
     Object.assign(this, { clock, onCommit })
@@ -22,7 +22,7 @@ export class Offsets {
       }
   }
 
-  /** Undoes each partition's last commit if it is less than `ms` old, as if it had not been replicated. */
+  /** Undoes each partition's last commit if it is less than `ms` old, as if the coordinator died before replicating it. */
   lose(ms) {
     for (const [key, { at, before }] of this.values)
       if (at > this.clock.now - ms) {

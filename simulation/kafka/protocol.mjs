@@ -15,7 +15,10 @@ const describedMember = { id: string, clientId: string, host: string, metadata: 
 
 export const requestHeader = { key: int16, version: int16, correlationId: int32, clientId: string, body: raw }
 
-/** A request's schema ends at the last field that the brokers need. */
+/**
+ * The supported Kafka APIs, as `api(name, key, version, request schema, response schema)`. A request schema omits trailing fields
+ * that the simulated brokers do not read, so `{}` means that they read none.
+ */
 export const apis = [
   api('ApiVersions', 18, 2, {}, { error: int16, apis: [{ key: int16, min: int16, max: int16 }], throttleMs: int32 }),
   api('SaslHandshake', 17, 1, { mechanism: string }, { error: int16, mechanisms: [string] }),
@@ -183,7 +186,10 @@ export const errorName = code => (code ? (Object.keys(errors).find(name => error
 
 const decodedAssignments = new WeakMap()
 
-/** The partitions in the bytes of an assignment, as `topic-id`. Cached, because the invariants call it constantly. */
+/**
+ * Decodes a member's assignment bytes into a list of partition names such as `orders-3`. The result is cached for each buffer,
+ * because the invariant checks decode the same assignments over and over.
+ */
 export function partitionsOf(assignment) {
   if (assignment.length < 6) return []
   if (!decodedAssignments.has(assignment)) {

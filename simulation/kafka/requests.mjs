@@ -1,4 +1,4 @@
-// How a broker handles each API. protocol.mjs has the fields of requests and responses.
+// The request handlers of the simulated brokers, one for each Kafka API. protocol.mjs defines the fields of requests and responses.
 import { Fetch } from './fetch.mjs'
 import { joinError, noBytes } from './group.mjs'
 import { apis, errors, partitionsOf } from './protocol.mjs'
@@ -18,7 +18,10 @@ const mapPartitions = (topics, map) =>
   topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(partition => map(topic, partition)) }))
 const coordinatorError = broker => broker.groupError || (broker.cluster.group.loading ? errors.loadInProgress : 0)
 
-/** By API name. A handler gets the decoded request, and calls `respond` at once or later. */
+/**
+ * The request handlers, by Kafka API name. Each gets the decoded request and a context from broker.mjs, and sends its response by
+ * calling the context's `respond`, at once or later.
+ */
 export const handlers = {
   ApiVersions: (_, { respond }) => respond({ apis: versionRanges }),
   SaslHandshake: ({ mechanism }, { respond }) => respond({ mechanisms: [mechanism] }),
@@ -77,8 +80,9 @@ export const handlers = {
     const error = coordinatorError(broker)
     if (error) joined(joinError(error, memberId))
     else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
-    // `unknownJoin` simulates brokers that, unlike Apache Kafka, accept a JoinGroup with an unknown instance id, close the
-    // connection, ignore the request, or respond with another error code.
+    // The JoinGroup has a member id and an unknown instance id, as the package's probe does (src/group/protocol-probe.ts). Tests
+    // set `cluster.unknownJoin` to simulate brokers that treat such a request differently from Apache Kafka: they accept it as a
+    // new member, close the connection, never respond, or respond with the error code in `unknownJoin`.
     else if (unknownJoin === 'accepts') group.join({ ...request, clientId, memberId: '' }, joined)
     else if (unknownJoin === 'closes') link.reset(false)
     else if (unknownJoin !== 'ignores') joined(joinError(unknownJoin, memberId))
@@ -127,7 +131,7 @@ export const handlers = {
       partition,
       error: error || (cluster.topics.has(topic) ? 0 : errors.unknownTopicOrPartition),
     }))
-    // The response waits for the write to __consumer_offsets.
+    // Kafka responds only after it has written the offsets to __consumer_offsets. A delay of 0.2 to 10 ms simulates that write.
     clock.at(clock.now + random.logUniform(0.2, 10), null, link.id, () => respond({ topics }))
   },
 

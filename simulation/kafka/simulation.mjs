@@ -4,9 +4,12 @@ import { createRandom, mix } from '../runtime/random.mjs'
 import { Cluster } from './cluster.mjs'
 import { Coordinator } from './coordinator.mjs'
 
-/** A clock, a network and a cluster with one consumer group: what scenarios and differential tests have in common. */
+/** A virtual clock, a network and a Kafka cluster with one consumer group. The base class of scenarios and differential tests. */
 export class Simulation {
-  /** `modules`: `{ kafkajs, plugin }`. `trace` gets each log line. `latency`: `[min, max]` in ms, one way. */
+  /**
+   * `modules` is `{ kafkajs, plugin }`, where `plugin` is the package under test. The optional function `trace` is called with
+   * each line of the simulation's log. `latency` is the one-way network latency as `[min, max]` in ms.
+   */
   constructor({ seed, modules, trace, latency, brokers, racks, initialDelay = 0 }) {
     const clock = new Clock(seed)
     const log = text => this.log(text)
@@ -19,12 +22,13 @@ export class Simulation {
 
   log(text) {
     const { clock } = this
-    // Every seventh character goes into the run's hash. runner/worker.mjs compares two runs' hashes to detect nondeterminism.
+    // Mix the line into a hash of the whole run; every seventh character is enough, and is faster. runner/worker.mjs runs some
+    // seeds twice and compares the two hashes, to check that the simulation is deterministic.
     for (let i = 0; i < text.length; i += 7) clock.hash = mix(clock.hash, text.charCodeAt(i))
     this.trace?.(`${(clock.now / 1000).toFixed(4).padStart(9)} ${text}`)
   }
 
-  /** A kafkajs client for a simulated process, with further `options` of `new Kafka()`. */
+  /** Creates a kafkajs client for the simulated `process`, on the simulated network. `options` go to `new Kafka()`. */
   createClient(process, options) {
     return new this.modules.kafkajs.Kafka({
       clientId: process.name,

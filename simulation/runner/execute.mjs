@@ -1,4 +1,5 @@
-// Runs tasks in this process. Importing this file replaces the process' clock with the virtual one.
+// Runs tasks (a scenario or a differential test: see tasks.mjs) in this process. Importing this file replaces the process' timers
+// with the virtual clock.
 import { subscribe } from 'node:diagnostics_channel'
 import { writeSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -9,7 +10,10 @@ import { defaults, toFile } from '../group/saved.mjs'
 
 const print = text => writeSync(1, `${text}\n`)
 
-/** Runs a task with the package in the folder `module`. Returns `{ violations, hash, hours, events, records }`. */
+/**
+ * Runs one scenario or differential test against the build of the package that is in the folder `module`. Returns the
+ * `violations`, a `hash` of all that happened, the virtual `hours`, and the numbers of simulated `events` and handled `records`.
+ */
 export function execute(task, module, trace) {
   const require = createRequire(resolve(module, 'package.json'))
   const modules = { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
@@ -28,7 +32,10 @@ export async function trace(task, module) {
   return violations.length > 0
 }
 
-/** Prints the smallest form of `scenario` that still has a violation of `kind`. Returns false if the original has none. */
+/**
+ * Reduces `scenario` to the fewest steps and settings that still cause a violation of the given `kind`, and prints the result as
+ * JSON for a file in scenarios/. Returns false if the original scenario has no such violation.
+ */
 export async function shrink(scenario, module, kind) {
   let best = scenario
   const keepIfFailing = async (steps, config) => {
@@ -39,7 +46,8 @@ export async function shrink(scenario, module, kind) {
   }
   const first = await keepIfFailing(best.steps)
   if (!first) return false
-  // End at the violation, then remove ever smaller groups of steps, then reset each setting to its default.
+  // Try three reductions, and keep each one after which the scenario still fails: end the scenario just after the violation,
+  // remove ever smaller slices of its steps, and reset each setting to its default.
   const durationMs = Math.ceil(Math.min(best.config.durationMs, first.at + 1))
   const earlier = best.steps.filter(({ at }) => at < durationMs)
   await keepIfFailing(earlier, { durationMs })

@@ -1,11 +1,13 @@
 import { fork } from 'node:child_process'
 
-// Each worker fills a core, so V8's background threads would only slow the other workers down.
+// Each worker process keeps one CPU core busy. V8's background threads would take CPU time from the other workers, so they are
+// turned off. The larger young generation (64 MB) makes garbage collections rarer.
 const execArgv = ['--max-semi-space-size=64', '--single-threaded']
 
 /**
- * Runs an iterable of tasks in `jobs` worker processes, until `shouldStop()`. Calls `onResult(task, result)` for each.
- * A task that gets stuck in an endless loop counts as a violation: worker.mjs kills its process, and a new one is started.
+ * Runs `tasks` (an iterable; see tasks.mjs) in `jobs` worker processes, and calls `onResult(task, result)` after each task.
+ * Starts no further task once `shouldStop()` returns true. If a task gets stuck in an endless loop, the watchdog in worker.mjs
+ * kills that worker process; the task then counts as a violation, and a new worker is started.
  */
 export async function runAll(tasks, { module, jobs, onResult, shouldStop }) {
   const queue = tasks[Symbol.iterator]()

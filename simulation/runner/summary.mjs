@@ -1,10 +1,10 @@
-/** Sums up many runs: each kind of violation, with the seeds that reproduce it. */
+/** Adds up the results of many runs. `toString()` lists each kind of violation, with the seeds that reproduce it. */
 export class Summary {
   runs = 0
   total = { hours: 0, events: 0, records: 0 }
-  /** The text of the first violation, by kind and then by seed. */
+  /** `violations[kind][seed]` is the message of the first violation of that kind in the run with that seed. */
   violations = {}
-  /** By row of docs/differences.md: the number of runs that showed this documented difference. */
+  /** How many runs showed each allowed difference from stock kafkajs. The keys are the row names of docs/differences.md. */
   documented = {}
 
   add({ seed }, result) {

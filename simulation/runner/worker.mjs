@@ -3,9 +3,9 @@ import { Worker } from 'node:worker_threads'
 import { progress } from '../runtime/clock.mjs'
 import { execute } from './execute.mjs'
 
-// Kills this process when one event takes 10 s of CPU time; wall time would fail on a busy machine.
-// The signal tells pool.mjs whose code was stuck: SIGTERM for a group member that runs stock kafkajs (without this
-// package), which does not count as a failure, and SIGKILL for any other code.
+// A watchdog thread that detects endless loops: it kills this process when one simulated event has used 10 s of CPU time. (A
+// limit on wall-clock time would also be reached on a busy machine.) The signal shows pool.mjs whose code was stuck. SIGTERM
+// means a consumer that runs stock kafkajs, which does not fail the test. SIGKILL means any other code.
 const watchdog = `
 const { workerData: progress } = require('node:worker_threads')
 const spent = () => process.cpuUsage().user / 1e6

@@ -1,21 +1,28 @@
-// Virtual time, as a discrete-event simulation. Importing this file replaces the global timers, Date and Math.random, so
-// import it before kafkajs. An event belongs to a simulated `Process`, or to none (network, brokers, scenario).
-// Fake-timer libraries cannot freeze or kill the timers of one process, or order simultaneous events by a seed.
+// Virtual time, as a discrete-event simulation: the clock jumps from one scheduled callback (an event) to the next.
+// Importing this file replaces the global timers, Date and Math.random, so import it before kafkajs.
+// Each event belongs either to a simulated `Process` that runs a consumer, or to no process (network, brokers, scenario steps).
+// A fake-timer library would not do: it cannot freeze or kill the timers of one process, or order simultaneous events by a seed.
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { pop, push } from './heap.mjs'
 import { mix, rng } from './random.mjs'
 
 const real = { setImmediate, Date }
 const epoch = 1_800_000_000_000
-/** Read by the watchdog in runner/worker.mjs: [the number of events so far, 1 while a stock kafkajs member is executing]. */
+/**
+ * Memory shared with the watchdog thread of runner/worker.mjs, which detects endless loops. Element 0 counts the events that have
+ * run. Element 1 is 1 while the current event belongs to a consumer that runs stock kafkajs, and otherwise 0.
+ */
 export const progress = new Int32Array(new SharedArrayBuffer(8))
 
-/** Runs all promises and ticks that are due, as Node does between two callbacks. */
+/** Runs all pending promise callbacks and `process.nextTick` callbacks, as Node does after each timer or I/O callback. */
 const drainMicrotasks = process._tickCallback.bind(process)
 
 let clock = null
 
-/** Every AsyncLocalStorage in use. An enabled storage slows all promises down, so each new Clock disables the old ones. */
+/**
+ * Every AsyncLocalStorage that the current simulation run has used. An enabled storage slows down all promises of the process, so
+ * the next run's `Clock` constructor disables these storages.
+ */
 const storages = new Set()
 const { run: runInStorage } = AsyncLocalStorage.prototype
 AsyncLocalStorage.prototype.run = function (...args) {
@@ -32,14 +39,18 @@ export class Clock {
   hash = 0
   constructor(seed) {
     this.seed = seed
-    this.random = rng(mix(seed, 1)) // what the processes get from Math.random
-    this.randomCost = rng(mix(seed, 2)) // how long an event keeps a process busy
+    this.random = rng(mix(seed, 1)) // the global Math.random() returns these numbers
+    this.randomCost = rng(mix(seed, 2)) // draws the simulated CPU time of events: see `Process.cost`
     clock = this
     for (const storage of storages) storage.disable()
     storages.clear()
   }
 
-  /** Schedules `run`. Simultaneous events with the same `stream` number keep their order; the seed orders the others. */
+  /**
+   * Schedules the callback `run` for the virtual `time` (ms), as an event of the simulated `process` (null for brokers and
+   * network). `stream` is an arbitrary number for the source of the event, such as one socket. Events that are due at the same
+   * time run in the order of scheduling if they have the same `stream`, and otherwise in an order that depends on the seed.
+   */
   at(time, process, stream, run) {
     const event = { time: Math.max(time, this.now), tie: 0, seq: this.seq++, process, run, cancelled: false }
     event.tie = mix(mix(this.seed, stream), event.time * 1000)
@@ -47,11 +58,11 @@ export class Clock {
     return event
   }
 
-  /** Runs events up to the time `until`, or until `done()` is true. Rejects on a livelock. */
+  /** Runs events until the virtual time `until` (ms), or until `done()` is true. Rejects if endless events stop the clock. */
   runUntil(until, done = () => false) {
     this.eventsAtThisTime = 0
     return new Promise((resolve, reject) => {
-      // Yield to the real event loop between slices, so that signals and IPC messages arrive.
+      // After every 2000 events, yield to Node's real event loop, so that this process still receives signals and IPC messages.
       const runSlice = () => {
         try {
           for (let i = 0; i < 2000; i++) if (done() || !this.next(until)) return resolve()
@@ -64,7 +75,7 @@ export class Clock {
     })
   }
 
-  /** Takes the next event from the queue. Returns false if there is none up to the time `until`. */
+  /** Removes the earliest event from the queue and processes it. Returns false if no event is due by the time `until`. */
   next(until) {
     const event = pop(this.heap)
     if (!event || event.time > until) {
@@ -75,7 +86,8 @@ export class Clock {
     if (event.cancelled) return true
     if (event.time > this.now) this.eventsAtThisTime = 0
     else if (++this.eventsAtThisTime > 200_000) throw new Error('livelock: endless events without time advancing')
-    // The event can be overdue, because a message handler simulates CPU work by moving the clock forward.
+    // `now` can already be past the event's time, because some tests simulate a CPU-bound handler by adding to `clock.now`. The
+    // clock must not go back then.
     this.now = Math.max(this.now, event.time)
     const { process } = event
     if (process && !process.admits(event)) return true
@@ -95,22 +107,25 @@ export class Clock {
 }
 
 /**
- * A simulated OS process, which can be frozen, slow or killed. Its promises continue only when one of its events runs,
- * so holding back its events stops all of its code.
+ * A simulated OS process, which can be frozen, slowed down or killed. All code of the process, including its promise callbacks,
+ * is triggered by clock events (timers and socket data). So delaying or dropping these events is enough to stop the process.
  */
 export class Process {
   dead = false
   freeAt = 0
   backlog = []
   waking = false
-  /** The maximum CPU time of an event in ms, as `[usual, rare]`. One event in 200 is rare, like a GC pause. */
+  /**
+   * Simulates a slow process: `[usual, rare]` in ms, or null if computing takes no time. After each event the process is busy for
+   * a random time of up to `usual`. After one event in 200 it is busy for up to `rare`, as in a garbage collection pause.
+   */
   cost = null
   constructor(id, name) {
     this.id = id
     this.name = name
   }
 
-  /** Whether the event can run now. While the process is frozen or busy, the event waits in its backlog. */
+  /** Whether this process can run the event now. If the process is frozen or busy, the event is queued in `backlog` for later. */
   admits(event) {
     if (this.dead) return false
     if (clock.now < this.freeAt || this.backlog.length > 0) {
@@ -154,13 +169,13 @@ export class Process {
     this.backlog = []
   }
 
-  /** Runs code as this process. */
+  /** Schedules the function `code` as an event of this process, so that the timers it sets freeze and die with the process. */
   run(code) {
     clock.at(clock.now, this, this.id, code)
   }
 }
 
-/** Node calls a timer in the async context in which it was set. */
+/** Binds a timer callback to the current async context, so that it sees the same AsyncLocalStorage values as with real timers. */
 function inContext(run, args) {
   const context = new AsyncResource('Timer')
   return () => context.runInAsyncScope(run, null, ...args)
@@ -169,9 +184,9 @@ function inContext(run, args) {
 class Timer {
   constructor(run, ms, repeat) {
     this.run = run
-    // Two polling timers of kafkajs would be 99% of all events, so they fire once a second here: the check for throttled
-    // requests (its delay is hugely negative, and these brokers never throttle) and the 100 ms check for request
-    // timeouts.
+    // Two polling timers of kafkajs would make up 99% of all events, so their delay is raised to 1000 ms to speed the simulation up.
+    // One checks for throttled requests, and is recognised by its hugely negative delay (`throttledUntil - Date.now()`). The other
+    // checks for request timeouts, and is recognised as an interval of 100 ms. Any other invalid delay becomes 1 ms, as in Node.
     this.ms = ms < -1e12 || (repeat && ms === 100) ? 1000 : ms >= 1 && ms <= 2 ** 31 - 1 ? Math.trunc(ms) : 1
     this.repeat = repeat
     this.process = clock.running
@@ -181,7 +196,8 @@ class Timer {
   }
   start() {
     const { process } = this
-    // Node fires timers of one duration in their order, at a whole millisecond or up to one later.
+    // As in Node, a timer fires on a whole millisecond, and timers of equal duration fire in the order in which they were set.
+    // For that order, all timers of one process and duration pass the same `stream` number (the third argument) to `clock.at`.
     const due = Math.ceil(clock.now + this.ms)
     this.event = clock.at(due, process, (process?.id ?? 0) * 1009 + this.ms, () => {
       if (!this.repeat) this.process?.timers.delete(this)
@@ -207,13 +223,13 @@ const timer =
   (run, ms, ...args) =>
     new Timer(inContext(run, args), ms, repeat)
 
-/** The replaced globals work only after a Clock has been created. */
+// The rest of this file replaces Node's timers, clocks and Math.random. The replacements throw until a `Clock` has been created.
 globalThis.setTimeout = timer(false)
 globalThis.setInterval = timer(true)
 globalThis.clearTimeout = globalThis.clearInterval = stop
 globalThis.setImmediate = (run, ...args) => {
   const process = clock.running
-  // An immediate takes a little time, so that a loop over setImmediate does not stop the clock.
+  // The callback is due 0.01 ms later. With no delay, code that loops over setImmediate would keep virtual time from advancing.
   clock.at(clock.now + 0.01, process, (process?.id ?? 0) * 1009 + 7, inContext(run, args))
 }
 const date = () => Math.floor(epoch + clock.now + (clock.running?.clockOffsetMs ?? 0))

@@ -1,4 +1,4 @@
-// Sockets in memory: bytes travel as events, in order, with the latency of their link.
+// A simulated TCP network in memory. Each write is delivered by a clock event, after a random latency and in the order of writing.
 import { AsyncResource } from 'node:async_hooks'
 import { EventEmitter } from 'node:events'
 
@@ -8,18 +8,18 @@ export class Network {
   servers = new Map()
   links = new Set()
   /**
-   * Network partitions: the time until which packets are held back. The key `m0` cuts process m0 off from all brokers;
-   * the key `m0-b1` cuts it off from broker 1 only.
+   * Simulated network outages. Each value is the virtual time until which packets are delayed. The key is a process name such as
+   * `m0` to cut that process off from all brokers, or `m0-b1` to cut it off from broker 1 only.
    */
   cuts = new Map()
-  /** The share of packets that take much longer. */
+  /** The probability that a packet has a latency spike, and takes 20 times as long as usual. */
   spikeProbability = 0.01
   constructor(clock, random, latency) {
     Object.assign(this, { clock, random, latency })
     ids = 1_000_000
   }
 
-  /** kafkajs' `socketFactory` for a process. */
+  /** Returns the `socketFactory` option for `new Kafka()`, with which the simulated `process` connects to the simulated brokers. */
   factory(process) {
     return ({ host, port, onConnect }) => {
       const server = this.servers.get(`${host}:${port}`)
@@ -30,19 +30,22 @@ export class Network {
   delay(link) {
     const { clock, random } = this
     const [low, high] = this.latency
-    // Latency spikes stay below kafkajs' connection timeout.
+    // The latency is capped at 400 ms each way, so that a spike alone does not exceed kafkajs' connection timeout of 1000 ms.
     const travel = Math.min(400, random.logUniform(low, high) * (random.chance(this.spikeProbability) ? 20 : 1))
     const { name } = link.process
     const cut = Math.max(this.cuts.get(name) ?? 0, this.cuts.get(`${name}-b${link.server?.id}`) ?? 0)
     return Math.max(clock.now, cut) + travel
   }
 
-  /** The kernel closes the sockets of a process that died. */
+  /** Closes all connections of a killed process towards the brokers, as the kernel of its host would. */
   processDied(process) {
     for (const link of this.links) if (link.process === process) link.toServer(() => link.peer?.finish())
   }
 
-  /** Closes the connections of a broker that has died. If its host is down too, clients get no FIN or RST. */
+  /**
+   * Closes the connections of a broker that has died. If the broker `isSilent` (its host is down, or it is frozen), no FIN or RST
+   * is sent, so the clients' sockets stay open and get no more data.
+   */
   brokerDied(server) {
     for (const link of this.links) {
       if (link.server !== server) continue
@@ -50,18 +53,18 @@ export class Network {
       else if (link.peer) link.peer.closed = true
     }
   }
-  /** A host that comes back resets the connections from before its failure. */
+  /** Called when an unreachable broker is back. Resets the connections that clients still have from before its failure. */
   hostReturned(server) {
     for (const link of this.links) if (link.server === server && link.peer?.closed !== false) link.reset(true)
   }
 }
 
-/** One connection: the client's socket, and the peer at the broker once it is accepted. */
+/** One TCP connection. `socket` is the client's end. `peer` is the broker's end, and is null until the broker has accepted it. */
 class Link {
   id = ids++
   lastArrival = [0, 0]
   peer = null
-  /** A firewall silently drops the packets of this connection. */
+  /** If true, all packets of this connection are dropped in both directions without an error, as by a firewall. */
   isBlackholed = false
   context = new AsyncResource('Socket')
   constructor(network, process, server, onConnect) {
@@ -70,7 +73,8 @@ class Link {
     network.links.add(this)
     if (onConnect) this.socket.once('connect', onConnect)
     this.toServer(() => {
-      // The kernel still accepts connections for a frozen broker.
+      // A broker whose host is down never completes the TCP handshake. For a frozen broker the kernel still completes it, so the
+      // client connects, but gets no responses.
       if (server?.isSilent) return server.isFrozen ? this.toClient(() => this.socket.connected()) : undefined
       if (!server?.up) return this.toClient(() => this.socket.fail('ECONNREFUSED'))
       this.peer = server.accept(this)
@@ -91,7 +95,7 @@ class Link {
     this.send(1, this.process, () => this.context.runInAsyncScope(run))
   }
 
-  /** Sends a response to the client, sometimes split into two packets. */
+  /** Sends a response to the client. One response in 20 is split into two packets, to test that the client reassembles it. */
   respond(bytes) {
     const { random } = this.network
     const cut = bytes.length > 8 && random.chance(0.05) ? random.int(1, bytes.length - 1) : 0

@@ -1,10 +1,14 @@
-// Brokers that are not Apache Kafka, that freeze, or that cannot store the group.
+// Tests with unusual brokers: ones that respond differently from Apache Kafka, that freeze, or that fail to store the group.
 import { errors } from '../../kafka/protocol.mjs'
 import { below, longestWait, quick, range, sleep } from '../helpers.mjs'
 
 const invalidRequest = 42
 
-/** Members join and leave, one of them stock. `unknownJoin` is the broker's reaction to a JoinGroup with unknown ids. */
+/**
+ * Builds a test of the package's protocol probe, a JoinGroup with unknown ids (src/group/protocol-probe.ts). `unknownJoin` sets how
+ * the broker reacts to the probe; undefined means as Apache Kafka does. Two members start, a stock member joins, and the first
+ * member leaves. No record may be lost or repeated, and with an unusual broker the first member must warn `not-cooperative` once.
+ */
 const treatsProbe = unknownJoin => ({
   cluster: { partitions: 6 },
   row: 'rebalance',
@@ -32,16 +36,21 @@ const treatsProbe = unknownJoin => ({
   expect: { missing: 0, duplicates: 0, crashes: 0, members: 2, warnings: unknownJoin ? 1 : 0 },
 })
 
-/** Freezes a broker, and measures how long records wait after the failover. Broker 1 is the coordinator. */
+/**
+ * Builds a test that freezes the broker with the id `broker`; broker 1 is also the group coordinator. Other brokers take over
+ * after 9 s, and records that are produced from then on must be handled within 3 s.
+ */
 const freezes = broker => ({
   cluster: { brokers: 3, partitions: 36 },
   row: 'broker failures',
   async run(sim) {
-    // Which brokers a member asks for metadata depends on timing, so each member gets a different maxWaitTimeInMs.
+    // Whether a member sends its Metadata request to the frozen broker depends on timing. The twelve members get different values
+    // of maxWaitTimeInMs, so that one run covers many timings.
     await Promise.all(range(12).map(i => sim.start({}, { heartbeatInterval: 1000, maxWaitTimeInMs: 500 + 130 * i })))
     await sleep(10_000)
     sim.cluster.stop(broker, { frozen: true, failOverMs: 9000 })
-    // Unanswered commits make the members look up the coordinator while they also refresh the metadata.
+    // Produce records during the freeze, so that the members commit. If the coordinator is frozen, these commits get no response,
+    // and the members have to look up the new coordinator at the same time as the new partition leaders.
     const end = sim.stream(20)
     await sleep(9000)
     const endsAtFailover = sim.cluster.partitions.map(partition => partition.end)
@@ -58,16 +67,18 @@ const freezes = broker => ({
 export default {
   'with Apache Kafka a member is cooperative': treatsProbe(undefined),
   'a member is safe with a broker that checks ids before protocols': treatsProbe(errors.unknownMemberId),
-  'a member is safe with a broker that blames the protocol for unknown ids': treatsProbe(errors.inconsistentProtocol),
-  'a member is safe with a broker that calls unknown ids invalid': treatsProbe(invalidRequest),
+  'a member is safe with a broker that responds to unknown ids with INCONSISTENT_GROUP_PROTOCOL': treatsProbe(
+    errors.inconsistentProtocol,
+  ),
+  'a member is safe with a broker that responds to unknown ids with INVALID_REQUEST': treatsProbe(invalidRequest),
   'a member is safe with a broker that closes the connection at unknown ids': treatsProbe('closes'),
   'a member is safe with a broker that ignores unknown ids': treatsProbe('ignores'),
   'a member is safe with a broker that accepts unknown ids': treatsProbe('accepts'),
 
-  'records of a new leader do not wait for the frozen one': freezes(2),
-  'records of a new leader do not wait for a frozen coordinator': freezes(1),
+  'a partition is read from its new leader soon after the old leader has frozen': freezes(2),
+  'a partition is read from its new leader soon after the broker of the coordinator has frozen': freezes(1),
 
-  'a group that is too large to be stored gets a log line with the setting': {
+  'if the coordinator cannot store the group, a log line names max.message.bytes': {
     row: 'broker failures',
     async run(sim) {
       sim.group.sync = (_, reply) => reply({ error: -1, assignment: Buffer.alloc(0) })

@@ -1,4 +1,4 @@
-// Automatic, manual and transactional commits.
+// Tests of offset commits: automatic ones, manual ones, and those in a producer's transaction.
 import { errors } from '../../kafka/protocol.mjs'
 import { at, atLeast, below, forever, outcome, quick, sleep } from '../helpers.mjs'
 
@@ -17,8 +17,9 @@ const commitsWith = argument => ({
 })
 
 /**
- * A commit waits at the broker behind a slow heartbeat.
- * If the member replaced that connection, the next commit would overtake the waiting commit.
+ * Builds a test that commits reach the coordinator in order. The broker delays a Heartbeat response for 5 s, so a commit on the
+ * same connection waits behind it. If the member sent its next commit on a new connection, the older commit would be applied last
+ * and lower the offset. The optional `meanwhile(sim, service)` adds a further disturbance before the delay.
  */
 const commitsInOrder = meanwhile => ({
   async run(sim) {
@@ -37,7 +38,11 @@ const commitsInOrder = meanwhile => ({
   expect: { committed: [2] },
 })
 
-/** A member is evicted and regains its partition while a handler works on it. Then that handler commits. */
+/**
+ * Builds a test in which a handler runs for 20 s. During that time its member is evicted, offset 8 is committed, and the member
+ * gets the partition back. The handler then commits offset 1, which must not overwrite the 8. The optional `meanwhile(sim)` runs
+ * shortly before that late commit.
+ */
 const commitsLate = meanwhile => ({
   cluster: { partitions: 2 },
   async run(sim) {
@@ -46,7 +51,7 @@ const commitsLate = meanwhile => ({
     const { consumer, name } = await sim.start({ eachMessage, autoCommit: false }, quick)
     await sleep(1000)
     sim.network.cuts.set(name, 10_000)
-    // As if another member had consumed the partition during the eviction.
+    // Commit offset 8 of partition 1, as if another member had consumed the partition while this one was evicted.
     sim.commit(1, 8)
     await sleep(15_000)
     meanwhile?.(sim)
@@ -56,7 +61,10 @@ const commitsLate = meanwhile => ({
   expect: { committed: 8 },
 })
 
-/** An eachBatch resolves its records, then writes them. `disturb` runs during the write; then the process is killed. */
+/**
+ * Builds a test in which eachBatch resolves its offsets first, and then hangs as if in a database write. `disturb(service, sim)`
+ * runs during that write, and then the process is killed. Nothing may have been committed, because the write never finished.
+ */
 const isKilledInWrite = disturb => ({
   cluster: { partitions: 2 },
   async run(sim) {
@@ -83,7 +91,8 @@ export default {
 
   'a commit does not go back when the coordinator is slow': commitsInOrder(),
   'a commit does not go back when the connection of a JoinGroup breaks': commitsInOrder(async (sim, service) => {
-    // The second member is cut off during the next rebalance, so the first one's JoinGroup has to wait.
+    // Start a second member and cut it off from the network. When a third member then joins, the coordinator waits for the
+    // second, so the first member's JoinGroup is still pending when the timer below resets its connection.
     const second = await sim.start()
     await sleep(3000)
     sim.network.cuts.set(second.name, sim.now + 10_000)
@@ -92,7 +101,7 @@ export default {
     setTimeout(() => service.sent('JoinGroup').at(-1).link.reset(true), 2500)
   }),
 
-  'a service that may discard its buffer at GROUP_JOIN is warned': {
+  'a service that keeps uncommitted records through a rebalance is warned not to discard them': {
     row: 'rebalance',
     cluster: { partitions: 4 },
     async run(sim) {
@@ -150,7 +159,7 @@ export default {
     expect: { events: 0, isSilentlyLost: false },
   },
 
-  'a stop keeps a higher manual commit': {
+  'disconnect() does not overwrite a manual commit that is ahead of the handled records': {
     async run(sim) {
       sim.fill(9)
       const { consumer } = await sim.start({ eachMessage: ({ pause }) => pause() })
@@ -206,7 +215,7 @@ export default {
     expect: { committed: [2] },
   },
 
-  'a batch that is left at a stop is committed only as far as it was resolved': {
+  'a batch that the handler leaves early during a stop is committed only as far as it was resolved': {
     row: 'early return',
     async run(sim) {
       sim.fill(10)
@@ -238,7 +247,7 @@ export default {
     expect: { uncommitted: below(1) },
   },
 
-  'the progress of a long eachBatch is committed beside a busy partition': {
+  'the progress of a long eachBatch is committed while another partition keeps getting records': {
     cluster: { partitions: 2 },
     async run(sim) {
       sim.send(0, 600)

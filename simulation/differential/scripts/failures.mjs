@@ -1,4 +1,4 @@
-// Connections that break or time out, and authentication and authorization errors.
+// Tests of connections that break or time out, and of authentication and authorization errors.
 import { errors } from '../../kafka/protocol.mjs'
 import { atLeast, below, outcome, quick, range, sleep } from '../helpers.mjs'
 
@@ -13,7 +13,7 @@ function resetConnections({ network }) {
   for (const link of [...network.links]) link.reset(true)
 }
 
-/** The ms until a new record is handled and committed. */
+/** Produces one record, and resolves to the ms until the consumer has committed it (Infinity if it does not within a minute). */
 function timeToCommit(sim) {
   sim.send()
   return sim.until(() => sim.committed[0] === sim.sent)
@@ -42,7 +42,11 @@ async function startAndRefuse(sim, what, error) {
   sim.send()
 }
 
-/** Two scripts for an error: one in which it is permanent, one in which it is temporary. */
+/**
+ * Builds two tests in which the brokers reject one kind of request (`what`, a key of `cluster.refusals`) with the code `error`.
+ * If that is permanent, the consumer must emit CRASH with a message that matches `reason`. If it lasts 3 s, the consumer must
+ * recover. `subject` is the start of both test names.
+ */
 const refuses = (subject, what, error, reason) => ({
   [`${subject} that stays refused ends in a CRASH with the reason`]: {
     async run(sim) {
@@ -53,7 +57,7 @@ const refuses = (subject, what, error, reason) => ({
     },
     expect: { ms: below(30_000), hasReason: true },
   },
-  [`${subject} that is refused for a moment does no harm`]: {
+  [`${subject} that is refused for 3 s causes no CRASH and no lost record`]: {
     row: 'broker failures',
     async run(sim) {
       await startAndRefuse(sim, what, error)
@@ -65,7 +69,10 @@ const refuses = (subject, what, error, reason) => ({
   },
 })
 
-/** For five minutes under traffic, the broker delays each response by `delayOf()` ms. */
+/**
+ * Builds a test in which the broker delays each response by `delayOf()` ms for five minutes, while records keep arriving. The
+ * consumer must handle nearly as many records as stock kafkajs, without duplicates and without rejoining.
+ */
 const respondsLate = delayOf => ({
   cluster: { partitions: 4 },
   async run(sim) {
@@ -114,14 +121,15 @@ export default {
     expect: { ms: below(8000) },
   },
 
-  'a member whose JoinGroup response is lost is back after a session': {
+  'a member whose JoinGroup response is lost is back within one session timeout': {
     row: 'broker failures',
     cluster: { partitions: 2 },
     async run(sim) {
       const first = await sim.start({}, quick)
       await sleep(5000)
       const { generation } = sim.group
-      // The connection dies just when the coordinator completes the round.
+      // Drop the packets of the JoinGroup's connection from the moment the generation advances. So the coordinator receives the
+      // request and completes the join, but its response never reaches the member.
       const isComplete = () => sim.group.generation > generation
       first.onRequest = (api, link) => {
         if (api === 'JoinGroup' && !isComplete()) Object.defineProperty(link, 'isBlackholed', { get: isComplete })
@@ -159,7 +167,8 @@ export default {
         if (sim.now > 5000 && sim.now < 8000) throw new TypeError('fetch failed')
         return { value: 'token' }
       }
-      // kafkajs authenticates again 10 s before the lifetime ends, so every second.
+      // kafkajs authenticates again 10 s before the SASL session's lifetime ends. With a lifetime of 11 s it calls the token
+      // provider about every second, and so also during the 3 s in which the provider fails.
       sim.cluster.saslLifetime = 11_000
       await sim.start({}, { ...quick, client: { sasl: { mechanism: 'oauthbearer', oauthBearerProvider } } })
       await sleep(8000)
@@ -207,9 +216,10 @@ export default {
     cluster: { brokers: 3 },
     async run(sim) {
       const service = await sim.start({}, quick)
-      // Each describeGroup() call asks a random broker, so 20 calls open connections to all brokers.
+      // Each describeGroup() call sends a request to a random broker, so after 20 calls there are connections to all three brokers.
       for (const _ of range(20)) await service.consumer.describeGroup()
-      // STOP is emitted just before the connections are closed.
+      // kafkajs emits STOP just before it closes its connections, so a describeGroup() from this listener is
+      // pending when they close.
       service.on('STOP', () => outcome(service.consumer.describeGroup()))
       await service.consumer.disconnect()
       await sleep(10_000)
@@ -218,7 +228,8 @@ export default {
     expect: { open: 0 },
   },
 
-  // Before run(), describeGroup() uses kafkajs' own connections. Unlike those of the package, they reconnect.
+  // The next three tests never call run(), so that describeGroup() uses kafkajs' own connections instead of the package's. Only
+  // kafkajs' connections reopen their socket after a failure, and that reconnect is what these tests exercise.
   'describeGroup() works again after a response was cut off': {
     stockFails: true,
     async run(sim) {
@@ -248,7 +259,8 @@ export default {
       await sleep(1000)
       sim.network.cuts.set('m0', sim.now + 2000)
       outcome(service.consumer.describeGroup())
-      // The late socket opens one round trip after the network is back, and the broker closes it after another.
+      // The connection attempt times out during the 2 s outage, but its socket still opens one round trip (200 ms) after the
+      // outage, and is closed one round trip later. Waiting 2300 ms puts the next call between those two moments.
       await sleep(2300)
       return { next: await outcome(service.consumer.describeGroup()) }
     },

@@ -1,7 +1,11 @@
-// Members that join, leave and fail while handlers work.
+// Tests in which members join, leave or fail while handlers are running.
 import { atMost, below, longestWait, quick, range, sleep, topic } from '../helpers.mjs'
 
-/** Two partitions with one batch of 20 s each; a second member joins. `handler(work)` gives the options of `run()`. */
+/**
+ * Builds a test of a hand-over under load. One member works on two partitions, each with a batch that takes 20 s, when a second
+ * member joins. The measurement `ms` is the time until the second member has its partition. `handler(work)` returns the handler
+ * options for `consumer.run()`, where `work(batch, message)` processes one record in 200 ms.
+ */
 const handsOver = (handler, expect) => ({
   cluster: { partitions: 2 },
   async run(sim) {
@@ -20,7 +24,7 @@ const handsOver = (handler, expect) => ({
   expect: { handled: 200, duplicates: 0, committed: [100, 100], ...expect },
 })
 
-/** How often a partition has gone to another service since `since`. */
+/** Counts how often any partition has changed its owner since the virtual time `since`, according to the GROUP_JOIN events. */
 function moves({ services }, since) {
   const joins = services.flatMap(({ name, events }) =>
     events.filter(e => e.type === 'GROUP_JOIN').map(e => ({ ...e, name })),
@@ -66,7 +70,7 @@ export default {
   'a hand-over that waits for a batch blocks no other partition': {
     cluster: { partitions: 2 },
     async run(sim) {
-      // The highest partition is the one that moves.
+      // When the second member joins, the planner moves the highest partition, 1. So that partition gets the batch that takes 15 s.
       const eachBatch = async ({ batch: { partition, messages } }) => {
         sim.handled.push({ partition, waitMs: Date.now() - messages[0].timestamp })
         if (partition === 1) await sleep(15_000)
@@ -187,8 +191,8 @@ export default {
     cluster: { partitions: 4, brokers: 2 },
     async run(sim) {
       let [ms, stillActive] = [0, 0]
-      // Each attempt disconnects a millisecond later, so that one disconnect() comes while a Fetch is connecting.
-      // In the last 20 attempts, the group already has another member.
+      // Each attempt calls disconnect() one ms later after run() than the previous one (0 to 39 ms), to hit every stage of the
+      // start, such as the opening of the Fetch connection. The last 20 attempts repeat 0 to 19 ms with another member in the group.
       for (const i of range(60)) {
         if (i === 40) await sim.start({}, quick)
         const service = sim.service()
@@ -207,7 +211,7 @@ export default {
     expect: { ms: below(1000), stillActive: 0, crashes: 0 },
   },
 
-  'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY is rolled over a running group and back': {
+  'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY can be set and removed again in rolling deploys': {
     cluster: { partitions: 6 },
     async run(sim) {
       const start = plansOnly => sim.start({ eachMessage: () => sleep(5) }, { ...quick, plansOnly })
@@ -234,7 +238,7 @@ export default {
     expect: { shares: [2], duplicates: 0, unhandled: 0, crashes: 0 },
   },
 
-  'with KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY kafkajs runs by itself': {
+  'with KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY records and events are exactly those of stock kafkajs': {
     cluster: { partitions: 2 },
     async run(sim) {
       sim.fill(5)

@@ -1,8 +1,12 @@
-// What handlers and event listeners may do, and what they see.
+// Tests of what handlers and event listeners rely on: retries and crashes, long jobs, the async context, and
+// events for liveness probes.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { at, below, forever, longestWait, quick, range, sleep, topic } from '../helpers.mjs'
 
-/** A common way to read a topic to its end: stop at the second FETCH_START without a batch in between. */
+/**
+ * Builds a test of a common way to read a topic to its end: the service disconnects after two FETCH_START events without a batch
+ * between them. `prepare(sim)` produces the records, and `handled` is how many the service must have handled by then.
+ */
 const readsToEnd = (handled, prepare) => ({
   cluster: { partitions: 2 },
   async run(sim) {
@@ -18,7 +22,10 @@ const readsToEnd = (handled, prepare) => ({
   expect: { handled },
 })
 
-/** The second of three records fails `times` times. */
+/**
+ * Builds a test in which the handler rejects with `error()` the first `times` times that it gets the second of three records.
+ * `retry` adds to the consumer's retry options. Retries, CRASH events and error logs must be the same as with stock kafkajs.
+ */
 const crashes = (error, times, retry) => ({
   async run(sim) {
     sim.fill(3)
@@ -39,7 +46,11 @@ const crashes = (error, times, retry) => ({
   },
 })
 
-/** On three brokers, each partition gets a record every four seconds. The first partition's handler fails for 18 s. */
+/**
+ * Builds a test in which the handler of partition 0 fails for 18 s. The default retries must last that long
+ * without a CRASH, as they do in stock kafkajs, where each retry also waits for the long polls of the other two
+ * brokers. Each partition gets a record every 4 s.
+ */
 const outlastsOutage = partitions => ({
   cluster: { brokers: 3, partitions },
   async run(sim) {
@@ -56,7 +67,7 @@ const outlastsOutage = partitions => ({
 export default {
   'a nightly job reads one record to the end': readsToEnd(1, sim => sim.send()),
   'a nightly job reads a backlog to the end': readsToEnd(100, sim => sim.fill(10, { batches: 5 })),
-  'a nightly job reads to the end beside a committed partition': readsToEnd(1, sim => {
+  'a nightly job reads to the end when another partition has nothing left to read': readsToEnd(1, sim => {
     sim.fill(1)
     sim.commit(0, 1)
   }),
@@ -176,7 +187,7 @@ export default {
     expect: { contexts: ['run'] },
   },
 
-  'a liveness probe sees fetches and heartbeats without partitions and with all paused': {
+  'a liveness probe sees fetch and heartbeat events from members that have no partition or only paused ones': {
     async run(sim) {
       for (const _ of range(2)) (await sim.start({}, quick)).consumer.pause([{ topic }])
       await sleep(10_000)
@@ -200,7 +211,8 @@ export default {
   'the options of a service are not mutated': {
     async run(sim) {
       const written = new Set()
-      // kafkajs itself adds an authenticationProvider.
+      // Note each property that is written to an options object, except `authenticationProvider`, which kafkajs
+      // itself adds to `sasl`.
       const defineProperty = (target, key, value) => {
         if (key !== 'authenticationProvider') written.add(key)
         return Reflect.defineProperty(target, key, value)

@@ -1,7 +1,10 @@
-// Listeners of REBALANCING and GROUP_JOIN that rely on when stock kafkajs emits these events.
+// Tests of services whose REBALANCING and GROUP_JOIN listeners rely on the moments at which stock kafkajs emits these events.
 import { at, atMost, range, sleep, topic } from '../helpers.mjs'
 
-/** Under traffic, three members join one after another. `setUp(service)` adds listeners and returns the options of `run()`. */
+/**
+ * Builds a test in which three members join one after another while records arrive. No record may be lost or repeated.
+ * `setUp(service)` adds a member's listeners and returns its options for `consumer.run()`. `assignor` holds the assignor's options.
+ */
 const rebalances = (setUp, assignor) => ({
   cluster: { partitions: 6 },
   async run(sim) {
@@ -19,7 +22,7 @@ const rebalances = (setUp, assignor) => ({
   expect: { duplicates: 0, lost: 0, crashes: 0 },
 })
 
-/** Commits every five seconds, and at REBALANCING. */
+/** Sets up a service without autoCommit that commits its handled offsets every five seconds, and also at each REBALANCING event. */
 function commitsAtRebalancing(service) {
   const done = new Map()
   const commit = () => {
@@ -35,7 +38,10 @@ function commitsAtRebalancing(service) {
   return { eachMessage, autoCommit: false, partitionsConsumedConcurrently: 6 }
 }
 
-/** A sink that writes and commits its buffer every second. It discards the buffer at `event`, as stock kafkajs allows. */
+/**
+ * Sets up a service that buffers records, and writes and commits the buffer every second. Its listener for `event` discards the
+ * buffer. That is safe with stock kafkajs, which delivers uncommitted records again after a rebalance.
+ */
 const discardsBufferAt = event => service => {
   let buffer = []
   setInterval(() => {
@@ -51,8 +57,9 @@ const discardsBufferAt = event => service => {
 }
 
 /**
- * A service buffers records of partitions that have committed offsets, and has not written its buffer yet.
- * `disturb(sim, start)` adds records and members.
+ * Builds a test of a service that buffers records and discards the buffer at REBALANCING, before it has ever committed. Every
+ * record must still end up in a buffer, so discarded records must be delivered again. `disturb(sim, start)` produces the records
+ * and calls `start()` for each member.
  */
 const discardsEarly = disturb => ({
   cluster: { partitions: 4 },
@@ -140,7 +147,8 @@ export default {
           await sleep(400)
           for (const id of memberAssignment[topic] ?? []) service.consumer.seek(at(stored[id], id))
         })
-        // Of the two partitions that move, one is idle and one is busy.
+        // Partitions 2 and 3 will move to the second member. Only partition 3 gets a slow handler, so that one of the two is
+        // still being handled when it is revoked, while the other is idle.
         const eachMessage = ({ partition, message }) =>
           sleep(partition === 3 && sim.now < 15_000 ? 399 : 0).then(
             () => (stored[partition] = Number(message.offset) + 1),

@@ -1,9 +1,12 @@
-// Where a partition begins and goes on: retention, compaction, new partitions, seeks.
+// Tests of the offset at which a consumer starts or continues a partition: after retention, compaction, added partitions and seeks.
 import { at, quick, range, sleep, topic } from '../helpers.mjs'
 
 const latest = { ...quick, fromBeginning: false }
 
-/** The partition has three records, and the first is committed. A fourth record arrives after the seek. */
+/**
+ * Builds a test of `seek()` to `offset` in a partition with three records, of which the first is committed. A fourth record
+ * arrives after the seek. The handled records and the committed offset must be the same as with stock kafkajs.
+ */
 const seeksTo = (offset, fromBeginning, autoCommit) => ({
   async run(sim) {
     sim.fill(3)
@@ -15,7 +18,8 @@ const seeksTo = (offset, fromBeginning, autoCommit) => ({
     await sleep(1000)
     return { offsets: sim.offsets, committed: sim.committed }
   },
-  // At an offset out of range stock commits -1 or -2, even without autoCommit.
+  // After a seek beyond the log's end, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The package
+  // must leave the committed offset at 1 instead, which the row 'seek' of docs/differences.md allows.
   ...(offset > 0 && !autoCommit && { row: 'seek', expect: { committed: [1] } }),
 })
 
@@ -28,7 +32,10 @@ const specialSeeks = [-1, -2, 99].flatMap(offset =>
   ),
 )
 
-/** A service with its offsets in a database, which it reads in `queryMs`. A second member joins while records are handled. */
+/**
+ * Builds a test of a service that stores its offsets in a database. Its GROUP_JOIN listener reads them, which takes `queryMs`,
+ * and seeks to them. A second member joins while the first is handling records, and no record may be handled twice.
+ */
 const seeksAtJoin = ({ queryMs, handlerMs, records }) => ({
   cluster: { partitions: 4 },
   async run(sim) {
@@ -52,8 +59,9 @@ const seeksAtJoin = ({ queryMs, handlerMs, records }) => ({
 })
 
 /**
- * The topic grows from 2 to 6 partitions, and each partition gets two records before any member notices the growth.
- * Records from before the members started must not be read.
+ * Builds a test with `fromBeginning: false` in which the topic grows from 2 to 6 partitions. Each partition gets two records
+ * before any member notices the growth. All 12 must be handled, but none of the older records from before the members started.
+ * The optional `afterwards(start, sim)` changes the group just after the growth.
  */
 const grows = afterwards => ({
   row: 'no skipped records',
@@ -74,7 +82,7 @@ const grows = afterwards => ({
 })
 
 export default {
-  'a consumer that retention has overtaken continues at the oldest record and logs it': {
+  'a consumer whose committed offset retention has deleted continues at the oldest record and logs it': {
     row: 'no skipped records',
     async run(sim) {
       sim.fill(3)
@@ -161,7 +169,7 @@ export default {
       await sleep(1000)
       consumer.seek(at(2))
       sim.network.cuts.set(name, 10_000)
-      // As if another member had consumed the partition meanwhile.
+      // Commit offset 8, as if another member had consumed the partition while this one was cut off and evicted.
       sim.commit(0, 8)
       await sleep(30_000)
       return { offsets: sim.offsets }

@@ -1,7 +1,7 @@
-// Throughput, waits and the load on brokers.
+// Tests that compare throughput, latency and the number of requests with those of stock kafkajs.
 import { atLeast, atMost, below, longestWait, range, sleep, sum } from '../helpers.mjs'
 
-/** An eachBatch that takes `ms` for each call. Returns the sizes of its batches so far. */
+/** Starts a consumer whose eachBatch takes `ms` for a batch of any size. Returns a growing array of the batch sizes. */
 async function startSink(sim, ms, options) {
   const sizes = []
   await sim.start({ eachBatch: ({ batch }) => sleep(ms).then(() => sizes.push(batch.messages.length)) }, options)
@@ -33,7 +33,10 @@ const besideSlowPartition = options => ({
   expect: { waitMs: below(100) },
 })
 
-/** Ten workers on a backlog of ten partitions. The time for a record is exponentially distributed, with a mean of 50 ms. */
+/**
+ * Builds a test that the package handles at least as many records as stock kafkajs when ten partitions are consumed concurrently
+ * and records take varying times (exponentially distributed, with a mean of 50 ms). `handler` is 'eachMessage' or 'eachBatch'.
+ */
 const unevenWork = handler => ({
   cluster: { partitions: 10 },
   async run(sim) {

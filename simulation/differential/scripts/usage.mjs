@@ -1,4 +1,5 @@
-// Usage patterns of real services that work with stock kafkajs, and that prefetching could easily break.
+// Tests of usage patterns from real services that work with stock kafkajs, and that the package's own consume
+// loop could easily break.
 import { errors } from '../../kafka/protocol.mjs'
 import { at, atLeast, atMost, below, forever, quick, sleep, topic } from '../helpers.mjs'
 
@@ -42,7 +43,10 @@ const silentJob = (brokers, options) => ({
   expect: { offsets: [0, 1] },
 })
 
-/** The handler of partition 0 never returns. A second member joins after `secondJoinsMs`, if that is set. */
+/**
+ * Builds a test in which the handler of partition 0 never returns. After 320 s it checks that the consumer reports itself unhealthy,
+ * and whether it is still in the group (`expect.isMember`). If `secondJoinsMs` is set, a second member joins after that time.
+ */
 const hangs = ({ brokers, partitions, concurrency = 1, secondJoinsMs, assignor }, expect) => ({
   cluster: { brokers, partitions },
   async run(sim) {
@@ -100,8 +104,11 @@ export default {
     row: 'heartbeats',
     expect: { offsets: [0, 1], committed: [2] },
   },
-  'a job of six minutes without heartbeat() is handled once beside idle brokers': silentJob(3),
-  'a handler that hangs beside idle brokers keeps the membership': hangs({ brokers: 3 }, { isMember: true }),
+  'a job of six minutes without heartbeat() is handled once if other brokers have no partition to fetch': silentJob(3),
+  'a handler that hangs keeps the membership if other brokers have no partition to fetch': hangs(
+    { brokers: 3 },
+    { isMember: true },
+  ),
   'a handler that hangs beside idle brokers loses the membership if maxPollIntervalMs is set': {
     ...hangs({ brokers: 3, assignor: { maxPollIntervalMs: 300_000 } }, { isMember: false }),
     row: 'heartbeats',
@@ -110,7 +117,7 @@ export default {
     { brokers: 3, partitions: 2, secondJoinsMs: 10_000 },
     { isMember: false },
   ),
-  'a handler that hangs at the only broker loses the membership, although other workers go on': hangs(
+  'with one broker, a handler that hangs loses the membership although other workers go on': hangs(
     { brokers: 1, partitions: 2, concurrency: 2 },
     { isMember: false },
   ),
@@ -118,7 +125,7 @@ export default {
     { brokers: 3, partitions: 3 },
     { isMember: false },
   ),
-  'HEARTBEAT goes on during a job beside idle brokers': {
+  'HEARTBEAT events go on during a long job if other brokers have no partition to fetch': {
     cluster: { brokers: 3 },
     async run(sim) {
       sim.fill(1)
@@ -165,7 +172,7 @@ export default {
               await heartbeat()
             }
           } catch (error) {
-            // The database rolls back.
+            // Simulate a database rollback that takes 3 s: the batch's records were resolved, but never get into `written`.
             await sleep(3000)
             throw error
           }
@@ -282,7 +289,7 @@ export default {
     },
     expect: { joinsAfterwards: 0 },
   },
-  'a seek past a bad record ends the standstill': {
+  'after a seek past a failing record, status() reports no standstill': {
     async run(sim) {
       sim.fill(1)
       const service = sim.service()
