@@ -1,14 +1,19 @@
-// The handler of a random service. Which records it handles does not depend on where batches end.
+// The eachMessage or eachBatch handler of a generated service. Stock kafkajs and the package split records into different
+// batches, so this handler is written to process the same records wherever the batches end.
 import { sleep } from '../runtime/clock.mjs'
 
 export class Handler {
-  /** `plan` comes from generate.mjs. The handler removes each entry of `plan.incidents` when it acts that entry out. */
-  constructor(service, plan, ledger) {
-    Object.assign(this, { service, plan, ledger })
+  /**
+   * `spec` describes the service (generate.mjs), and `ledger` checks the records that it handles (ledger.mjs).
+   * `spec.incidents` lists the records at which the handler throws, pauses, seeks or is slow; the handler removes
+   * each entry, so that it happens once.
+   */
+  constructor(service, spec, ledger) {
+    Object.assign(this, { service, spec, ledger })
   }
 
   get options() {
-    const { handler, run } = this.plan
+    const { handler, run } = this.spec
     const name = handler === 'message' ? 'eachMessage' : 'eachBatch'
     return { ...run, [name]: payload => this.call(name, payload) }
   }
@@ -38,7 +43,7 @@ export class Handler {
 
   async eachBatch(payload) {
     const { batch, resolveOffset, heartbeat, isRunning, isStale, commitOffsetsIfNecessary } = payload
-    const { handler, commits } = this.plan
+    const { handler, commits } = this.spec
     const isBulk = handler === 'bulk'
     let last
     try {
@@ -62,20 +67,21 @@ export class Handler {
   }
 
   async work() {
-    if (this.plan.handlerMs > 0) await sleep(this.plan.handlerMs)
+    if (this.spec.handlerMs > 0) await sleep(this.spec.handlerMs)
   }
 
   async handle({ topic, partition }, message, { pause }) {
-    const { service, ledger, plan } = this
+    const { service, ledger, spec } = this
     const [key, offset] = [`${topic}-${partition}`, Number(message.offset)]
-    const index = plan.incidents.findIndex(incident => incident.key === key && incident.offset <= offset)
-    const [{ action = '', ms, back }] = index < 0 ? [{}] : plan.incidents.splice(index, 1)
+    const index = spec.incidents.findIndex(incident => incident.key === key && incident.offset <= offset)
+    const [{ action = '', ms, back }] = index < 0 ? [{}] : spec.incidents.splice(index, 1)
     const { value, timestamp, batchContext, ...more } = message
     const content = JSON.stringify([more, value?.length, typeof timestamp, batchContext.producerId])
     service.record('record', { key, offset, action, content })
     if (action === 'slow') await sleep(ms)
     if (action.includes('pause')) this.pause(key, pause(), ms)
-    // Some services overwrite the value with its parsed form. A redelivered record must have the original.
+    // Some real services overwrite `message.value` with its parsed form. This handler overwrites it too, to check that a record
+    // which is delivered again after an error has its original value.
     message.value = null
     if (action.includes('throw')) throw new Error('the handler failed')
     ledger.add(key, offset)
@@ -96,7 +102,7 @@ export class Handler {
     const { service } = this
     const offset = String(Number(message.offset) + 1)
     const topics = [{ topic, partitions: [{ partition, offset }] }]
-    switch (this.plan.commits) {
+    switch (this.spec.commits) {
       case 'manual':
         return service.consumer.commitOffsets([{ topic, partition, offset }])
       case 'transaction':

@@ -11,7 +11,10 @@ import { Testbed } from './testbed.mjs'
 
 const table = readFileSync(new URL('../../docs/differences.md', import.meta.url), 'utf8')
 
-/** Runs the named `script`, or else a random service. The result's `rows` are the documented differences that occurred. */
+/**
+ * Runs the test of scripts/ that is named `script`, or without a name a service generated from `seed`. In the result, `rows` names
+ * the rows of docs/differences.md whose differences occurred, and `violations` lists all other differences from stock kafkajs.
+ */
 export async function runDifferential({ seed, script }, modules, trace) {
   const {
     cluster,
@@ -42,12 +45,12 @@ export async function runDifferential({ seed, script }, modules, trace) {
 const show = value => inspect(value, { breakLength: Number.POSITIVE_INFINITY, compact: true, depth: 4 })
 
 function generated(seed, trace) {
-  const plan = generate(seed)
-  trace?.(JSON.stringify(plan))
+  const spec = generate(seed)
+  trace?.(JSON.stringify(spec))
   return {
-    ...plan,
-    run: sim => runPhases(sim, structuredClone(plan)),
-    differences: (...results) => compare(plan, ...results),
+    ...spec,
+    run: sim => runPhases(sim, structuredClone(spec)),
+    differences: (...results) => compare(spec, ...results),
   }
 }
 
@@ -56,9 +59,9 @@ function scripted(name) {
   function* differences(stock, ours) {
     for (const [figure, expected] of Object.entries({ ...stock, ...expect })) {
       const difference = { kind: name, text: `${figure}: stock ${show(stock[figure])}, ours ${show(ours[figure])}` }
-      const isBound = typeof expected === 'function'
-      if (!(isBound ? expected(ours[figure], stock[figure]) : same(ours[figure], expected))) yield difference
-      else if (!isBound && !stockFails && !same(stock[figure], expected)) yield { ...difference, row }
+      const isPredicate = typeof expected === 'function'
+      if (!(isPredicate ? expected(ours[figure], stock[figure]) : same(ours[figure], expected))) yield difference
+      else if (!isPredicate && !stockFails && !same(stock[figure], expected)) yield { ...difference, row }
     }
   }
   return { ...script, differences }
