@@ -23,7 +23,7 @@ import { logToMessageFirst } from './report/logger'
 import { stockName } from './report/rebalance-report'
 
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
-const plansOnly = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
+const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 
 /** Wires this package to one kafkajs consumer. All assigners in its `partitionAssigners` share it. */
 export class Consumer {
@@ -83,7 +83,7 @@ export class Consumer {
 
   private takeOver(cluster: KafkaJSCluster): void {
     try {
-      if (/^(1|true)$/i.test(process.env[plansOnly] ?? '')) throw new Error(plansOnly)
+      if (/^(1|true)$/i.test(process.env[plansOnlyVariable] ?? '')) throw new Error(plansOnlyVariable)
       assume({ cluster })
       repair(cluster, () => this.run?.membership.config.sessionTimeout ?? 0)
       hookRunner(cluster, (runner, modules) => this.start(runner, modules))
@@ -123,8 +123,8 @@ export class Consumer {
     const { missing } = this
     if (missing === null) return
     const why =
-      missing === plansOnly
-        ? `${plansOnly} is set`
+      missing === plansOnlyVariable
+        ? `${plansOnlyVariable} is set`
         : `Missing kafkajs internals: ${missing}. Use kafkajs 2.2, bundle it together with this package or bundle neither, and do not mangle property names`
     this.group.reporter.warnOnce(
       'eager-instead',

@@ -9,7 +9,7 @@ import { dateOf, now } from './timing'
 
 const checkEveryMs = 1000
 /** The minimum time between two warnings with the same reason. */
-const quietMs = 600_000
+const warnEveryMs = 600_000
 
 /** The result of `status()`. See docs/health.md. */
 export interface ConsumerStatus {
@@ -148,13 +148,13 @@ export class Health {
         this.reporter.warn(
           'standstill',
           { topic: partition.topic, partition: partition.id, standstillMs: now() - since },
-          `${describe(standstill)}. This reason is logged once in ${quietMs / 60_000} minutes`,
+          `${describe(standstill)}. This reason is logged once in ${warnEveryMs / 60_000} minutes`,
         )
     }
   }
 
   private mayWarn(reason: string): boolean {
-    if (now() - (this.warnedAt.get(reason) ?? -quietMs) < quietMs) return false
+    if (now() - (this.warnedAt.get(reason) ?? -warnEveryMs) < warnEveryMs) return false
     this.warnedAt.set(reason, now())
     return true
   }

@@ -20,11 +20,11 @@ export interface PlannedGroup {
 
 export function plannedGroup(members: readonly PlanMember[], topics: ReadonlyMap<string, TopicRacks>): PlannedGroup {
   // Members with equal subscriptions share one array, so its string is built only once.
-  const shared = new Map<readonly string[], string>()
+  const joinedNames = new Map<readonly string[], string>()
   const subscribed = new Map<string, string>()
   for (const { memberId, instanceId, topics: own } of members) {
-    if (!shared.has(own)) shared.set(own, [...new Set(own)].sort().join('\n'))
-    subscribed.set(instanceId ?? memberId, shared.get(own)!)
+    if (!joinedNames.has(own)) joinedNames.set(own, [...new Set(own)].sort().join('\n'))
+    subscribed.set(instanceId ?? memberId, joinedNames.get(own)!)
   }
   return { members: subscribed, topics: new Map([...topics].map(([topic, racks]) => [topic, racks.length])) }
 }
@@ -56,16 +56,16 @@ export function changesSince(
   }
   const { members: had, topics: hadTopics } = before
   // Topics never shrink: one with fewer partitions was deleted and recreated.
-  const isSame = (topic: string) => (hadTopics.get(topic) ?? 0) <= (topics.get(topic) ?? 0)
+  const hasNotShrunk = (topic: string) => (hadTopics.get(topic) ?? 0) <= (topics.get(topic) ?? 0)
   return {
     joined: [...members.keys()].filter(id => !had.has(id)).sort(),
     left: [...had.keys()].filter(id => !members.has(id)).sort(),
     resubscribed: [...members.keys()].filter(id => had.has(id) && had.get(id) !== members.get(id)).sort(),
-    topicsAppeared: [...topics.keys()].filter(topic => !hadTopics.has(topic) || !isSame(topic)).sort(),
+    topicsAppeared: [...topics.keys()].filter(topic => !hadTopics.has(topic) || !hasNotShrunk(topic)).sort(),
     topicsGrown: [...topics.keys()].filter(topic => (hadTopics.get(topic) ?? Infinity) < topics.get(topic)!).sort(),
-    topicsVanished: [...hadTopics.keys()].filter(topic => !topics.has(topic) || !isSame(topic)).sort(),
+    topicsVanished: [...hadTopics.keys()].filter(topic => !topics.has(topic) || !hasNotShrunk(topic)).sort(),
     newPartitions: [...topics].reduce(
-      (sum, [topic, count]) => sum + count - (isSame(topic) ? (hadTopics.get(topic) ?? 0) : 0),
+      (sum, [topic, count]) => sum + count - (hasNotShrunk(topic) ? (hadTopics.get(topic) ?? 0) : 0),
       0,
     ),
   }

@@ -46,7 +46,7 @@ export class Coordinator {
   lastFailure: unknown = null
   private connections: Connections | null = null
   /** The coordinator has to be looked up before the next request. */
-  private isInDoubt = true
+  private needsLookup = true
   private lookup: Promise<void> | null = null
   private isClosed = true
   private readonly closing = new Condition()
@@ -84,7 +84,7 @@ export class Coordinator {
     this.connections?.main.close()
     this.connections?.join.close()
     this.connections = null
-    this.isInDoubt = true
+    this.needsLookup = true
   }
 
   async joinGroup(config: GroupConfig, groupProtocols: GroupProtocol[]): Promise<JoinGroupResponse> {
@@ -176,7 +176,7 @@ export class Coordinator {
     const { memberId } = this
     let used: Connection | undefined
     try {
-      if (this.isInDoubt && !this.isClosed) await this.find()
+      if (this.needsLookup && !this.isClosed) await this.find()
       used = this.connections?.[on]
       if (!used) throw disconnected()
       const response = used.send(request)
@@ -199,7 +199,7 @@ export class Coordinator {
   failed(error: unknown): void {
     this.lastFailure = error
     this.mayHaveReloaded ||= isTransient(error)
-    if (String(typeOf(error)).includes('COORDINATOR')) this.isInDoubt = true
+    if (String(typeOf(error)).includes('COORDINATOR')) this.needsLookup = true
   }
 
   /**
@@ -208,7 +208,7 @@ export class Coordinator {
    */
   private connectionFailed(which: 'main' | 'join'): void {
     if (which === 'main') this.disconnect()
-    else this.isInDoubt = true
+    else this.needsLookup = true
   }
 
   /** Looks the coordinator up. The connections stay if it is the same broker. */
@@ -229,7 +229,7 @@ export class Coordinator {
       this.mayHaveReloaded = true
     }
     this.connections ??= { address, main: this.connect(address, 'main'), join: this.connect(address, 'join') }
-    this.isInDoubt = false
+    this.needsLookup = false
   }
 
   private connect(address: Address, which: 'main' | 'join'): Connection {

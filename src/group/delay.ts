@@ -14,12 +14,12 @@ import type { Group } from '../planner/group'
 export function planDuringDelay({ classes, members }: Group, { owner, holder }: Claims): Int32Array | undefined {
   const hasClaims = new Uint8Array(members.length)
   const unclaimed: number[] = []
-  for (let p = 0; p < owner.length; p++) {
-    if (owner[p] !== nobody) hasClaims[owner[p]!] = 1
-    else if (holder[p] !== nobody) return undefined
-    else unclaimed.push(p)
+  for (let partition = 0; partition < owner.length; partition++) {
+    if (owner[partition] !== nobody) hasClaims[owner[partition]!] = 1
+    else if (holder[partition] !== nobody) return undefined
+    else unclaimed.push(partition)
   }
-  const joined = [...hasClaims.keys()].filter(m => hasClaims[m] === 0)
+  const joined = [...hasClaims.keys()].filter(member => hasClaims[member] === 0)
   const stayed = members.length - joined.length
   if (unclaimed.length === 0 || stayed === 0) return undefined
   // With equal subscriptions, partition counts differed by at most one. Otherwise assume that one member has left.
@@ -28,8 +28,8 @@ export function planDuringDelay({ classes, members }: Group, { owner, holder }: 
   if (joined.length >= departed) return undefined
   const plan = owner.slice()
   // Round robin, so that each replacement gets its share of every topic.
-  unclaimed.forEach((p, i) => {
-    plan[p] = joined[i % departed] ?? nobody
+  unclaimed.forEach((partition, i) => {
+    plan[partition] = joined[i % departed] ?? nobody
   })
   return plan
 }

@@ -26,7 +26,7 @@ import { toBuffer } from './subscription'
 import { type TopicRacks, type Topics, withoutRacks } from './topics'
 
 /** The decoded subscriptions of all members. */
-interface Group {
+interface Subscriptions {
   readonly members: readonly PlanMember[]
   readonly unreadable: readonly UnreadableMember[]
   /** Every topic that some member subscribes to. */
@@ -76,13 +76,13 @@ export class Leader {
    * subscriptions never throw, because they would crash each new leader in turn.
    *
    * @param formerLeader the member id of the previous round's leader; empty if unknown
-   * @param mayWait whether `rebalanceDelayMs` is running, so that partitions of departed members may stay unassigned
+   * @param mayDelay whether `rebalanceDelayMs` is running, so that partitions of departed members may stay unassigned
    */
   async plan(
     strategy: Strategy,
     members: readonly GroupMember[],
     formerLeader = '',
-    mayWait = false,
+    mayDelay = false,
   ): Promise<GroupPlan> {
     const start = performance.now()
     try {
@@ -96,8 +96,8 @@ export class Leader {
       const request = { strategy, topics: specs, members: group.members }
       const trace = { groupId: this.coordinator.groupId, strategy, members: members.length }
       // New partitions end the delay: they must not wait, but `planDuringDelay` would take them for a departed member's.
-      const now = plannedGroup(group.members, topics)
-      const override = mayWait && !(this.last && hasNewPartitions(this.last, now)) ? planDuringDelay : undefined
+      const current = plannedGroup(group.members, topics)
+      const override = mayDelay && !(this.last && hasNewPartitions(this.last, current)) ? planDuringDelay : undefined
       let fallback = false
       const plan = await tracePlan(trace, () => planInSlices(request, yieldToEventLoop, override)).catch(error => {
         fallback = true
@@ -116,11 +116,11 @@ export class Leader {
           planMs: performance.now() - start,
           fallback,
           unreadableMembers: group.unreadable,
-          ...changesSince(this.last, now, formerLeader),
+          ...changesSince(this.last, current, formerLeader),
         },
         topics: new Map([...group.topics].map(topic => [topic, topics.get(topic) ?? null])),
         accepted: () => {
-          this.last = now
+          this.last = current
           // Other clients send no claims under range and roundrobin, so moves are counted against the last plan.
           const remembersAll = strategy === 'range' || strategy === 'roundrobin'
           if (remembersAll) this.remembered.clear()
@@ -148,7 +148,7 @@ export class Leader {
   }
 
   /** Adds the remembered assignment as the claims of members that sent none, such as a restarted static member. */
-  private withRememberedClaims(group: Group): Group {
+  private withRememberedClaims(group: Subscriptions): Subscriptions {
     const members = group.members.map(member => {
       const { instanceId, memberId, generation } = member
       const remembered = (generation ?? -1) < 0 ? this.remembered.get(instanceId ?? memberId) : undefined
@@ -193,7 +193,7 @@ export class Leader {
     return usable
   }
 
-  private warnOfMembers({ unreadable }: Group): void {
+  private warnOfMembers({ unreadable }: Subscriptions): void {
     for (const { memberId, reason, topicsKnown } of this.notYetLogged('member', unreadable, ({ memberId: id }) => id))
       this.reporter.warn(
         'member-unreadable',
@@ -215,7 +215,7 @@ export class Leader {
 }
 
 /** Decodes the members' subscriptions. A malformed one affects only its sender, which loses its claims or topics. */
-function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<Group> {
+function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<Subscriptions> {
   const names = new NameTable()
   const unreadable: UnreadableMember[] = []
   const topics = new Set<string>()

@@ -24,7 +24,7 @@ export class ProtocolProbe {
   /** Whether the broker responds as Apache Kafka does; null until that is known. */
   private isSupported: boolean | null = null
   /** Whether all members offered stock kafkajs' protocol when the leader probed after `round`. */
-  private stock: { readonly round: Round | null; readonly isOffered: boolean } | null = null
+  private lastStockProbe: { readonly round: Round | null; readonly isOffered: boolean } | null = null
 
   constructor(private readonly membership: Membership) {}
 
@@ -44,12 +44,12 @@ export class ProtocolProbe {
   async checkAfterReload(): Promise<void> {
     const { group, lastRound: round } = this.membership
     const { coordinator } = group
-    const wasOffered = this.stock?.round === round ? this.stock.isOffered : null
+    const wasOffered = this.lastStockProbe?.round === round ? this.lastStockProbe.isOffered : null
     if (this.isSupported === false || (wasOffered !== null && !coordinator.mayHaveReloaded)) return
     const isOffered = await this.allOffer(stockName)
     if (this.isSupported && !isOffered && (wasOffered ?? coordinator.mayHaveReloaded))
       this.membership.rejoin('the coordinator has forgotten which protocols members offer')
-    this.stock = { round, isOffered }
+    this.lastStockProbe = { round, isOffered }
     coordinator.mayHaveReloaded = false
   }
 

@@ -21,7 +21,7 @@ export class TopicWatch {
   /** Whether the next check that finds a change requests the rebalance. */
   private mayRejoin = false
   /** The interval between checks while a topic is missing. */
-  private missingMs = 0
+  private missingTopicIntervalMs = 0
   private isCheckingDeleted = false
 
   constructor(
@@ -54,7 +54,7 @@ export class TopicWatch {
       if (planned !== this.planned) return
       // The broker assigns (KIP-848), or does not respond.
       if (assigned.size === 0) return this.follow(topics)
-      this.start(new Map([...assigned].map(([topic, count]) => [topic, stateOf(count)])), true, 0)
+      this.start(new Map([...assigned].map(([topic, count]) => [topic, baselineOf(count)])), true, 0)
     }, handOverMs).unref()
   }
 
@@ -100,7 +100,7 @@ export class TopicWatch {
     this.stop()
     this.planned = planned
     this.mayRejoin = mayRejoin
-    this.missingMs = 1000
+    this.missingTopicIntervalMs = 1000
     if (planned.size > 0) this.schedule(ms)
   }
 
@@ -113,8 +113,8 @@ export class TopicWatch {
     const { planned } = this
     // A missing topic may be about to be created: it is checked soon, then at growing intervals.
     if ([...planned.values()].includes(null)) {
-      ms = Math.min(ms, this.missingMs)
-      this.missingMs *= 2
+      ms = Math.min(ms, this.missingTopicIntervalMs)
+      this.missingTopicIntervalMs *= 2
     }
     this.timer = setTimeout(async () => {
       // A check that fails is repeated at the next interval.
@@ -129,34 +129,36 @@ export class TopicWatch {
 
   private async check(): Promise<string | undefined> {
     const { planned } = this
-    const now = await this.group.topics.read(planned.keys())
+    const current = await this.group.topics.read(planned.keys())
     // A follower's baseline has no racks, because only the leader knows whether the plan depends on them.
     for (const [topic, before] of planned)
-      if (before === undefined) planned.set(topic, stateOf(now.found.get(topic)?.length))
-    return firstChange(planned, now)
+      if (before === undefined) planned.set(topic, baselineOf(current.found.get(topic)?.length))
+    return firstChange(planned, current)
   }
 }
 
 /** Where nothing is known of the racks, only the numbers of partitions are compared. */
-const stateOf = (partitions = 0) => (partitions > 0 ? withoutRacks(partitions) : null)
+const baselineOf = (partitions = 0) => (partitions > 0 ? withoutRacks(partitions) : null)
 
 function firstChange(
   planned: ReadonlyMap<string, TopicRacks | null | undefined>,
   { found, failed }: TopicStates,
 ): string | undefined {
   for (const [topic, before] of planned) {
-    const now = found.get(topic)
-    if (!now && before && failed.get(topic) === topicErrors.unknown) return `topic ${topic} was deleted`
-    if (now && !before) return `topic ${topic} has appeared`
-    if (!now || !before) continue
-    if (now.length !== before.length) return `topic ${topic} went from ${before.length} to ${now.length} partitions`
-    if (now.some((racks, id) => !isSame(racks, before[id]!))) return `replicas of topic ${topic} moved to other racks`
+    const current = found.get(topic)
+    if (!current && before && failed.get(topic) === topicErrors.unknown) return `topic ${topic} was deleted`
+    if (current && !before) return `topic ${topic} has appeared`
+    if (!current || !before) continue
+    if (current.length !== before.length)
+      return `topic ${topic} went from ${before.length} to ${current.length} partitions`
+    if (current.some((racks, id) => !haveSameRacks(racks, before[id]!)))
+      return `replicas of topic ${topic} moved to other racks`
   }
   return undefined
 }
 
 /** Compares the replica racks of a partition. An unknown rack on either side counts as unchanged. */
-const isSame = (a: readonly (string | null)[], b: readonly (string | null)[]) =>
+const haveSameRacks = (a: readonly (string | null)[], b: readonly (string | null)[]) =>
   a.length === 0 ||
   b.length === 0 ||
   a.includes(null) ||
