@@ -4,14 +4,21 @@ import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { type AssignorOptions, validateOptions } from './options'
 import type { Strategy } from './planner/types'
 
-/** An element of `partitionAssigners`. */
+/** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
 export interface PartitionAssigner {
   (config: AssignerConfig): Assigner
-  /** The consumer's status, for health probes (docs/health.md). If consumers share this assigner, the newest one is reported. */
+  /**
+   * Returns the status of the consumer that uses this assigner, for health probes (docs/health.md). If several consumers
+   * use the same assigner, it is the status of the consumer that was created last.
+   */
   status(): ConsumerStatus
 }
 
-/** Creates an element of `partitionAssigners`. The factory itself can also be listed there, and then uses the defaults. */
+/**
+ * The type of `cooperativeStickyAssignor` and the other assignor factories. Both `partitionAssigners:
+ * [stickyAssignor(options)]` and `partitionAssigners: [stickyAssignor]` work. In the second form kafkajs calls the factory,
+ * and the default options apply.
+ */
 export interface AssignorFactory {
   (config: AssignerConfig): Assigner
   (options?: AssignorOptions): PartitionAssigner
@@ -45,8 +52,8 @@ export const stickyAssignor = factory('stickyAssignor', 'sticky')
 export const rangeAssignor = factory('rangeAssignor', 'range')
 
 /**
- * Kafka's round robin assignment under the protocol name `roundrobin` (kafkajs' own calls itself `RoundRobinAssigner`
- * and ignores the other members' subscriptions).
+ * Kafka's round robin assignment under the protocol name `roundrobin`. It differs from kafkajs' built-in assigner, which
+ * has the protocol name `RoundRobinAssigner` and ignores the other members' subscriptions.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -72,7 +79,10 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
 
 const unused: ConsumerStatus = { ...notStarted, reason: 'no consumer uses this assigner yet' }
 
-/** Whether a factory was called by kafkajs, which passes `groupId` and `cluster`, rather than by the user. */
+/**
+ * Whether the argument of an assignor factory comes from kafkajs, which passes `groupId` and `cluster`, and not from the
+ * user.
+ */
 function isAssignerConfig(value: unknown): value is AssignerConfig {
   return typeof value === 'object' && value !== null && 'groupId' in value && 'cluster' in value
 }

@@ -25,18 +25,22 @@ import { stockName } from './report/rebalance-report'
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 
-/** Wires this package to one kafkajs consumer. All assigners in its `partitionAssigners` share it. */
+/**
+ * Creates and connects the objects that this package needs for one kafkajs consumer. If the consumer lists several of this
+ * package's assigners in `partitionAssigners`, they share one instance.
+ */
 export class Consumer {
   private options: AssignorOptions = {}
   private readonly group: Group
   private readonly health: Health
   private readonly stockMember: StockMember
-  /** The last run that this package has taken over. */
+  /** The latest `consumer.run()` whose consume loop this package has taken over; null if there was none. */
   private run: Run | null = null
   /**
-   * What prevented this package from taking over the consume loop, for the warning `eager-instead`. Null if there is
-   * nothing to warn about: the takeover worked, or the user also lists a third-party assigner. It keeps its initial value if
-   * kafkajs never calls the hook.
+   * Why this package could not take over the consume loop: usually the name of a kafkajs internal that was not found.
+   * `warnOfFallback` logs it. The initial value covers the case that kafkajs never calls the wrapped
+   * `Runner.prototype.start`. Null if no warning is due: the takeover worked, or was skipped because the user also lists a
+   * third-party assigner.
    */
   private missing: string | null = 'Runner.prototype.start'
 
@@ -62,7 +66,10 @@ export class Consumer {
     return { ...this.health.status(), ...this.stockMember.status() }
   }
 
-  /** Creates the assigner object for kafkajs, which calls its methods only when it runs its own consume loop. */
+  /**
+   * Creates the assigner object that kafkajs expects. kafkajs calls its `protocol` and `assign` methods only in the
+   * fallback case, in which this package has not taken over and kafkajs runs its own consume loop.
+   */
   assigner(name: Strategy, options: AssignorOptions): Assigner {
     const { reporter, subscription } = this.group
     this.options = mergeOptions(this.options, options)
@@ -71,7 +78,7 @@ export class Consumer {
     subscription.strategies = [...subscription.strategies, name]
     return {
       name,
-      // The version of the subscription that `protocol` encodes.
+      // The version of Kafka's ConsumerProtocolSubscription format in which `protocol` below encodes the subscription.
       version: 3,
       protocol: ({ topics }) => {
         subscription.topics = topics
@@ -97,7 +104,8 @@ export class Consumer {
     try {
       assume({ runner, consumerGroup: runner.consumerGroup })
       this.missing = null
-      // The broker might choose a third-party assigner, which only kafkajs' own loop can call.
+      // If the consumer also lists a third-party assigner, the coordinator might choose that one, and only kafkajs can call
+      // it. Returning null leaves such a consumer to kafkajs' own consume loop.
       const isOurs = ({ name }: { name: string }) => name === stockName || group.subscription.strategies.includes(name)
       if (!runner.consumerGroup.assigners.every(isOurs)) return null
       const { heartbeatInterval, consumerGroup } = runner
@@ -112,7 +120,9 @@ export class Consumer {
   }
 
   /**
-   * Serves `consumer.describeGroup()` while this package runs the consumer, because kafkajs' broker list is stale then.
+   * Returns a stand-in for the coordinator, to which kafkajs sends the request of `consumer.describeGroup()`. The stand-in
+   * uses this package's connection, because kafkajs does not refresh its own broker list while this package runs the
+   * consumer. Returns null when this package is not running the consumer.
    */
   private ownCoordinator(): Pick<Broker, 'describeGroups'> | null {
     if (!this.run?.membership.isAlive) return null
@@ -136,7 +146,10 @@ export class Consumer {
 
 const consumers = new WeakMap<object, Consumer>()
 
-/** The consumer that `config` belongs to: kafkajs gives each consumer its own cluster object. */
+/**
+ * Returns the `Consumer` for the kafkajs consumer that passed `config`, and creates it on first use. `config.cluster`
+ * serves as the key, because kafkajs gives each consumer its own cluster object.
+ */
 export function consumerOf(config: AssignerConfig): Consumer {
   const cluster = config.cluster as KafkaJSCluster
   if (typeof cluster?.findGroupCoordinator !== 'function')

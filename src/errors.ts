@@ -2,7 +2,7 @@
 export type ErrorCode =
   /** An option that is unknown, or of the wrong type or range. */
   | 'STICKY_ERR_INVALID_OPTION'
-  /** An invalid plan request; the message names the field. */
+  /** The input of the planner's `plan()` function or of the `plan` command is invalid. The message names the invalid field. */
   | 'STICKY_ERR_INVALID_REQUEST'
   /** Another process has joined the group with this consumer's `groupInstanceId`. */
   | 'STICKY_ERR_FENCED_INSTANCE_ID'
@@ -14,7 +14,7 @@ export class StickyAssignorError extends Error {
   readonly code: ErrorCode
   /** The name of the option or request field that caused the error. */
   readonly field: string
-  /** kafkajs reads this flag, and neither retries nor restarts the consumer. */
+  /** Always false, so that kafkajs neither retries the failed call nor restarts the consumer after this error. */
   readonly retriable = false
 
   constructor(code: ErrorCode, field: string, message: string) {
@@ -30,7 +30,7 @@ export class StickyAssignorError extends Error {
   }
 }
 
-/** Any thrown value as one line for the log. Never throws. */
+/** Formats any thrown value as a string for the log. Never throws, even if the value cannot be converted to a string. */
 export function describeError(error: unknown): string {
   try {
     return error instanceof Error ? `${error.name}: ${error.message}` : String(error)

@@ -13,7 +13,10 @@ afterEach(() => {
   jest.useRealTimers()
 })
 
-/** A member with one partition and a session of 10 s. */
+/**
+ * Starts a `Health` for a member with one partition and a session timeout of 10 s. `obstacleOf` says why the partition is
+ * stalled.
+ */
 function start(obstacleOf: () => Obstacle | null) {
   const { reporter, lines } = new ReportedGroup('sticky')
   const partitions = new Partitions()
@@ -47,7 +50,7 @@ test('a stalled partition is logged after the session timeout, once per reason, 
   expect(health.status()).toMatchObject({ standstillMs: 0, reason: 'consuming' })
 })
 
-test('a revoked partition is watched too: another member waits for it', () => {
+test('a stalled partition is logged even if it is revoked, because its next owner waits for it', () => {
   const { partitions, messages } = start(() => ({ reason: 'its handler makes no progress', progress: 1 }))
   partitions.revokeAll()
   jest.advanceTimersByTime(60_000)
@@ -60,7 +63,7 @@ test('a partition that makes progress is not logged', () => {
   expect(messages()).toEqual([])
 })
 
-test('a blocked event loop is logged when it runs again', () => {
+test('a blocked event loop is logged as soon as timers fire again', () => {
   const { messages } = start(() => null)
   const clock = performance.now.bind(performance)
   jest.spyOn(performance, 'now').mockImplementation(() => clock() + 25_000)

@@ -18,10 +18,11 @@ export interface ConsumerStatus {
   readonly since: Date | null
   /** The number of partitions assigned to the consumer. */
   readonly partitions: number
-  /** When a handler last finished a record; null if none has since `run()`. */
+  /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
   readonly lastHandledAt: Date | null
   /**
-   * For how long the most stalled partition has made no progress, in ms; 0 if none is stalled. Checked every second.
+   * The longest time, in ms, for which one of the consumer's partitions has currently been stalled, for example by a
+   * hanging handler or a missing leader. It is 0 if no partition is stalled. Partitions are checked once a second.
    */
   readonly standstillMs: number
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
@@ -30,7 +31,7 @@ export interface ConsumerStatus {
    * For a liveness probe: false if the consumer crashed without a restart, is denied access, or has a stuck handler.
    */
   readonly healthy: boolean
-  /** A human-readable description of the problem, or the state if there is none. */
+  /** A human-readable description of the consumer's problem. If there is no problem, it is the value of `state`. */
   readonly reason: string
 }
 
@@ -55,14 +56,23 @@ interface Standstill extends Obstacle {
   readonly since: number
 }
 
-/** Implements `status()`. Checks every second for stalled partitions, and logs why they are stalled. */
+/**
+ * Computes the result of an assigner's `status()`. Checks every second for stalled partitions, and logs why they are
+ * stalled.
+ */
 export class Health {
   private run: Watched | null = null
-  /** The error of the last crash that a restart by kafkajs cannot fix. Cleared when a run has joined the group. */
+  /**
+   * The error of the last crash, if kafkajs does not restart the consumer or the broker denied access. While it is set, the
+   * consumer is reported as unhealthy. It is cleared when the consumer has joined its group again.
+   */
   private failure: unknown = null
   private standstills = new Map<Partition, Standstill>()
   private timer: NodeJS.Timeout | undefined
-  /** When each reason was last logged. The key omits the error message that a reason may include. */
+  /**
+   * When a warning was last logged for each reason of a stall. The key is the reason up to its first colon, so that varying
+   * error messages after the colon count as one reason.
+   */
   private readonly warnedAt = new Map<string, number>()
 
   constructor(private readonly reporter: Reporter) {}
@@ -106,7 +116,8 @@ export class Health {
       }
     if (loop.progress.longestSilenceMs > options.maxPollIntervalMs)
       return { healthy: false, reason: `a handler has made no progress for ${seconds(loop.progress.longestSilenceMs)}` }
-    // A standstill alone leaves the consumer healthy: a restart does not bring a broker back.
+    // A stalled partition is named in `reason`, but the consumer stays healthy: the cause may be a broker that is down, and
+    // restarting the pod would not fix that.
     return {
       healthy: true,
       reason: longest && now() - longest.since > config.sessionTimeout ? describe(longest) : state,
@@ -122,7 +133,11 @@ export class Health {
     }, checkEveryMs).unref()
   }
 
-  /** @param blockedMs how late this check runs, which shows for how long the event loop was blocked */
+  /**
+   * Records which partitions are stalled, and warns of those that have been stalled for longer than the session timeout.
+   *
+   * @param blockedMs how late the timer of this check fired, which is about how long the event loop was blocked
+   */
   private check({ membership, loop }: Watched, blockedMs: number): void {
     const { sessionTimeout } = membership.config
     const before = this.standstills

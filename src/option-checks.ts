@@ -1,7 +1,7 @@
 /** Validation of user options. Errors name the option and the expected value. */
 import { StickyAssignorError } from './errors'
 
-/** Returns undefined for a valid value, else a description of what is expected. */
+/** Checks the value of one option. Returns undefined if it is valid, else what was expected, such as "a non-empty string". */
 export type Check = (value: unknown) => string | undefined
 
 /** Returns a copy of `options`. Throws a `StickyAssignorError` for the first unknown or invalid option. */

@@ -9,8 +9,8 @@ import type { StormLimits } from './report/storm-watch'
 /** Options of all four assignors. If several assigners of one consumer set the same option, the first wins. */
 export interface AssignorOptions {
   /**
-   * pino, or anything with `info`, `warn` and `error` called as (fields, message). Without it the lines go to the
-   * consumer's kafkajs logger under the namespace `StickyAssignor`.
+   * The logger for this package's log lines: pino, or any object whose `info`, `warn` and `error` methods take (fields,
+   * message). Default: the consumer's kafkajs logger, under the namespace `StickyAssignor`.
    */
   readonly logger?: FieldsFirstLogger | undefined
   /** Called with a report after each round of a rebalance, on every member; not awaited. */
@@ -24,11 +24,20 @@ export interface AssignorOptions {
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
   /** Called instead of `onPartitionsRevoked` when the membership was lost: others may already own the partitions. */
   readonly onPartitionsLost?: PartitionsCallback | undefined
-  /** `client.rack` (KIP-881): the rack of this consumer, matched with the racks of the brokers. */
+  /**
+   * The rack of this consumer, like `client.rack` in Java (KIP-881). The leader prefers to assign the consumer partitions
+   * that have a replica in this rack.
+   */
   readonly rackId?: string | undefined
-  /** Records metrics. Pass `prometheusMetrics({ client })` from `kafkajs-sticky-assignor/metrics`, or your own. */
+  /**
+   * The object that records rebalance metrics: `prometheusMetrics({ client })` from `kafkajs-sticky-assignor/metrics`, or
+   * your own implementation of `RebalanceMetrics`. Default: no metrics.
+   */
   readonly metrics?: RebalanceMetrics | undefined
-  /** Thresholds for the `rebalance-storm` warning, or `false` to disable it. */
+  /**
+   * How many rebalances or partition moves in a time window trigger the `rebalance-storm` warning; `false` disables the
+   * warning.
+   */
   readonly stormWatch?: StormLimits | false | undefined
   /**
    * Time between background heartbeats in ms, at least 20. A member learns of a rebalance from its next heartbeat.
@@ -39,19 +48,21 @@ export interface AssignorOptions {
    * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A
    * handler makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns.
    *
-   * Default: 300000, or `sessionTimeout` if that is longer. With the default the member leaves only where stock kafkajs
-   * would have lost its membership too; otherwise `status()` just reports it as unhealthy.
+   * Default: 300000, or `sessionTimeout` if that is longer. If the option is not set, the member leaves only if the same
+   * slow handler would have cost a stock kafkajs consumer its membership. Otherwise it stays, and `status()` reports it as
+   * unhealthy.
    */
   readonly maxPollIntervalMs?: number | undefined
   /**
-   * How long a cooperative member waits for the handlers of revoked partitions, in ms, to release them all in one
-   * round. After that it releases the idle partitions; the busy ones follow when their handlers return. Default: 500.
+   * How long a cooperative member waits, in ms, for the running handlers of all revoked partitions, so that it can release
+   * these partitions in one round. After this time it releases the partitions whose handlers have returned, and the others
+   * in a later round. Default: 500.
    */
   readonly drainTimeoutMs?: number | undefined
   /**
-   * `group.instance.id` for static membership (KIP-345): unique in the group, and the same after a restart. A member
-   * that restarts within `sessionTimeout` gets its partitions back without a rebalance. A function is called each time
-   * the consumer starts.
+   * `group.instance.id` for static membership (KIP-345). The id must be unique in the group, and the same after a restart.
+   * A member that restarts within `sessionTimeout` gets its partitions back without a rebalance. If the option is a
+   * function, it is called for the id each time the consumer starts.
    */
   readonly groupInstanceId?: string | (() => string | undefined) | undefined
   /**
@@ -60,13 +71,16 @@ export interface AssignorOptions {
    */
   readonly onStop?: 'default' | 'leave' | 'remain' | undefined
   /**
-   * How long the partitions of a departed member stay unassigned for its replacement, in ms. Default: 0. Sticky
-   * strategies only. The leader's value applies, so set it on all members.
+   * How long, in ms, the partitions of a member that has left stay unassigned, so that its replacement can take them over.
+   * Default: 0. Only the two sticky assignors use this option. The group leader's value applies, so set it on all members.
    */
   readonly rebalanceDelayMs?: number | undefined
 }
 
-/** Applies the defaults. The second argument has options of `kafka.consumer()`. */
+/**
+ * Fills in the defaults of the assignor's options. Some defaults depend on the second argument: two options of
+ * `kafka.consumer()`.
+ */
 export const memberOptions = (
   options: AssignorOptions,
   { heartbeatInterval, sessionTimeout }: { heartbeatInterval: number; sessionTimeout: number },

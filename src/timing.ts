@@ -1,10 +1,10 @@
 /**
- * Monotonic time in ms. The session timeout uses `Date` instead, because the monotonic clock stops while the machine is
- * suspended, and the coordinator's clock does not.
+ * Monotonic time in ms. The check for an expired session (`Membership.hasSession`) uses `Date.now()` instead, because the
+ * monotonic clock stops while the machine is suspended, and the session at the coordinator runs out meanwhile.
  */
 export const now = (): number => Math.round(performance.now())
 
-/** A time of `now()` as a date; null for 0, which stands for never. */
+/** Converts a timestamp that was taken with `now()` to a `Date`. The timestamp 0 stands for "never", and gives null. */
 export const dateOf = (time: number): Date | null => (time > 0 ? new Date(Date.now() - now() + time) : null)
 
 /** The longest delay that `setTimeout` supports. With a longer one, the timer fires immediately. */
@@ -32,7 +32,8 @@ export async function whileOverdue<Value>(
   let isSettled = false
   const overdue = () => {
     timer = setTimeout(overdue, everyMs)
-    // Timers run before sockets are read. In a busy process the response may have arrived long ago.
+    // Node runs timers before it reads sockets, so in a busy process the awaited response may have arrived but be unread.
+    // `setImmediate` lets Node read the sockets first, which avoids a needless `onOverdue` call.
     setImmediate(() => isSettled || onOverdue())
   }
   let timer = setTimeout(overdue, Math.min(dueMs, maxDelayMs))

@@ -12,42 +12,60 @@ import {
   topicErrors,
 } from './requests'
 
-/** A request that any broker can serve goes to a second one after this time: the first may be frozen. */
+/**
+ * `sendToAny` sends its request to a second broker too if the first has not responded after this time: the first may be
+ * frozen.
+ */
 const hedgeMs = 500
-/** Metadata refreshes less than this apart count as retries of one failure, so the delay between them grows. */
+/**
+ * If a metadata refresh follows the previous one within this time, the problem that caused the refreshes probably persists.
+ * `refresh` then backs off for longer each time.
+ */
 const sameFailureMs = 3000
-/** How long an added partition counts as new, so that its first owner starts at its first record. */
+/**
+ * How long a partition that was added to a topic counts as new. A new partition without a committed offset is read from its
+ * first record, whatever `fromBeginning` says.
+ */
 const newForMs = 300_000
 
 export const keyOf = ({ host, port }: Address): string => `${host}:${port}`
 
 export interface MetadataListener {
-  /** Called when new metadata have arrived, and again when the next refresh may begin. */
+  /**
+   * Called when new metadata have arrived, and again when the back-off after a refresh has ended, so that another can be
+   * requested.
+   */
   refreshed(): void
   /** Called when a Metadata request has failed with an error that is not retried. */
   failed(error: unknown): void
 }
 
 /**
- * Knows the brokers and the leaders of the subscribed partitions. Keeps a connection to each broker for requests that
- * the broker answers at once.
+ * Caches the addresses of the brokers and the leaders of the subscribed partitions. Keeps one connection to each broker for
+ * short requests such as Metadata and ListOffsets.
  *
- * kafkajs' own broker pool is not used, because it sleeps up to 30 s between attempts, waits for a frozen broker while others
- * would respond, and fails a whole response for one partition without a leader.
+ * kafkajs' own broker pool is not used, because it sleeps up to 30 s between attempts, waits for a frozen broker while
+ * others would respond, and fails a whole response for one partition without a leader.
  */
 export class Cluster {
   brokers: ReadonlyMap<number, Address> = new Map()
-  /** When any broker last responded on any connection, even with an error code. */
+  /** When the last response from any broker arrived, by `now()`. A response with an error code counts too. */
   respondedAt = 0
   private readonly topics = new Map<string, readonly PartitionMetadata[]>()
-  /** Each topic's partition count, its count before it last grew, and when the growth was seen. */
+  /**
+   * By topic: its partition count (`size`), the count before partitions were added (`before`), and when the addition was
+   * seen (`at`).
+   */
   private readonly growth = new Map<string, { size: number; before: number; at: number }>()
-  /** The topics whose metadata are kept; null while the cluster is closed. */
+  /** The topics for which `refresh` requests metadata. Null before `open()` and after `close()`. */
   private subscribed: readonly string[] | null = null
   private listener: MetadataListener | undefined
   private readonly connections = new Map<string, Connection>()
   private readonly closing = new Condition()
-  /** Brokers are asked in turn, so that one with stale metadata cannot mislead for long. */
+  /**
+   * A counter by which `sendToAny` rotates through the brokers, so that a broker with stale metadata does not get every
+   * request.
+   */
   private nextBroker = Math.floor(Math.random() * 1000)
   private failuresInARow = 0
   private updatedAt = 0
@@ -61,7 +79,7 @@ export class Cluster {
     readonly maxAgeMs: number,
   ) {}
 
-  /** Makes a connection that the caller has to close. */
+  /** Creates a connection whose responses update `respondedAt`. `Cluster.close()` does not close it; the caller has to. */
   connect(address: Address | null, options?: ConnectionOptions): Connection {
     const connection = this.createConnection(address, options)
     return {
@@ -93,7 +111,7 @@ export class Cluster {
     this.closing.notify()
   }
 
-  /** Indexed by partition id; empty for an unknown topic. */
+  /** Returns the cached metadata of a topic's partitions, indexed by partition id. The array is empty for an unknown topic. */
   partitions(topic: string): readonly PartitionMetadata[] {
     return this.topics.get(topic) ?? []
   }
@@ -102,14 +120,15 @@ export class Cluster {
     return this.brokers.get(this.partitions(topic)[id]?.leader ?? -1)
   }
 
-  /** Whether the topic has lately gained this partition, while this consumer ran. */
+  /** Whether this consumer has seen the partition being added to its topic within the last minutes (see `newForMs`). */
   wasAdded(topic: string, id: number): boolean {
     return id >= (this.oldSize(topic) ?? Number.POSITIVE_INFINITY)
   }
 
   /**
-   * The partition count before the topic last grew. It expires after `newForMs`, or a service that never commits would
-   * replay the added partitions after each move.
+   * Returns the partition count that the topic had before partitions were added; partitions with higher ids count as new.
+   * Some minutes after the addition it returns the current count, so that no partition is new any more. Otherwise an
+   * application that never commits would read the added partitions from their first record again after every move.
    */
   private oldSize(topic: string): number | undefined {
     const growth = this.growth.get(topic)
@@ -141,8 +160,9 @@ export class Cluster {
   }
 
   /**
-   * Picks the brokers for both attempts at once: other requests advance the rotation, so a later pick could repeat the
-   * first. After as many failures as there are brokers, bootstrap brokers (null) count too: addresses may have changed.
+   * Picks the first and the second broker of `sendToAny` together. Concurrent requests advance `nextBroker`, so a second
+   * pick made later could be the first broker again. After as many consecutive failures as there are brokers, the known
+   * addresses may be outdated, so null, which stands for a bootstrap broker, becomes a candidate too.
    */
   private pickTwoBrokers(): [Address | null, Address | null] {
     const candidates = [...this.brokers.values(), ...(this.failuresInARow >= this.brokers.size ? [null] : [])]
@@ -154,10 +174,13 @@ export class Cluster {
     if (now() - this.updatedAt > this.maxAgeMs) void this.refresh()
   }
 
-  /** Reads the metadata again, unless that is under way or was done a moment ago. Never rejects. */
+  /**
+   * Requests the metadata of the subscribed topics, then backs off. Does nothing while an earlier refresh or its back-off
+   * is still running. Never rejects: an error that is not retried goes to the listener.
+   */
   async refresh(): Promise<void> {
     const { subscribed } = this
-    // An empty list would request all topics of the cluster.
+    // Without subscribed topics nothing is sent, because a Metadata request with an empty list would return all topics.
     if (this.isRefreshing || !subscribed?.length) return
     this.isRefreshing = true
     try {
@@ -180,13 +203,15 @@ export class Cluster {
 
   update({ brokers, topicMetadata }: MetadataResponse): void {
     this.updatedAt = now()
-    // A broker that has just started may know of no brokers.
+    // A broker that has just started may respond with an empty broker list. The known brokers are kept in that case.
     if (brokers.length > 0) this.brokers = new Map(brokers.map(broker => [broker.nodeId, broker]))
     for (const { topic, topicErrorCode, partitionMetadata } of topicMetadata) {
-      // For an unauthorized topic the old leaders are kept, so that a Fetch reaches them and reports the real error.
+      // If the client is not authorized for a topic, the response lists no partitions. The cached leaders are kept, so that
+      // the next Fetch is still sent and fails with the authorization error, which the user then sees.
       if (topicErrorCode === topicErrors.unauthorized) continue
       const size = partitionMetadata.length
-      // An array is used because, for thousands of partitions, building a Map takes half as long as decoding the response.
+      // The partitions are indexed in an array for speed: with thousands of partitions, building a Map would take half as
+      // long as decoding the whole response.
       const byId = new Array<PartitionMetadata>(size)
       for (const partition of partitionMetadata) byId[partition.partitionId] = partition
       this.topics.set(topic, byId)

@@ -27,7 +27,7 @@ test.each([
   expect(kindOf(error)).toBe(kind)
 })
 
-test('delays grow to about a second, differ from each other, and start again after a success', () => {
+test('the back-off grows to about a second, has jitter, and is reset by a success', () => {
   const backoff = new Backoff()
   const delays = Array.from({ length: 2000 }, () => backoff.failed(socket('ECONNRESET')))
   expect(delays[0]).toBeLessThanOrEqual(60)
@@ -37,7 +37,7 @@ test('delays grow to about a second, differ from each other, and start again aft
   expect(backoff.failed(socket('ECONNRESET'))).toBeLessThanOrEqual(60)
 })
 
-test('a denial is retried for ten seconds, also with other failures in between', () => {
+test('an authorization error is retried for ten seconds, also with other failures in between', () => {
   jest.useFakeTimers()
   const backoff = new Backoff()
   for (let second = 0; second <= 10; second++) {

@@ -1,44 +1,50 @@
 import { now } from '../timing'
 
 /**
- * The one rule for failed requests (docs/operations.md, "When requests fail"):
+ * The kind of a failure decides whether and how a failed request is retried (docs/operations.md, "When requests fail"):
  *
- * | kind          | retried         | on               |
- * |---------------|-----------------|------------------|
- * | `retriable`   | without a limit | the same socket  |
- * | `unreachable` | without a limit | a new socket     |
- * | `denied`      | for `deniedMs`  | a new socket     |
- * | `fatal`       | never           |                  |
+ * - `retriable`, a temporary error in a response: retried without a limit, on the same socket;
+ * - `unreachable`, a connection error or timeout: retried without a limit, on a new socket;
+ * - `denied`, an authentication or authorization error: retried for `deniedMs`, on a new socket;
+ * - `fatal`, any other error: never retried.
  *
- * The error of one partition in a response follows the same rule, and concerns that partition only.
+ * The error of one partition in a response is classified in the same way, and concerns only that partition.
  */
 export type FailureKind = 'retriable' | 'unreachable' | 'denied' | 'fatal'
 
-/** Credentials, certificates and permissions are refused for moments while brokers restart or secrets rotate. */
+/**
+ * How long a request is retried after authentication or authorization errors. Such errors can occur briefly while brokers
+ * restart or secrets are rotated. A request is given up only after this time and at least `minDenials` such errors.
+ */
 const deniedMs = 10_000
 const minDenials = 4
 const minBackoffMs = 50
 const maxBackoffMs = 1000
 
 /**
- * Matched against an error's name, type and code; the first row that matches wins. Errors are not matched by class,
- * because `instanceof` fails with a second copy of kafkajs.
+ * The patterns by which `kindOf` classifies an error. Each is matched against the error's name, type and code, and the
+ * first match wins. Errors are not matched by class, because `instanceof` fails with a second copy of kafkajs.
  */
 const rules: readonly (readonly [RegExp, FailureKind])[] = [
   [
     /_AUTHORIZATION_FAILED|SASL_AUTHENTICATION_FAILED|UNSUPPORTED_SASL_MECHANISM|KafkaJSSASLAuthenticationError/,
     'denied',
   ],
-  // Node's codes for certificates that either side refuses.
+  // Node's TLS error codes for a certificate that the client or the broker rejects.
   [/CERT|UNABLE_TO_VERIFY|ERR_SSL_\w*ALERT_(UNKNOWN_CA|HANDSHAKE_FAILURE|ACCESS_DENIED)/, 'denied'],
   [/KafkaJS(Connection|RequestTimeout|LockTimeout)|ILLEGAL_SASL_STATE/, 'unreachable'],
-  // UNKNOWN: the coordinator could not write the group to its log.
+  // UNKNOWN is retried because the coordinator responds with it when it could not write the group's state to
+  // `__consumer_offsets`.
   [/\b(UNKNOWN|REPLICA_NOT_AVAILABLE|BROKER_NOT_AVAILABLE|OFFSET_OUT_OF_RANGE)\b/, 'retriable'],
-  // These errors pass after a rebalance, which `Member` starts.
+  // These errors end once the member has rejoined its group, which `Member` (src/group/member.ts) does when it sees them.
   [/REBALANCE_IN_PROGRESS|ILLEGAL_GENERATION|UNKNOWN_MEMBER_ID|INCONSISTENT_GROUP_PROTOCOL/, 'retriable'],
 ]
 
-/** kafkajs reports any failure during SASL as a refusal. Only the message shows that the connection has failed. */
+/**
+ * Matches the message of a SASL error that a failed connection or token provider has caused. kafkajs throws the same error
+ * class as for wrong credentials, so `kindOf` needs the message to classify these errors as `unreachable` and not as
+ * `denied`.
+ */
 const interruptedAuthentication =
   /authentication failed: (Closed connection|Connection (error|timeout|closed)|Not connected|Request .* timed out|No token)/
 
@@ -51,7 +57,7 @@ export function kindOf(error: unknown): FailureKind {
   return rule?.[1] ?? (retriable === true ? 'retriable' : 'fatal')
 }
 
-/** Consecutive failures of one request, and the delay before its next attempt. */
+/** Counts the consecutive failures of one request, and computes the delay before its next attempt. */
 export class Backoff {
   failures = 0
   /** The last failure; null after a success. */
@@ -82,26 +88,32 @@ export class Backoff {
   }
 }
 
-/** The delay after so many consecutive failures. */
+/** The back-off in ms after `failures` consecutive failures. It doubles from 50 ms up to 1 s, with 20% of random jitter. */
 export const backoffMs = (failures: number): number =>
   Math.min(maxBackoffMs, minBackoffMs * 2 ** (failures - 1)) * (0.8 + 0.4 * Math.random())
 
-/** kafkajs' name of the error code in a response; undefined for other errors. */
+/**
+ * Returns the name of the Kafka error code, such as `UNKNOWN_MEMBER_ID`. Undefined if the error is not from a broker's
+ * response.
+ */
 export const typeOf = (error: unknown): unknown => (error as KafkaError | null)?.type
 
 export const isRebalancing = (error: unknown): boolean => typeOf(error) === 'REBALANCE_IN_PROGRESS'
 
-/** Whether the member id is invalid. After ILLEGAL_GENERATION, in contrast, the id is valid, and has to be kept (KAFKA-13419). */
+/**
+ * Whether the coordinator does not know the member id, so that the member has to join with a new one. After
+ * ILLEGAL_GENERATION, in contrast, the member has to keep its id (KAFKA-13419).
+ */
 export const isUnknownMember = (error: unknown): boolean => typeOf(error) === 'UNKNOWN_MEMBER_ID'
 
-/** The group has gone on without this member. */
+/** Whether the error shows that the coordinator has removed this member, or has begun a new generation without it. */
 export const isMembershipLost = (error: unknown): boolean =>
   isUnknownMember(error) || typeOf(error) === 'ILLEGAL_GENERATION'
 
-/** The group has chosen a protocol that the request does not offer. */
+/** Whether a JoinGroup was rejected because none of its protocols (assignor names) is offered by all members of the group. */
 export const isInconsistentProtocol = (error: unknown): boolean => typeOf(error) === 'INCONSISTENT_GROUP_PROTOCOL'
 
-/** The instance id belongs to another member id now (KIP-345). */
+/** Whether the coordinator has given this static member's `group.instance.id` to another member id (KIP-345). */
 export const isFenced = (error: unknown): boolean => typeOf(error) === 'FENCED_INSTANCE_ID'
 
 /** Whether the same request may succeed later, without a rebalance and without an operator's help. */
@@ -109,9 +121,9 @@ export const isTransient = (error: unknown): boolean =>
   (kindOf(error) === 'retriable' || kindOf(error) === 'unreachable') &&
   !(isRebalancing(error) || isMembershipLost(error) || isInconsistentProtocol(error))
 
-/** An error of the kind `unreachable`. */
+/** Creates an error that `kindOf` classifies as `unreachable`, so that the request is retried on a new socket. */
 export const connectionClosed = (message: string): Error =>
   Object.assign(new Error(message), { name: 'KafkaJSConnectionClosedError', retriable: true })
 
-/** An error of the kind `retriable`. */
+/** Creates an error that `kindOf` classifies as `retriable`, so that the request is retried after a back-off. */
 export const retriableError = (message: string): Error => Object.assign(new Error(message), { retriable: true })

@@ -1,9 +1,10 @@
-// Buffer is part of the public types, as it is of kafkajs' own.
+// The exported types of this file use `Buffer`, as kafkajs' own types do. The directive below is kept in the generated
+// .d.ts file, so that the user's compiler loads Node's types.
 /// <reference types="node" preserve="true" />
 
 import { retriableError } from './failures'
 
-/** The Kafka requests that this package sends, with their responses. `src/kafkajs/connection.ts` provides them. */
+/** The Kafka requests that this package sends, with their responses. `src/kafkajs/connection.ts` implements this interface. */
 export interface Broker {
   metadata(topics: string[]): Promise<MetadataResponse>
   findGroupCoordinator(request: { groupId: string; coordinatorType: number }): Promise<{ coordinator: Address }>
@@ -22,7 +23,10 @@ export interface Broker {
   fetch(request: FetchRequest): Promise<PartitionResults<FetchedPartition>>
 }
 
-/** One socket to one broker. It opens when needed, also after a failure. The broker responds in the order of the requests. */
+/**
+ * A connection to one broker. Its socket is opened by the first request, and opened again by the next request after a
+ * failure. The broker responds in the order of the requests.
+ */
 export interface Connection {
   /** Sends a request, without retries. */
   send<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response>
@@ -30,15 +34,15 @@ export interface Connection {
   close(): void
 }
 
-/** Makes a connection; without an address, to the next of the bootstrap brokers. */
+/** Creates a connection to the broker at `address`. If `address` is null, it connects to one of the bootstrap brokers. */
 export type Connect = (address: Address | null, options?: ConnectionOptions) => Connection
 
 export interface ConnectionOptions {
-  /** The `group.instance.id` to send with a request of this member id. */
+  /** Given the member id in a request, returns the `group.instance.id` to send in that request, or null to send none. */
   readonly instanceIdOf?: (memberId: string | undefined) => string | null
   /** A socket that has been idle for this long is replaced before the next request. */
   readonly maxIdleMs?: number
-  /** Overrides the consumer's setting. */
+  /** If false, Metadata requests on this connection never create a topic, whatever the consumer's option of this name says. */
   readonly allowAutoTopicCreation?: false
 }
 
@@ -50,34 +54,34 @@ export interface Address {
 
 export type ByTopic<Entry> = { topic: string; partitions: Entry[] }[]
 
-/** A response in which each partition succeeds or fails by itself. */
+/** A response with a separate result for each partition. `error` is set on the partitions that have failed. */
 export interface PartitionResults<Result> {
   responses: ByTopic<Result & { partition: number; error?: unknown }>
 }
 
 export type OffsetsResponse = PartitionResults<{ offset: string }>
 
-/** A member's subscription under one protocol name. */
+/** One entry of a JoinGroup's protocol list: an assignor's name, and the member's subscription as encoded for that assignor. */
 export interface GroupProtocol {
   name: string
   metadata: Buffer
 }
 
-/** A member as the leader sees it, with the subscription bytes that it sent. */
+/** A member as listed in the group leader's JoinGroup response. `memberMetadata` is the member's encoded subscription. */
 export interface GroupMember {
   memberId: string
-  /** Since JoinGroup v5; kafkajs passes it on though its types leave it out. */
+  /** The `group.instance.id` of a static member, sent since JoinGroup v5. kafkajs decodes it, though its own types omit it. */
   groupInstanceId?: string | null
   memberMetadata: Buffer
 }
 
-/** What the leader sends to one member, as bytes. */
+/** One member's encoded assignment, as the group leader sends it in SyncGroup. */
 export interface MemberAssignment {
   memberId: string
   memberAssignment: Buffer
 }
 
-/** The timeouts are in ms. */
+/** The options of `kafka.consumer()` that are sent in every JoinGroup. Both timeouts are in ms. */
 export interface GroupConfig {
   groupId: string
   sessionTimeout: number
@@ -92,10 +96,13 @@ export interface JoinGroupRequest extends GroupConfig {
 export interface JoinGroupResponse {
   generationId: number
   groupProtocol: string
-  /** Empty where the broker assigns (KIP-848). */
+  /**
+   * The member id of the group leader. Empty if the group has no leader because the broker computes the assignments
+   * (KIP-848).
+   */
   leaderId: string
   memberId: string
-  /** Filled for the leader only. */
+  /** All members of the group in the response to the group leader; empty in the responses to the other members. */
   members: GroupMember[]
 }
 
@@ -118,13 +125,13 @@ export interface Offsets {
 
 export interface PartitionOffset {
   partition: number | string
-  /** A string, a number or kafkajs' Long. */
+  /** The offset to commit, as a string, a number or an instance of kafkajs' `Long` class. */
   offset: unknown
   metadata?: string | null
 }
 
 export interface FetchSettings {
-  /** In ms. */
+  /** How long the broker may delay its response while fewer than `minBytes` are available, in ms. */
   maxWaitTime: number
   minBytes: number
   maxBytes: number
@@ -140,14 +147,17 @@ export interface FetchRequest extends FetchSettings {
 export interface FetchedPartition {
   partition: number
   highWatermark: bigint
-  /** Where open transactions begin; negative if the broker does not say. */
+  /** The offset at which the oldest open transaction begins, or the high watermark if none is open. Negative if unknown. */
   lastStableOffset: bigint
   abortedTransactions: { producerId: string; firstOffset: string }[]
-  /** The broker to fetch from instead (KIP-392), or -1. */
+  /**
+   * The id of the broker from which the consumer should fetch this partition instead (KIP-392), or -1 to stay with this
+   * broker.
+   */
   preferredReadReplica: number
   /** Whole record batches, still encoded and compressed. */
   records: Buffer
-  /** The offset after the last of those batches; -1 without any. */
+  /** The offset that follows the last batch in `records`; -1 if `records` has no batch. */
   nextOffset: bigint
 }
 
@@ -183,7 +193,7 @@ export const topicErrors = { unknown: 3, leaderNotAvailable: 5, invalid: 17, una
 /** The names that Kafka allows for topics and instance ids. */
 export const legalName = /^(?!\.{1,2}$)[a-zA-Z0-9._-]{1,249}$/
 
-/** `Map.groupBy`, which Node 20 lacks. */
+/** Groups items by key, like `Map.groupBy`, which Node 20 does not have. */
 export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
   const groups = new Map<Key, Item[]>()
   for (const item of items) {
@@ -202,10 +212,10 @@ export const byTopic = <Item extends { readonly topic: string }, Entry>(
 ): ByTopic<Entry> =>
   [...groupBy(items, ({ topic }) => topic)].map(([topic, group]) => ({ topic, partitions: group.map(entryOf) }))
 
-/** A partition's name as Kafka's tools print it. */
+/** A partition's name as Kafka's tools print it, such as `orders-3`. */
 export const nameOf = (topic: string, partition: number | string): string => `${topic}-${partition}`
 
-/** The results of a response by partition name. */
+/** Indexes the per-partition results of a response by partition name, such as `orders-3`. */
 export const byName = <Result>({ responses }: PartitionResults<Result>) =>
   new Map(
     responses.flatMap(({ topic, partitions }) =>

@@ -1,11 +1,12 @@
 import { expect, test } from '@jest/globals'
 import { changesSince, plannedGroup } from './changes'
 
-test('the former leader has left, unless it is a static member that came back', () => {
+test('a new leader reports the former leader as left, unless that is a static member that has rejoined', () => {
   const uuid = (digit: string) => `2da6b6b8-c552-4e3e-ac1a-2c374b5cca3${digit}`
   const members = [{ memberId: `pod-${uuid('b')}`, instanceId: 'pod', topics: [] }]
   const left = (formerLeader: string) => changesSince(null, plannedGroup(members, new Map()), formerLeader).left
   expect(left(`pod-${uuid('a')}`)).toEqual([])
-  // The instance id `pod-1` starts with `pod`, but is another member.
+  // This member id also starts with `pod-`, but it belongs to the instance `pod-1` and not to `pod`. So it counts as having
+  // left.
   expect(left(`pod-1-${uuid('a')}`)).toEqual([`pod-1-${uuid('a')}`])
 })

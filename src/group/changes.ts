@@ -8,10 +8,14 @@ export type Changes = Pick<
   'joined' | 'left' | 'resubscribed' | 'topicsAppeared' | 'topicsGrown' | 'topicsVanished' | 'newPartitions'
 >
 
-/** The members and topics that a plan was computed for. The leader compares them with those of its next plan. */
+/**
+ * The members and topics that a plan was computed for. The leader compares two of these to report what changed between its
+ * plans.
+ */
 export interface PlannedGroup {
   /**
-   * Each member's topic names as one string. Static members are keyed by instance id, as a restart changes their member id.
+   * Maps each member to its subscribed topics, sorted and joined into one string for easy comparison. The key is the member
+   * id, or for a static member the instance id, because a restart changes the member id.
    */
   readonly members: ReadonlyMap<string, string>
   /** How many partitions each topic had. */
@@ -19,7 +23,8 @@ export interface PlannedGroup {
 }
 
 export function plannedGroup(members: readonly PlanMember[], topics: ReadonlyMap<string, TopicRacks>): PlannedGroup {
-  // Members with equal subscriptions share one array, so its string is built only once.
+  // Members with equal subscriptions usually share one `topics` array object. This cache sorts and joins each array only
+  // once.
   const joinedNames = new Map<readonly string[], string>()
   const subscribed = new Map<string, string>()
   for (const { memberId, instanceId, topics: own } of members) {
@@ -34,8 +39,9 @@ export const hasNewPartitions = (before: PlannedGroup, { topics }: PlannedGroup)
   [...topics].some(([topic, count]) => count > (before.topics.get(topic) ?? 0))
 
 /**
- * Compares the group with that of this leader's previous plan. A new leader has none (`before` is null). It can only
- * tell whether the former leader has left, because followers do not receive the member list.
+ * Lists the members and topics that have changed since this leader's previous plan. A new leader has no previous plan
+ * (`before` is null), and as a follower it did not receive the member list. So the only change that it can report is that
+ * `formerLeader` has left.
  */
 export function changesSince(
   before: PlannedGroup | null,
@@ -55,7 +61,8 @@ export function changesSince(
     }
   }
   const { members: had, topics: hadTopics } = before
-  // Topics never shrink: one with fewer partitions was deleted and recreated.
+  // Kafka cannot remove partitions from a topic. So a topic with fewer partitions than before was deleted and recreated,
+  // and is reported as both vanished and appeared.
   const hasNotShrunk = (topic: string) => (hadTopics.get(topic) ?? 0) <= (topics.get(topic) ?? 0)
   return {
     joined: [...members.keys()].filter(id => !had.has(id)).sort(),

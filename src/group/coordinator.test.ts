@@ -5,7 +5,7 @@ import { Coordinator } from './coordinator'
 
 afterEach(() => void jest.restoreAllMocks())
 
-test('responses that have waited while the process was frozen do not prolong the session', async () => {
+test('after the first join only heartbeats renew the session: a JoinGroup or SyncGroup response may be read late', async () => {
   let now = 1_800_000_000_000
   jest.spyOn(Date, 'now').mockImplementation(() => now)
   const answer = async () => ({ memberId: 'a', generationId: 1, members: [] })

@@ -14,38 +14,63 @@ import type {
 import { StickyAssignorError } from '../errors'
 import { Condition, whileOverdue } from '../timing'
 
-/** The member id and instance id of a JoinGroup that is meant to be refused: see protocol-probe.ts. */
+/**
+ * The member id and instance id with which `ProtocolProbe` (protocol-probe.ts) sends its test JoinGroup requests. The
+ * coordinator does not know this id, so it rejects those requests and the group is not changed.
+ */
 export const probeId = 'sticky-assignor-probe'
-/** While a response is later than this, other brokers are asked whether the coordinator has moved. */
+/**
+ * If the coordinator has not responded to a heartbeat, commit or other short request after this time, it may have moved to
+ * another broker. FindCoordinator is then sent at this interval until the request ends.
+ */
 const overdueMs = 1000
-/** How often the coordinator is checked for life while a JoinGroup or SyncGroup waits there. */
+/**
+ * While a JoinGroup or SyncGroup waits for its response, a request is sent on the `main` connection at this interval. That
+ * shows whether the coordinator is waiting for other members, or is down.
+ */
 const livenessMs = 3000
-/** The join socket is replaced after this idle time: a JoinGroup on a dead socket would seem to be waiting for the group. */
+/**
+ * The socket for JoinGroup and SyncGroup is replaced if it has been idle for this long. An idle socket may have died
+ * unnoticed, and a JoinGroup sent on it would look like one that is just waiting for the other members.
+ */
 const joinIdleMs = 2000
 
-/** JoinGroup and SyncGroup wait for the whole group, so they use `join`. Heartbeats and commits use `main`. */
+/**
+ * The two connections to the coordinator. JoinGroup and SyncGroup wait for the whole group, and would block later requests
+ * on their connection. So they use `join`, while heartbeats, commits and all other requests use `main`.
+ */
 interface Connections {
   readonly address: Address
   readonly main: Connection
   join: Connection
 }
 
-/** The group's coordinator: finds it, sends requests to it, and holds this member's ids and generation. */
+/**
+ * The client of the group coordinator: looks the coordinator up, sends requests to it, and holds this member's ids and
+ * generation.
+ */
 export class Coordinator {
-  /** Set by each JoinGroup response, even MEMBER_ID_REQUIRED: the group waits for every id that it has issued. */
+  /**
+   * This member's id; empty if it has none. It is stored even from a MEMBER_ID_REQUIRED response, because the coordinator
+   * delays the rebalance until every id that it has issued has joined.
+   */
   memberId = ''
   /** `group.instance.id` of a static member (KIP-345). */
   instanceId: string | null = null
-  /** From the last JoinGroup response; -1 without a membership. */
+  /** The generation id from the last JoinGroup response; -1 while this consumer is not a member. */
   generation = -1
-  /** When the last acknowledged heartbeat was sent, by `Date.now()`: the session counts from there. */
+  /** When the last acknowledged heartbeat was sent, by `Date.now()`. The member counts its session timeout from this time. */
   lastContact = 0
-  /** Set at each transient failure: the coordinator may have reloaded the group from its log. The protocol probe clears it. */
+  /**
+   * True if the coordinator may have restarted or moved, and so may have reloaded the group from `__consumer_offsets`. It
+   * is set by every transient failure and by a change of address. `ProtocolProbe.checkAfterReload` reacts to it and clears
+   * it.
+   */
   mayHaveReloaded = false
-  /** The last error of a request. The command-line tools print it when they time out. */
+  /** The error of the last failed request. The command-line tools print it as the likely cause when they time out. */
   lastFailure: unknown = null
   private connections: Connections | null = null
-  /** The coordinator has to be looked up before the next request. */
+  /** True if the coordinator's address is unknown or may have changed. `send` then sends FindCoordinator before its request. */
   private needsLookup = true
   private lookup: Promise<void> | null = null
   private isClosed = true
@@ -65,7 +90,7 @@ export class Coordinator {
     this.instanceId = instanceId
   }
 
-  /** Rejects the requests in flight, and all further ones until `open()`. */
+  /** Closes both connections. The requests in flight are rejected, and so is every further request until `open()` is called. */
   close(): void {
     this.isClosed = true
     this.disconnect()
@@ -79,7 +104,10 @@ export class Coordinator {
     this.connections.join = this.connect(this.connections.address, 'join')
   }
 
-  /** Rejects the requests in flight. The next request connects again. */
+  /**
+   * Closes both connections, which rejects the requests in flight. The next request looks the coordinator up and connects
+   * again.
+   */
   private disconnect(): void {
     this.connections?.main.close()
     this.connections?.join.close()
@@ -93,16 +121,19 @@ export class Coordinator {
         broker => broker.joinGroup({ ...config, memberId: this.memberId, groupProtocols }),
         'join',
       )
-      // Only the first join counts as contact: a later response may have lain unread while this process was frozen.
+      // Only the JoinGroup response that begins a membership starts the session timer. A later response does not renew the
+      // session: it may have waited unread in the socket while this process was frozen and the session expired.
       if (this.generation < 0) this.lastContact = Date.now()
       this.memberId = response.memberId
       this.generation = response.generationId
-      // A static leader that restarts gets its previous member id as the leader's.
+      // When a static leader restarts within its session, the response still names its previous member id as the leader.
+      // Replace that id with the new one, so that this member knows that it is the leader.
       if (response.members.length === 0 && this.instanceId && isOfInstance(response.leaderId, this.instanceId))
         response.leaderId = response.memberId
       return response
     } catch (error) {
-      // MEMBER_ID_REQUIRED carries the id to join with.
+      // A MEMBER_ID_REQUIRED error contains a new member id, with which the JoinGroup is repeated. Other errors are
+      // rethrown.
       const { memberId } = error as { memberId?: string }
       if (!memberId || this.isClosed) throw error
       this.memberId = memberId
@@ -128,15 +159,16 @@ export class Coordinator {
   }
 
   /**
-   * Sends LeaveGroup, and retries it while `mayRetry()` is true. Forgets the member id first, so that a JoinGroup that is sent
-   * meanwhile gets a new id, which the late LeaveGroup cannot remove.
+   * Sends LeaveGroup, and retries it while `mayRetry()` is true. Clears `memberId` first, so that a JoinGroup that is sent
+   * meanwhile gets a new member id. Otherwise a delayed LeaveGroup could remove the member that has just rejoined.
    */
   async leaveGroup(mayRetry?: () => boolean): Promise<void> {
     const { groupId, memberId } = this
     this.memberId = ''
     try {
       await this.sendWithRetries(broker => broker.leaveGroup({ groupId, memberId }), mayRetry)
-      // The response to an earlier JoinGroup may have brought the id back.
+      // A JoinGroup response that arrived during the LeaveGroup may have stored the old member id again, so clear it once
+      // more.
       if (this.memberId === memberId) this.memberId = ''
     } catch (error) {
       this.memberId ||= memberId
@@ -148,7 +180,7 @@ export class Coordinator {
     return (await this.send(broker => broker.describeGroups({ groupIds: [this.groupId] }))).groups[0]
   }
 
-  /** Retries transient failures until `close()` is called or `mayRetry()` is false. */
+  /** Sends a request to the coordinator, and retries transient failures until `close()` is called or `mayRetry()` is false. */
   async sendWithRetries<Response>(
     request: (broker: Broker) => Promise<Response>,
     mayRetry = () => true,
@@ -184,18 +216,23 @@ export class Coordinator {
         ? whileOverdue(response, { dueMs: overdueMs }, () => this.find().catch(() => {}))
         : whileOverdue(response, { dueMs: livenessMs }, () => this.send(this.findCoordinator).catch(() => {})))
     } catch (error) {
-      // An error from a connection that this member has replaced itself says nothing about the coordinator.
+      // If this class has closed and replaced the connection since the request was sent, the error is no sign of a problem
+      // with the current coordinator. It is rethrown, but causes no lookup and no reconnect.
       const wasReplaced = used && used !== this.connections?.[on]
       if (!wasReplaced) this.failed(error)
       if (used && !wasReplaced && kindOf(error) === 'unreachable') this.connectionFailed(on)
-      // If the member id has changed since the request, the request was fenced by this member's own newer
-      // JoinGroup. That is harmless.
+      // FENCED_INSTANCE_ID normally means that another process uses this instance id, which is fatal. But if `memberId` has
+      // changed since the request was sent, this member's own newer JoinGroup fenced the request, so a retriable error is
+      // thrown.
       if (this.instanceId && isFenced(error)) throw memberId === this.memberId ? this.fenced() : disconnected()
       throw error
     }
   }
 
-  /** Reacts to the error of a request, or of one partition in a response: looks the coordinator up again if it has moved. */
+  /**
+   * Records the error of a request, or of one partition in a response. After an error such as NOT_COORDINATOR or
+   * COORDINATOR_NOT_AVAILABLE, the next request looks the coordinator up again.
+   */
   failed(error: unknown): void {
     this.lastFailure = error
     this.mayHaveReloaded ||= isTransient(error)
@@ -203,15 +240,19 @@ export class Coordinator {
   }
 
   /**
-   * When `main` fails, `join` is closed too, or a JoinGroup would wait on at a dead host. When `join` fails, `main`
-   * stays open: the broker may still store a commit from a closed connection, and so overwrite a newer offset.
+   * If the `main` connection has failed, `join` is closed too, or a JoinGroup would keep waiting for a dead host. If `join`
+   * has failed, `main` stays open, because a commit may be in flight there. After a close the broker could still store that
+   * commit late, and overwrite a newer offset that was committed on the new connection.
    */
   private connectionFailed(which: 'main' | 'join'): void {
     if (which === 'main') this.disconnect()
     else this.needsLookup = true
   }
 
-  /** Looks the coordinator up. The connections stay if it is the same broker. */
+  /**
+   * Sends FindCoordinator; concurrent calls share one request. The connections are replaced only if the coordinator has
+   * moved.
+   */
   private find(): Promise<void> {
     this.lookup ??= this.cluster
       .sendToAny(this.findCoordinator)
@@ -235,9 +276,11 @@ export class Coordinator {
   private connect(address: Address, which: 'main' | 'join'): Connection {
     return this.cluster.connect(address, {
       ...(which === 'join' && { maxIdleMs: joinIdleMs }),
-      // Without an instance id a group of the new protocol (KIP-848) would take the probe for a new member.
+      // The test JoinGroup of `ProtocolProbe` is sent with `probeId` as its instance id. Without an instance id, a group
+      // that uses the new consumer protocol (KIP-848) would accept that request as a new member instead of rejecting it.
       instanceIdOf: memberId => (memberId?.startsWith(probeId) ? probeId : this.instanceId),
-      // The leader reads the metadata of other members' topics here.
+      // The group leader requests the metadata of other members' topics on this connection, and must not create those
+      // topics.
       allowAutoTopicCreation: false,
     })
   }
@@ -257,6 +300,9 @@ export class Coordinator {
 
 const disconnected = (): Error => connectionClosed('The connection to the coordinator was closed')
 
-/** The coordinator makes the member id of a static member from its instance id and a UUID. */
+/**
+ * Whether a member id belongs to the static member with this instance id. The coordinator builds such a member id from the
+ * instance id, a hyphen and a UUID of 36 characters.
+ */
 export const isOfInstance = (memberId: string, instanceId: string): boolean =>
   memberId.startsWith(`${instanceId}-`) && memberId.length === instanceId.length + 37

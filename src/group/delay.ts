@@ -2,14 +2,14 @@ import { type Claims, nobody } from '../planner/claims'
 import type { Group } from '../planner/group'
 
 /**
- * The plan while `rebalanceDelayMs` runs (compare Kafka Connect's `scheduled.rebalance.max.delay.ms`). Members keep
- * exactly the partitions that they claim. A member without claims counts as a replacement, and gets one departed
- * member's share of the unclaimed partitions. The rest stay unassigned.
+ * Computes the plan while `rebalanceDelayMs` runs (compare Kafka Connect's `scheduled.rebalance.max.delay.ms`). Members
+ * keep exactly the partitions that they claim. A member without claims counts as the replacement of a departed member, and
+ * gets one departed member's share of the unclaimed partitions. The other unclaimed partitions stay unassigned.
  *
- * The number of departed members is estimated from the claims alone, so this also works on a new leader.
+ * The number of departed members is estimated from the claims alone, so a new leader can compute this plan too.
  *
- * @returns the member (or `nobody`) for each partition. Undefined if the normal plan applies: all or no partitions are
- * claimed, every departed member is replaced, or a member holds a partition that has no accepted owner.
+ * @returns the member index (or `nobody`) for each partition index. Undefined if the normal plan applies: all or no
+ * partitions are claimed, every departed member is replaced, or a member holds a partition that has no owner.
  */
 export function planDuringDelay({ classes, members }: Group, { owner, holder }: Claims): Int32Array | undefined {
   const hasClaims = new Uint8Array(members.length)
@@ -22,12 +22,16 @@ export function planDuringDelay({ classes, members }: Group, { owner, holder }: 
   const joined = [...hasClaims.keys()].filter(member => hasClaims[member] === 0)
   const stayed = members.length - joined.length
   if (unclaimed.length === 0 || stayed === 0) return undefined
-  // With equal subscriptions, partition counts differed by at most one. Otherwise assume that one member has left.
+  // Estimate how many members have left. If all members subscribe to the same topics (`classes.length` is 1), their
+  // partition counts differed by at most one. For example, if 2 members still claim 6 partitions, a departed member had at
+  // most 4, so 7 unclaimed partitions mean that 2 members have left. If subscriptions differ, assume that one member has
+  // left.
   const maxPerMember = Math.floor((owner.length - unclaimed.length) / stayed) + 1
   const departed = classes.length === 1 ? Math.ceil(unclaimed.length / maxPerMember) : 1
   if (joined.length >= departed) return undefined
   const plan = owner.slice()
-  // Round robin, so that each replacement gets its share of every topic.
+  // Deal the unclaimed partitions round robin into one share for each departed member, so that every share has a part of
+  // every topic. Each new member gets one share, and the remaining shares stay unassigned.
   unclaimed.forEach((partition, i) => {
     plan[partition] = joined[i % departed] ?? nobody
   })

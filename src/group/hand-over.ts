@@ -11,7 +11,10 @@ export class HandOver {
     private readonly listener: MemberListener,
   ) {}
 
-  /** New partitions become active when `onPartitionsAssigned` has returned. The group does not wait for that. */
+  /**
+   * Calls `onPartitionsAssigned` for newly assigned partitions, and then makes them active, so that they are consumed. The
+   * caller does not await this method, so a slow callback does not delay the rebalance.
+   */
   async accept(gained: readonly Partition[]): Promise<void> {
     this.consumer.assigned(gained)
     await this.call('onPartitionsAssigned', gained)
@@ -20,8 +23,9 @@ export class HandOver {
   }
 
   /**
-   * Releases the revoked partitions; an eager member first revokes all. They are released together when their handlers return.
-   * After `drainTimeoutMs` a cooperative member releases those that are idle, and keeps the busy ones for a later round.
+   * Releases the revoked partitions before a JoinGroup; an eager member first revokes all its partitions. Normally this
+   * waits until the handlers of all revoked partitions have returned. After `drainTimeoutMs` a cooperative member releases
+   * the partitions without a running handler, and keeps the others for a later round.
    */
   async beforeJoin(isCooperative: boolean): Promise<void> {
     const { membership, consumer } = this
@@ -34,7 +38,8 @@ export class HandOver {
       const idle = draining.filter(partition => !consumer.isBusy(partition))
       const isLate = now() >= deadline
       if (idle.length === draining.length || (isLate && idle.length > 0)) return this.release(idle)
-      // A rebalance is pending and the other members wait, so join now and keep the busy partitions.
+      // `drainTimeoutMs` has passed, every revoked partition still has a running handler, and a JoinGroup is due. Return
+      // without releasing anything, so that the other members do not have to wait for these handlers.
       if (isLate && membership.rejoinReason) return
       await membership.changed.wait(isLate ? undefined : deadline - now())
     }
@@ -44,12 +49,16 @@ export class HandOver {
     this.listener.releasing(partitions)
     await this.consumer.flush(partitions)
     await this.announceEnd('onPartitionsRevoked', partitions)
-    // The callback may have committed without waiting for the response.
+    // `onPartitionsRevoked` may have started a commit without awaiting it. Wait for that commit before the partitions are
+    // released.
     await this.consumer.flush(partitions)
     this.giveUp(partitions.filter(({ phase }) => phase === 'draining'))
   }
 
-  /** The membership is lost. Other members may own the partitions already, so nothing is committed. */
+  /**
+   * Drops all partitions after the membership was lost, and calls `onPartitionsLost`. Nothing is committed, because other
+   * members may already own the partitions.
+   */
   lose(reason: string): void {
     const { coordinator, partitions, reporter } = this.membership.group
     const lost = partitions.held
@@ -66,7 +75,10 @@ export class HandOver {
     this.consumer.phasesChanged()
   }
 
-  /** Calls the user's callback, leaving out the partitions that were already announced as revoked or lost. */
+  /**
+   * Calls `onPartitionsRevoked` or `onPartitionsLost`. Partitions for which one of the two callbacks was already called are
+   * left out.
+   */
   announceEnd(callback: 'onPartitionsRevoked' | 'onPartitionsLost', all: readonly Partition[]): Promise<void> {
     const partitions = all.filter(({ wasRevoked }) => !wasRevoked)
     for (const partition of partitions) partition.wasRevoked = true

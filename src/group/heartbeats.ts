@@ -5,17 +5,23 @@ import type { Membership } from './membership'
 const minIntervalMs = 20
 
 export interface HeartbeatListener {
-  /** Called at each interval, also while no heartbeat can be sent. */
+  /**
+   * Called and awaited each time a heartbeat is due, even if none is sent because the consumer is not a member at the
+   * moment.
+   */
   due(): Promise<void>
-  /** The session was renewed. */
+  /** Called when the coordinator has renewed the session: a heartbeat succeeded, or got the response REBALANCE_IN_PROGRESS. */
   acknowledged(): void
-  /** A heartbeat has succeeded, and no rebalance is under way. */
+  /** Called when a heartbeat has succeeded while this member has no JoinGroup or SyncGroup in flight. */
   stable(): Promise<void>
-  /** The group is rebalancing, has dropped this member, or refuses it for good. */
+  /**
+   * Called with a heartbeat error that is not retried: the group is rebalancing, the membership is lost, or the error is
+   * fatal.
+   */
   refused(error: unknown): void
 }
 
-/** Sends heartbeats in the background, whatever the handlers do, and during rebalances too. */
+/** Sends heartbeats from a background loop, which goes on while handlers run and during rebalances. */
 export class Heartbeats {
   private readonly backoff = new Backoff()
 
@@ -24,7 +30,7 @@ export class Heartbeats {
     private readonly listener: HeartbeatListener,
   ) {}
 
-  /** Resolves when the member has ended. */
+  /** Runs the heartbeat loop. Resolves when the member has stopped or has had a fatal error. */
   async run(): Promise<void> {
     const { membership, listener } = this
     let due = membership.heartbeatDue.wait(this.intervalMs)
@@ -35,19 +41,28 @@ export class Heartbeats {
       const isMember = membership.isAlive && membership.state !== 'stuck' && generation >= 0
       const retryMs = isMember ? await this.send().catch(error => void listener.refused(error)) : undefined
       if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? this.intervalMs)
-      // Wakes `Membership.catchUpHeartbeat`. `due` is renewed first, because that method may notify `heartbeatDue` at once.
+      // If the heartbeat was acknowledged, wake `Membership.catchUpHeartbeat`, which waits for that. This comes after the
+      // new wait on `heartbeatDue` above, because that method may notify `heartbeatDue` at once, and the notification must
+      // not be missed.
       if (membership.group.coordinator.lastContact > lastContact) membership.changed.notify()
     }
   }
 
-  /** The interval is short after a round, then grows: a cooperative rebalance's second round usually follows soon. */
+  /**
+   * The time until the next heartbeat. It is 20 ms right after a round, and grows to the configured interval. The second
+   * round of a cooperative rebalance usually follows soon after the first, and the member learns of it only from a
+   * heartbeat response.
+   */
   private get intervalMs(): number {
     const { syncedAt, options, config } = this.membership
     const afterRound = minIntervalMs + (now() - syncedAt) / 4
     return Math.max(minIntervalMs, Math.min(afterRound, options.heartbeatIntervalMs, config.sessionTimeout / 3))
   }
 
-  /** Returns the back-off after a failure that is to be retried; throws other errors. */
+  /**
+   * Sends one heartbeat. Returns the back-off in ms if it failed and is to be retried, and undefined if the normal interval
+   * applies. Throws the errors that are meant for `HeartbeatListener.refused`.
+   */
   private async send(): Promise<number | undefined> {
     const { membership, listener } = this
     const { coordinator } = membership.group
@@ -64,7 +79,8 @@ export class Heartbeats {
       if (generation !== coordinator.generation) return undefined
       if (membership.isInRound) {
         if (!isUnknownMember(error)) return undefined
-        // The coordinator has dropped this member. If the round's response was lost, only a long timeout would end the round.
+        // UNKNOWN_MEMBER_ID during a round means that the coordinator has removed this member. Abort the JoinGroup or
+        // SyncGroup in flight: if its response was lost, the member would otherwise wait for a long request timeout.
         coordinator.abortJoin()
       }
       if (isRebalancing(error) || isMembershipLost(error)) throw error

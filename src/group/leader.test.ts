@@ -6,7 +6,8 @@ import { toBuffer } from './subscription'
 import { ReportedGroup } from './testing/reported-group'
 import type { Topics } from './topics'
 
-// Use the global `jest`, because only its `mock` calls are hoisted above the imports.
+// `jest` is not imported, because only `mock` calls on the global `jest` are hoisted above the imports, as the mock below
+// must be.
 declare const jest: typeof import('@jest/globals').jest
 jest.mock('../planner/sticky', () => ({
   planSticky: () => {

@@ -35,18 +35,27 @@ interface Subscriptions {
   readonly racksMatter: boolean
 }
 
-/** What the leader has planned. */
+/**
+ * The result of planning one round: the encoded assignments for SyncGroup, and what the leader reports and watches
+ * afterwards.
+ */
 export interface GroupPlan {
   readonly assignments: MemberAssignment[]
-  /** Null for the empty assignment of `noPlan`. */
+  /** The figures of the plan, for logs and metrics. Null if the plan comes from `noPlan`, which assigns nothing. */
   readonly report: GroupPlanReport | null
-  /** The subscribed topics at the time of planning. A missing topic maps to null. */
+  /**
+   * The partitions of each subscribed topic at the time of planning; null for a topic that was unavailable. `TopicWatch`
+   * compares later metadata with them.
+   */
   readonly topics: ReadonlyMap<string, TopicRacks | null>
-  /** To be called when SyncGroup has succeeded. A plan that the coordinator refused is not remembered. */
+  /**
+   * Makes the leader remember this plan. It is called only after a successful SyncGroup, so a rejected plan is not
+   * remembered.
+   */
   accepted(): void
 }
 
-/** An empty assignment for every member. */
+/** Returns a plan that gives every member an empty assignment. */
 export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
   assignments: members.map(({ memberId }) => entryOf(memberId, [])),
   report: null,
@@ -56,12 +65,18 @@ export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
 
 /** Plans for the whole group while this consumer is its leader. */
 export class Leader {
-  /** The group at the last plan; null before the first one. */
+  /** The members and topics of this leader's last accepted plan; null if it has made none since it became the leader. */
   private last: PlannedGroup | null = null
-  /** The previous topic metadata. Used when a topic that still exists has an error in the Metadata response. */
+  /**
+   * The topic metadata of the previous plan. If a Metadata response has an error for a topic, other than "unknown topic",
+   * the leader plans with these older metadata, so that the topic's partitions stay assigned.
+   */
   private knownTopics: ReadonlyMap<string, TopicRacks> = new Map()
   private readonly warned = new Set<string>()
-  /** The last assignment of members that may rejoin without claims, by instance id or else member id. */
+  /**
+   * The last assignment of each member that may rejoin without claims: static members, which lose their claims in a
+   * restart, and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
+   */
   private readonly remembered = new Map<string, Pick<PlanMember, 'released' | 'generation'>>()
 
   constructor(
@@ -72,8 +87,8 @@ export class Leader {
   ) {}
 
   /**
-   * Computes all members' assignments. Throws only if the consumer has stopped or is denied access. Malformed
-   * subscriptions never throw, because they would crash each new leader in turn.
+   * Computes all members' assignments. Throws only if the consumer has stopped or is denied access. A malformed
+   * subscription never causes an exception, because the same bytes would crash each new leader in turn.
    *
    * @param formerLeader the member id of the previous round's leader; empty if unknown
    * @param mayDelay whether `rebalanceDelayMs` is running, so that partitions of departed members may stay unassigned
@@ -89,13 +104,15 @@ export class Leader {
       const group = this.withRememberedClaims(await runInSlices(readGroup(members, strategy), yieldToEventLoop))
       this.warnOfMembers(group)
       const topics = new Map(await this.readTopics(group.topics))
-      // If no member has a rack, only partition counts matter.
+      // If no member has a rack id, drop the racks of the replicas. The plan then depends only on partition counts, and a
+      // replica that moves to another rack causes no rebalance.
       if (!group.racksMatter) for (const [topic, racks] of topics) topics.set(topic, withoutRacks(racks.length))
       const specs = Object.create(null) as Record<string, TopicSpec>
       for (const [topic, racks] of topics) specs[topic] = group.racksMatter ? racks : racks.length
       const request = { strategy, topics: specs, members: group.members }
       const trace = { groupId: this.coordinator.groupId, strategy, members: members.length }
-      // New partitions end the delay: they must not wait, but `planDuringDelay` would take them for a departed member's.
+      // If a topic has gained partitions, plan normally even during `rebalanceDelayMs`. The new partitions are unclaimed,
+      // so `planDuringDelay` would mistake them for those of a departed member, and leave them unassigned.
       const current = plannedGroup(group.members, topics)
       const override = mayDelay && !(this.last && hasNewPartitions(this.last, current)) ? planDuringDelay : undefined
       let fallback = false
@@ -121,7 +138,9 @@ export class Leader {
         topics: new Map([...group.topics].map(topic => [topic, topics.get(topic) ?? null])),
         accepted: () => {
           this.last = current
-          // Other clients send no claims under range and roundrobin, so moves are counted against the last plan.
+          // Under `range` and `roundrobin`, members of other Kafka clients send no claims. So every member's assignment is
+          // remembered, to count the moves of the next plan. Under the sticky strategies only static members' assignments
+          // are.
           const remembersAll = strategy === 'range' || strategy === 'roundrobin'
           if (remembersAll) this.remembered.clear()
           for (const { instanceId, memberId } of group.members)
@@ -147,7 +166,7 @@ export class Leader {
     this.remembered.clear()
   }
 
-  /** Adds the remembered assignment as the claims of members that sent none, such as a restarted static member. */
+  /** If a member sent no claims, as a restarted static member does, uses its last assignment from `remembered` as its claims. */
   private withRememberedClaims(group: Subscriptions): Subscriptions {
     const members = group.members.map(member => {
       const { instanceId, memberId, generation } = member
@@ -161,7 +180,8 @@ export class Leader {
     const entries: MemberAssignment[] = []
     for (const memberId of plan.memberIds) {
       const assigned = plan.assignment(memberId)
-      // Mark newly added partitions in userData. Skip that for `sticky`, where some clients read userData as claims.
+      // List the partitions that were recently added to their topic in the assignment's userData, so that the member reads
+      // them from their first record. Under `sticky` nothing is listed, because some clients read that userData as claims.
       const added = (strategy === 'sticky' ? [] : assigned)
         .map(({ topic, partitions }) => ({
           topic,
@@ -204,7 +224,10 @@ export class Leader {
       )
   }
 
-  /** Returns the items that were not passed in the previous call for this `kind`, so a lasting problem is logged only once. */
+  /**
+   * Returns the problems in `all` that were not passed in the previous call with the same `kind` (`topic` or `member`). The
+   * caller logs only those, so a problem that lasts for many rounds is logged once.
+   */
   private notYetLogged<Each>(kind: string, all: readonly Each[], nameOf: (each: Each) => string): Each[] {
     const names = new Set(all.map(each => `${kind} ${nameOf(each)}`))
     const fresh = all.filter(each => !this.warned.has(`${kind} ${nameOf(each)}`))
@@ -214,7 +237,7 @@ export class Leader {
   }
 }
 
-/** Decodes the members' subscriptions. A malformed one affects only its sender, which loses its claims or topics. */
+/** Decodes the members' subscriptions. If one is malformed, only its sender is planned without claims, or without topics. */
 function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<Subscriptions> {
   const names = new NameTable()
   const unreadable: UnreadableMember[] = []
@@ -226,7 +249,8 @@ function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<S
     const { problem, owned, released, generation } = claimsOf(subscription, strategy, names)
     if (problem)
       unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: subscription.topics.length > 0 })
-    // Members with equal subscriptions share one array, whose topics need to be added only once.
+    // If a member has the same topic list as the previous one, the decoder returns the same array, whose topics are already
+    // added.
     if (subscription.topics !== lastTopics) for (const topic of subscription.topics) topics.add(topic)
     lastTopics = subscription.topics
     planMembers.push({

@@ -3,14 +3,20 @@ import { now, within } from '../timing'
 import type { HandOver } from './hand-over'
 import type { Membership, PartitionConsumer } from './membership'
 
-/** The timeout of the last commit: about as long as kafkajs' default `retry` lasts. */
+/** How long a stopping member waits for its last commit. kafkajs' default `retry` settings give up after about the same time. */
 const commitTimeoutMs = 10_000
-/** The timeout of the other requests. If LeaveGroup gets no response, the session timeout removes the member. */
+/**
+ * How long a stopping member waits for the response to LeaveGroup or to its last heartbeat. If LeaveGroup does not arrive,
+ * the coordinator removes the member after the session timeout.
+ */
 const timeoutMs = 3000
 /** How long a member that stops during its first JoinGroup waits for its member id, which LeaveGroup needs. */
 const memberIdMs = 500
 
-/** Ends a membership: the last commits, the service's callback, LeaveGroup. */
+/**
+ * Stops a member: commits its last offsets, calls `onPartitionsRevoked` (or `onPartitionsLost` if the membership is already
+ * gone), sends LeaveGroup unless the member is to remain in the group, and closes the connections.
+ */
 export async function leave(membership: Membership, handOver: HandOver, consumer: PartitionConsumer): Promise<void> {
   const { coordinator, partitions, reporter } = membership.group
   const { held } = partitions
@@ -33,14 +39,15 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
     )
   await handOver.announceEnd(mayCommit ? 'onPartitionsRevoked' : 'onPartitionsLost', held)
   await reporter.callbacksDone()
-  // The callback may have committed without waiting for the response.
+  // `onPartitionsRevoked` may have started a commit without awaiting it. Wait for that commit before the member leaves.
   if (hasCommitted) await flush()
   handOver.giveUp(partitions.held)
   membership.enter('out')
 
   const deadline = now() + memberIdMs
   while (membership.isInRound && !coordinator.memberId && now() < deadline) await coordinator.sleep(25)
-  // A fenced member is no member any more. During a rebalance even a static member leaves, or the others would wait.
+  // A fenced member sends no LeaveGroup, because another process has already taken its place. During a rebalance even a
+  // member that is configured to remain leaves, because the other members would otherwise wait for its JoinGroup.
   const wasFenced = isFenced(membership.failure)
   const remains = !wasFenced && !wasRebalancing && wantsToRemain(membership) && (await isGroupStable(membership))
   if (wasFenced || remains) coordinator.memberId = ''
@@ -50,17 +57,27 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
   if (membership.lastRound) reporter.left(held.length, remains)
 }
 
-/** Never rejects. If no broker has responded for seconds, LeaveGroup is tried only once, so that it does not delay a stop. */
+/**
+ * Sends LeaveGroup, waits at most `timeoutMs` for the response, and never rejects. If no broker has responded for some
+ * seconds, the request is not retried, so that an outage does not delay the consumer's stop.
+ */
 export async function sendLeaveGroup(membership: Membership): Promise<void> {
   const request = membership.group.coordinator.leaveGroup(() => membership.isClusterResponding)
   await within(request, timeoutMs).catch(() => {})
 }
 
-/** Whether the member stays in the group until its session ends (KIP-345, KIP-1092). */
+/**
+ * Whether the options say that a stopped member sends no LeaveGroup, and so stays in the group until its session times out.
+ * That is the default for a static member (KIP-345, KIP-1092).
+ */
 const wantsToRemain = ({ options: { onStop }, group }: Membership): boolean =>
   onStop === 'remain' || (onStop === 'default' && group.coordinator.instanceId !== null)
 
-/** False if a rebalance has begun that this member has not heard of. */
+/**
+ * Sends one more heartbeat, to find out whether a rebalance has begun since the previous one. Returns false if the
+ * coordinator rejects the heartbeat, for example with REBALANCE_IN_PROGRESS. After a timeout or a transient error the group
+ * counts as stable.
+ */
 async function isGroupStable({ group }: Membership): Promise<boolean> {
   return (
     (await within(

@@ -20,16 +20,29 @@ import { TopicWatch } from './topic-watch'
 
 /** How long `start()` waits for the second round of a cooperative rebalance, which gives a new member partitions. */
 const secondRoundMs = 2000
-/** The least time between two rounds, so that slower members get their SyncGroup response before the next round begins. */
+/**
+ * The minimum time between a SyncGroup response and the next JoinGroup. A JoinGroup starts a new round, after which the
+ * coordinator would reject the SyncGroup of slower members that have not finished the previous round yet.
+ */
 const betweenRoundsMs = 25
-/** The least time between two rounds if `needsEagerRebalance()` is true. It is stock kafkajs' default `heartbeatInterval`. */
+/**
+ * The minimum time between two rounds for a member whose event listeners force it to rebalance eagerly (see
+ * `waitBetweenEagerRounds`). The value is stock kafkajs' default `heartbeatInterval`, which spaces its rounds in the same
+ * way.
+ */
 const betweenEagerRoundsMs = 3000
-/** A failed join is logged at this many consecutive failures, and again whenever their number has doubled. */
+/**
+ * A warning or error is logged after this many consecutive failed joins, and again each time the count doubles: at 4, 8,
+ * 16, ...
+ */
 const failuresToLog = 4
 
 const groupIsRebalancing = 'the group is rebalancing'
 
-/** A consumer's part in its group during one `run()`: joins whenever there is a reason, and recovers from errors. */
+/**
+ * Keeps a consumer in its group during one `consumer.run()`: joins, rejoins when a rebalance is needed, and recovers from
+ * errors.
+ */
 export class Member {
   private readonly handOver: HandOver
   private readonly heartbeats: Heartbeats
@@ -60,7 +73,10 @@ export class Member {
     })
   }
 
-  /** Joins the group. Resolves when the first partitions are assigned, none are to be expected soon, or the member has ended. */
+  /**
+   * Joins the group. Resolves when the member has got its first partitions, when it cannot expect any from a second round
+   * within `secondRoundMs`, or when it has stopped or failed.
+   */
   async start(): Promise<void> {
     const { membership } = this
     const { group, options } = membership
@@ -72,7 +88,7 @@ export class Member {
     await group.reporter.callbacksDone()
   }
 
-  /** Commits, hands the partitions over and leaves. To be called once, when no handler runs any more. */
+  /** Commits, releases the partitions and leaves the group. The caller calls it once, after all handlers have returned. */
   async stop(): Promise<void> {
     if (this.membership.state === 'out') return
     this.topicWatch.stop()
@@ -86,7 +102,8 @@ export class Member {
     const { membership, rounds } = this
     while (membership.isAlive) {
       try {
-        // A leaving member begins no round: others would get partitions that its callbacks still work on.
+        // A member that is leaving or stuck only waits, and sends no JoinGroup. A round during a stop could give other
+        // members the partitions that this member's `onPartitionsRevoked` is still working on.
         if (!membership.isActive) await membership.changed.wait()
         else if (membership.rejoinReason) await this.rebalance()
         else if (now() >= rounds.delayEndsAt) membership.rejoin('rebalanceDelayMs has expired')
@@ -116,16 +133,21 @@ export class Member {
   }
 
   /**
-   * Delays the JoinGroup while all handlers fail, for half a session at most, as stock kafkajs does. When the database
-   * that all handlers use is down, the members' crashes and restarts then share one rebalance, and no partition goes
-   * to a member that is about to crash.
+   * Delays the JoinGroup while all handlers are failing, for at most half the session timeout. Stock kafkajs also rejoins
+   * late while it retries a handler. This helps when a database that all members use is down: the members crash and restart
+   * at about the same time, so one rebalance covers all restarts, and no partition is moved to a member that is about to
+   * crash.
    */
   private waitWhileFailing(): Promise<void> {
     const { sessionTimeout, rebalanceTimeout } = this.membership.config
     return this.waitWhile(() => this.consumer.isFailing(), now() + Math.min(sessionTimeout, rebalanceTimeout) / 2)
   }
 
-  /** Each eager round repeats all uncommitted records, so this waits for further members to join in the same round. */
+  /**
+   * Delays the JoinGroup of a member whose event listeners force it to rebalance eagerly. Such a member handles all its
+   * uncommitted records again after every round. The delay lets members that start at about the same time join in a single
+   * round.
+   */
   private waitBetweenEagerRounds(): Promise<void> {
     const { membership, listener } = this
     const deadline = membership.syncedAt + Math.min(betweenEagerRoundsMs, membership.config.rebalanceTimeout / 3)
@@ -148,7 +170,10 @@ export class Member {
     this.membership.rejoin(groupIsRebalancing)
   }
 
-  /** The coordinator has refused a request of this member, and would refuse it again. */
+  /**
+   * Handles a JoinGroup, SyncGroup or heartbeat error that repeating the request would not fix. If the group is rebalancing
+   * or the membership is lost, the member rejoins. Any other error is fatal, and is passed to the listener.
+   */
   private refused(error: unknown): void {
     const { membership } = this
     if (!membership.isAlive) return
@@ -159,8 +184,9 @@ export class Member {
       this.handOver.lose(reason)
       membership.rejoin(reason)
     } else if (isFenced(error) && !membership.lastRound && !this.wasFenced) {
-      // Fencing in the first round is retried once: after a failover the coordinator may know only this instance's old
-      // process.
+      // FENCED_INSTANCE_ID in the first round need not mean that a second process has this instance id. After a failover
+      // the new coordinator may know only the member id from before this process restarted. So join once more, without a
+      // member id.
       this.wasFenced = true
       membership.group.coordinator.memberId = ''
       this.handOver.lose('the new coordinator does not know this member')
@@ -198,7 +224,10 @@ export class Member {
       )
   }
 
-  /** Leaves the group while a handler is stuck, as Java does after max.poll.interval.ms. Rejoins when it recovers. */
+  /**
+   * Leaves the group if a handler is stuck, as Java does after `max.poll.interval.ms`. Rejoins once no handler is stuck any
+   * more.
+   */
   private async leaveIfStuck(): Promise<void> {
     const { membership } = this
     const isStuck = this.consumer.isStuck()
@@ -206,7 +235,7 @@ export class Member {
       membership.enter('stuck')
       this.handOver.lose('no progress within maxPollIntervalMs')
       await sendLeaveGroup(membership)
-      // A JoinGroup may still wait at the coordinator.
+      // The member has left, so abort any JoinGroup of it that is still waiting for a response.
       membership.group.coordinator.abortJoin()
     } else if (!isStuck && membership.state === 'stuck') {
       membership.enter('joining')

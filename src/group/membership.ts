@@ -9,16 +9,16 @@ import type { Subscription } from './subscription'
 import type { Topics } from './topics'
 
 /**
- * Where a consumer stands in its group:
- * - `out`: not a member;
- * - `joining`: a rebalance is under way. The partitions that it keeps are still consumed;
+ * The state of a consumer in its group:
+ * - `out`: the consumer is not a member;
+ * - `joining`: a rebalance is under way. The partitions that the consumer keeps are still consumed;
  * - `consuming`: the group is stable;
- * - `stuck`: has left the group because a handler makes no progress;
- * - `leaving`: has been stopped, and commits its last offsets.
+ * - `stuck`: the consumer has left the group because a handler makes no progress;
+ * - `leaving`: the consumer has been stopped, and commits its last offsets.
  */
 export type MemberState = 'out' | 'joining' | 'consuming' | 'stuck' | 'leaving'
 
-/** The parts of a consumer that outlive one `run()`. */
+/** The objects that are created once for each kafkajs consumer, and are reused by every `consumer.run()` and restart. */
 export interface Group {
   readonly cluster: Cluster
   readonly coordinator: Coordinator
@@ -31,11 +31,14 @@ export interface Group {
 
 /** The assignor's options that concern the membership, with defaults applied. `AssignorOptions` explains them. */
 export interface MemberOptions {
-  /** Throws if the service's function gives no valid id. */
+  /**
+   * Returns the `groupInstanceId` option, or null without one. If the option is a function, calls it, and throws if the id
+   * is invalid.
+   */
   instanceId(): string | null
   readonly heartbeatIntervalMs: number
   readonly maxPollIntervalMs: number
-  /** False if `maxPollIntervalMs` is the default. */
+  /** True if the user has set `maxPollIntervalMs`; false if that field has its default value. */
   readonly isMaxPollIntervalSet: boolean
   readonly drainTimeoutMs: number
   readonly rebalanceDelayMs: number
@@ -44,65 +47,111 @@ export interface MemberOptions {
 
 /** What the member needs from the code that consumes its partitions, which is in `src/records/`. */
 export interface PartitionConsumer {
-  /** Called after each round, with the new partitions if any. They may be consumed while their phase is `active`. */
+  /**
+   * Called after each round with the newly assigned partitions, if any. A partition may be consumed only while it is
+   * `active`.
+   */
   assigned(partitions: readonly Partition[]): void
-  /** Partitions have entered another phase: they are active now, revoked, or gone. */
+  /**
+   * Called when partitions have become `active`, `draining` or `gone`, so that the consume loop starts or stops reading
+   * them.
+   */
   phasesChanged(): void
-  /** Whether a handler runs for this partition. `Membership.changed` is notified when one returns. */
+  /** Whether a handler is running for this partition. `Membership.changed` is notified whenever a handler returns. */
   isBusy(partition: Partition): boolean
-  /** With `autoCommit`, commits the resolved offsets of these revoked partitions. Waits for all their commits, and never rejects. */
+  /**
+   * Waits until all pending commits of these revoked partitions have ended. With `autoCommit`, it first commits the offsets
+   * that their handlers have resolved. Never rejects.
+   */
   flush(partitions: readonly Partition[]): Promise<void>
-  /** Whether a handler has made no progress for too long. */
+  /** Whether a handler has made no progress for so long that the member has to leave the group (see `maxPollIntervalMs`). */
   isStuck(): boolean
-  /** Whether a handler is being retried, and none has finished a record or called `heartbeat()` since its first error. */
+  /**
+   * Whether all handlers seem to fail: one is being retried after an error, and no handler has finished a record or called
+   * `heartbeat()` since the first such error.
+   */
   isFailing(): boolean
 }
 
-/** Is told what happens to the member, so that `src/kafkajs/` can emit kafkajs' events. */
+/**
+ * Receives the events of a member. `src/kafkajs/run.ts` implements it, and emits kafkajs' events such as GROUP_JOIN from
+ * them.
+ */
 export interface MemberListener {
-  /** Whether the application's listeners of kafkajs' events rely on all partitions being revoked in a rebalance. */
+  /**
+   * Whether the member has to revoke all its partitions in a rebalance, because the application's REBALANCING or GROUP_JOIN
+   * listeners may discard buffered records and rely on getting them again, as with stock kafkajs.
+   */
   needsEagerRebalance(): boolean
-  /** A JoinGroup is about to be sent. */
+  /** Called just before a JoinGroup is sent. `reason` says why the member joins, in words for the log. */
   joining(reason: string): void
-  /** A round has ended. `assignedTopics` may include topics that this member does not subscribe to. */
+  /**
+   * Called after each round. `assignedTopics` are all topics in the received assignment, even those that the member does
+   * not subscribe to.
+   */
   joined(round: Round, assignedTopics: readonly string[]): void
-  /** Revoked partitions are about to be released. The release waits for commits that are made in this call. */
+  /**
+   * Called just before revoked partitions are released. If the listener starts a commit during this call, the release waits
+   * for it.
+   */
   releasing(partitions: readonly Partition[]): void
-  /** The coordinator has acknowledged a heartbeat. */
+  /** Called when the coordinator has acknowledged a heartbeat. */
   heartbeat(): void
   /** Called with a fatal error, which ends the membership. */
   failed(error: unknown): void
 }
 
-/** A heartbeat, or any response, counts as late after this time, which is stock kafkajs' default `heartbeatInterval`. */
+/**
+ * After this time without an acknowledged heartbeat, `isHeartbeatLate` is true. `isClusterResponding` allows the brokers
+ * the same time to respond. The value is stock kafkajs' default `heartbeatInterval`.
+ */
 const lateMs = 3000
 const catchUpMs = 250
 
-/** The state of a member during one `run()`, shared by its rounds, heartbeats and hand-overs. */
+/**
+ * The state of a member during one `consumer.run()`. `Member`, `Rounds`, `Heartbeats`, `HandOver` and the consume loop
+ * share it.
+ */
 export class Membership {
   state: MemberState = 'out'
-  /** When the member entered that state; 0 before the start. */
+  /** When the member entered its current `state`, by `now()`; 0 before it has started. */
   since = 0
-  /** The error that has ended this membership. */
+  /** The fatal error that has ended this membership; null if there was none. */
   failure: unknown = null
   /** Why a JoinGroup has to be sent; null if no JoinGroup is needed. Cleared when the JoinGroup is sent. */
   rejoinReason: string | null = 'first join'
-  /** A JoinGroup or SyncGroup is in flight. Heartbeat errors other than UNKNOWN_MEMBER_ID are ignored meanwhile. */
+  /**
+   * True from sending a JoinGroup until the round has ended. Heartbeat errors other than UNKNOWN_MEMBER_ID are ignored
+   * meanwhile.
+   */
   isInRound = false
   lastRound: Round | null = null
-  /** When the last round ended. */
+  /** When the last round ended with a successful SyncGroup, by `now()`; 0 before the first round. */
   syncedAt = 0
-  /** When a heartbeat or a round last showed that the group is stable. */
+  /**
+   * When a successful heartbeat or SyncGroup last showed that the group was stable, by `now()`. The leader's log line
+   * estimates from this time how long moved partitions were paused.
+   */
   stableAt = 0
-  /** When an eager rebalance has revoked all partitions; infinite if the last round was cooperative. `HandOver` sets it. */
+  /**
+   * When this member revoked all its partitions for an eager rebalance, by `now()`; Infinity if its latest rebalance was
+   * cooperative. `HandOver` sets it, and `src/records/handlers.ts` reads it to decide when to interrupt a running
+   * `eachBatch`.
+   */
   revokedAllAt = Number.POSITIVE_INFINITY
-  /** The membership was lost after the last round. */
+  /** True if the membership was lost since the last round. The report of the next round then counts all partitions as gained. */
   wasLost = false
-  /** Notified whenever something happens that the member may wait for. */
+  /**
+   * Notified when the member's state changes, a rejoin is requested, a handler returns or a heartbeat is acknowledged. Code
+   * that waits for one of these events waits on this condition.
+   */
   readonly changed = new Condition()
-  /** Notified to send the next heartbeat now. */
+  /** The heartbeat loop sleeps on this condition between heartbeats, so `notify()` makes it send the next heartbeat at once. */
   readonly heartbeatDue = new Condition()
-  /** When `catchUpHeartbeat` last timed out, by `Date.now()`. */
+  /**
+   * When `catchUpHeartbeat` last timed out, by `Date.now()`. `isHeartbeatLate` is false for a while after that, so that
+   * handlers do not wait before every record while the coordinator is down.
+   */
   private missedAt = 0
 
   constructor(
@@ -111,17 +160,23 @@ export class Membership {
     readonly options: MemberOptions,
   ) {}
 
-  /** Whether the member takes part in rebalances. */
+  /** Whether the member takes part in rebalances: it is `joining` or `consuming`, and has had no fatal error. */
   get isActive(): boolean {
     return (this.state === 'joining' || this.state === 'consuming') && !this.failure
   }
 
-  /** Whether the member's loops go on. They do while it is stuck or leaving. */
+  /**
+   * Whether the member has started, and has neither finished stopping nor failed. Unlike `isActive`, it is true while
+   * `stuck` or `leaving`.
+   */
   get isAlive(): boolean {
     return this.state !== 'out' && !this.failure
   }
 
-  /** False once the session may have timed out at the coordinator: other members may own the partitions then. */
+  /**
+   * False if no heartbeat was acknowledged for a whole session timeout. Other members may own this member's partitions by
+   * then.
+   */
   get hasSession(): boolean {
     return Date.now() - this.group.coordinator.lastContact <= this.config.sessionTimeout
   }
@@ -132,14 +187,18 @@ export class Membership {
   }
 
   /**
-   * Whether handlers may get records. False without a session, or once all brokers have been silent for seconds: the member
-   * is probably cut off, and the next owner would repeat its work. While only the coordinator is down, handlers go on.
+   * Whether records may be passed to handlers. False if the session has expired, or if no broker has responded for some
+   * seconds. In both cases the partitions will probably move, and their next owner would handle the same records again. If
+   * only the coordinator is down, handlers go on until the session expires.
    */
   get mayConsume(): boolean {
     return this.hasSession && this.isClusterResponding
   }
 
-  /** Whether no heartbeat was acknowledged for seconds, because a handler blocked the event loop or the coordinator is down. */
+  /**
+   * Whether no heartbeat was acknowledged for some seconds, because handlers block the event loop or the coordinator is
+   * down. The consume loop then calls `catchUpHeartbeat` before it goes on.
+   */
   get isHeartbeatLate(): boolean {
     return (
       Date.now() - Math.max(this.group.coordinator.lastContact, this.missedAt) >
@@ -147,7 +206,10 @@ export class Membership {
     )
   }
 
-  /** Waits up to `catchUpMs` for a late heartbeat to be acknowledged, before the next handler blocks the event loop again. */
+  /**
+   * Requests a heartbeat now, and waits up to `catchUpMs` for its acknowledgement. The consume loop calls this between
+   * handler calls, because handlers that block the event loop would otherwise keep heartbeats from being sent.
+   */
   async catchUpHeartbeat(): Promise<void> {
     const deadline = now() + catchUpMs
     while (this.isHeartbeatLate) {
@@ -161,12 +223,15 @@ export class Membership {
     return this.lastRound?.leaderId === this.group.coordinator.memberId
   }
 
-  /** On the leader: how many partitions the last round has left for the next one. */
+  /** How many partitions the plan of the last round withheld, which the next round will assign. Always 0 on a follower. */
   get withheld(): number {
     return this.lastRound?.plan?.withheld ?? 0
   }
 
-  /** Makes the group rebalance. */
+  /**
+   * Requests a JoinGroup, which `Member` then sends, and which makes the group rebalance. If one is already requested, its
+   * reason stays.
+   */
   rejoin(reason: string): void {
     this.rejoinReason ??= reason
     this.changed.notify()

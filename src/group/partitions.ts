@@ -2,17 +2,21 @@ import { byTopic, nameOf } from '../cluster/requests'
 import type { TopicPartitions } from '../protocol'
 
 /**
- * - `waiting`: assigned, but `onPartitionsAssigned` has not returned;
- * - `active`: may be consumed;
- * - `draining`: revoked, but still claimed until its handler has returned and its offset is committed;
- * - `gone`: handed over, or lost.
+ * The phase of a partition on this member:
+ * - `waiting`: the partition is assigned, but `onPartitionsAssigned` has not returned yet;
+ * - `active`: the partition may be consumed;
+ * - `draining`: the partition is revoked, but still claimed until its handler has returned and its offset is committed;
+ * - `gone`: the partition was released or lost.
  */
 export type Phase = 'waiting' | 'active' | 'draining' | 'gone'
 
-/** A partition, from its assignment to its release. If it is assigned again later, it gets a new object. */
+/**
+ * One partition on this member, from its assignment to its release. A later assignment of that partition creates a new
+ * object.
+ */
 export class Partition {
   readonly name: string
-  /** Written by `Partitions` only. */
+  /** Only the class `Partitions` changes the phase, so that every change is reported to its `onChange` callback. */
   phase: Phase = 'waiting'
   /** The last generation that assigned the partition to this member. */
   generation = -1
@@ -20,9 +24,15 @@ export class Partition {
   wasActivated = false
   /** True once `onPartitionsRevoked` or `onPartitionsLost` has been called for the partition. */
   wasRevoked = false
-  /** True once the metadata have listed the partition. This distinguishes a deleted topic from stale metadata. */
+  /**
+   * True once this member's metadata have listed the partition. If the partition is missing from the metadata after that,
+   * its topic was probably deleted. If it is missing before that, the metadata are just older than the group leader's.
+   */
   wasInMetadata = false
-  /** True if the partition was added to its topic while the group ran. Without a commit it is read from the start. */
+  /**
+   * True if the partition was recently added to its topic. If such a partition has no committed offset, it is read from its
+   * first record, whatever `fromBeginning` says.
+   */
   wasAdded = false
 
   constructor(
@@ -33,11 +43,11 @@ export class Partition {
   }
 }
 
-/** The partitions of one member. */
+/** The partitions that one member holds, and the transitions between their phases. */
 export class Partitions {
   private readonly byName = new Map<string, Partition>()
 
-  /** @param onChange called for each partition that has entered another phase */
+  /** @param onChange called with a partition each time its `phase` has changed */
   constructor(private readonly onChange: (partition: Partition) => void = () => {}) {}
 
   /** The partitions that this member may still be processing. It claims them in JoinGroup. */

@@ -8,38 +8,57 @@ import type { Membership } from './membership'
 import type { Round } from './reporter'
 import { cooperativeName } from './subscription'
 
-/** A protocol that no member offers. A broker that supports the probe rejects it with INCONSISTENT_GROUP_PROTOCOL. */
+/**
+ * A protocol name that no member offers, used to test the broker. Probes can be trusted only if the broker rejects a
+ * JoinGroup for this protocol with INCONSISTENT_GROUP_PROTOCOL.
+ */
 const controlProtocol = 'no-such-protocol'
-/** A broker that holds a probe for longer has taken it for a real JoinGroup, or is down. */
+/**
+ * The timeout of a probe (a test JoinGroup, see `ProtocolProbe`). Apache Kafka rejects a probe at once, so a broker that
+ * takes longer is either down or treats the probe as a real JoinGroup.
+ */
 const timeoutMs = 2000
-/** After this many failed probes at a coordinator that serves other requests, probing counts as unsupported. */
+/**
+ * If this many probes in a row fail while the coordinator responds to other requests, the member stops probing and
+ * rebalances eagerly.
+ */
 const maxFailures = 3
 
 /**
- * Finds out whether all members of the group offer a protocol, which no request tells. The probe is a JoinGroup with unknown ids.
- * Apache Kafka checks its protocols before its ids, and changes nothing: INCONSISTENT_GROUP_PROTOCOL means no, UNKNOWN_MEMBER_ID
- * means yes. With a broker that responds otherwise the member is eager, which is always safe.
+ * Finds out whether all members of the group offer a given protocol. Kafka has no request for that, so this class sends a
+ * probe: a JoinGroup with that protocol alone and a member id that the coordinator does not know. Apache Kafka rejects the
+ * probe without changing the group, and checks the protocol before the id. So INCONSISTENT_GROUP_PROTOCOL means that some
+ * member lacks the protocol, and UNKNOWN_MEMBER_ID means that all offer it. If a broker responds in any other way, the
+ * member rebalances eagerly, which is always safe.
  */
 export class ProtocolProbe {
-  /** Whether the broker responds as Apache Kafka does; null until that is known. */
+  /**
+   * Whether the broker responds to probes as Apache Kafka does, so that their results can be trusted; null until that is
+   * tested.
+   */
   private isSupported: boolean | null = null
-  /** Whether all members offered stock kafkajs' protocol when the leader probed after `round`. */
+  /**
+   * The last result of `checkAfterReload`: whether all members offered stock kafkajs' protocol, and after which round it
+   * probed.
+   */
   private lastStockProbe: { readonly round: Round | null; readonly isOffered: boolean } | null = null
 
   constructor(private readonly membership: Membership) {}
 
   /**
-   * Whether this member may keep its partitions during the next round. It may not while a member with stock kafkajs is in the
-   * group, because the stock protocol has no claims. Throws if the coordinator is unavailable.
+   * Whether this member may keep its partitions during the next round. That requires all members to offer
+   * `cooperative-sticky`. With a stock kafkajs member in the group, for example, the round uses an eager protocol, whose
+   * leader may reassign partitions that are still held. Throws if the coordinator is unavailable.
    */
   async mayKeepPartitions(): Promise<boolean> {
     return this.isCooperative && (this.membership.group.partitions.held.length === 0 || this.allOffer(cooperativeName))
   }
 
   /**
-   * Runs on the leader. A coordinator that reloads the group from its log remembers only the chosen protocol of each member,
-   * and would refuse members that are rolled back to stock kafkajs. In that case this method requests a rebalance, in which
-   * the members send all their protocols again.
+   * Keeps a rollback to stock kafkajs possible. A coordinator that reloads the group after a restart or failover remembers
+   * only the chosen protocol, and forgets that the members also offer stock kafkajs' protocol. It would then reject a stock
+   * member. The leader calls this method after heartbeats. If a probe shows that the stock protocol was forgotten, it
+   * requests a rebalance, in which the members send all their protocols again.
    */
   async checkAfterReload(): Promise<void> {
     const { group, lastRound: round } = this.membership
@@ -60,9 +79,12 @@ export class ProtocolProbe {
       if (typeof result === 'boolean') return result
       if (result === undefined) this.membership.group.coordinator.abortJoin()
       const checkedAt = now()
-      // Apache Kafka gives no usable response either while it is unavailable, or when the group is empty.
+      // The probe timed out or got an unexpected response. That also happens with Apache Kafka, if it is unavailable or the
+      // group is empty. So the failure counts towards `maxFailures` only if the coordinator responds and still lists this
+      // member.
       if (!(await this.isStillMember())) return false
-      // The broker may just be slow, so the next timeout grows with the time that `isStillMember()` took.
+      // The probe may have timed out only because the broker is slow. So the timeout of the next probe is extended by four
+      // times the duration of the DescribeGroups request that `isStillMember()` has just sent.
       limitMs = timeoutMs + 4 * (now() - checkedAt)
       if (failures >= maxFailures) this.giveUp(result ?? 'no response')
     }
@@ -70,13 +92,15 @@ export class ProtocolProbe {
   }
 
   /**
-   * Whether all members offer the protocol; a string describes an unexpected response. The first call tests the broker
-   * with two probes whose results are known.
+   * Returns whether all members offer `protocol`, or a string that describes an unexpected response. The first call tests
+   * the broker before that, with two probes whose results are known: a protocol that no member offers, and this member's
+   * own protocols.
    */
   private async probe(protocol: string): Promise<boolean | string> {
     const { group, lastRound } = this.membership
     const { subscription } = group
-    // A group without a leader is one that Apache Kafka assigns itself (KIP-848).
+    // The test of the broker is skipped if the group has no leader. The broker then computes the assignments (KIP-848), so
+    // it is taken to be Apache Kafka.
     if (this.isSupported === null && lastRound?.leaderId !== '') {
       const no = await this.send([subscription.under(controlProtocol)])
       if (no !== false) return no === true ? 'checks ids before protocols' : no
@@ -98,7 +122,10 @@ export class ProtocolProbe {
       )
   }
 
-  /** Throws if the coordinator is unavailable. If the broker has accepted a probe as a member, removes that member. */
+  /**
+   * Whether DescribeGroups lists this member. Throws if the coordinator is unavailable. If the response shows that the
+   * broker has accepted a probe as a real member, this method removes that member from the group and turns probing off.
+   */
   private async isStillMember(): Promise<boolean> {
     const { coordinator } = this.membership.group
     const ids = (await coordinator.describeGroup())?.members.map(({ memberId }) => memberId) ?? []
@@ -115,7 +142,7 @@ export class ProtocolProbe {
       this.membership.group.reporter.warnOnce(
         'not-cooperative',
         { response },
-        'This broker does not tell which protocols the members offer. The assignment is sticky, but all partitions pause during a rebalance',
+        'This broker does not reveal which protocols the members offer. The assignment is sticky, but all partitions pause during a rebalance',
       )
   }
 

@@ -10,7 +10,7 @@ let now = 1_800_000_000_000
 beforeEach(() => void jest.spyOn(performance, 'now').mockImplementation(() => now))
 afterEach(() => void jest.restoreAllMocks())
 
-/** A cooperative group of two that has been stable since `now`, with an empty log. */
+/** Returns a cooperative group of the members `a` and `b` that has finished rebalancing. Its log lines so far are discarded. */
 function pair(): ReportedGroup {
   const group = new ReportedGroup('cooperative-sticky')
   group.round([a], topics)
@@ -195,7 +195,7 @@ test('a callback that times out and then throws is counted once', async () => {
 test('a rolling deploy of 20 members triggers no storm warning', () => {
   const group = new ReportedGroup('cooperative-sticky')
   let members = Array.from({ length: 20 }, (_, i) => `old-${i}`)
-  // A rebalance needs a second round if the first one withheld partitions.
+  // `settle` runs one rebalance: one round, and a second round if the first one withheld partitions.
   const settle = () => {
     for (let round = 0; round < 2; round++)
       if (round === 0 || !group.reports.at(-1)!.finished) group.round(members, { orders: 60 }, { stableAt: now })

@@ -10,7 +10,7 @@ import { type StormLimits, StormWatch } from '../report/storm-watch'
 import { counted, type PartitionsByTopic, partitionsByTopic, subtract } from '../report/topics'
 import { now, within } from '../timing'
 
-/** `onRebalance` is logged as failed if it takes longer. */
+/** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */
 const onRebalanceMs = 30_000
 
 /** The argument of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. */
@@ -19,11 +19,17 @@ export interface PartitionsEvent {
   readonly memberId: string
   /** The latest generation in which these partitions were assigned to the member. */
   readonly generation: number
-  /** Ascending partition ids by topic; an object without a prototype, so any topic name is safe. */
+  /**
+   * The partition ids by topic, in ascending order. The object has no prototype, so even a topic named `__proto__` is a
+   * normal key.
+   */
   readonly partitions: PartitionsByTopic
 }
 
-/** A partition callback is awaited for up to half the session timeout. Errors are logged and do not stop the group. */
+/**
+ * The type of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. A returned promise is awaited for up to
+ * half the session timeout. If the callback throws or times out, that is logged, and the rebalance continues.
+ */
 export type PartitionsCallback = (event: PartitionsEvent) => unknown
 
 /** The assignor's options that concern reporting. `AssignorOptions` explains them. */
@@ -46,17 +52,20 @@ interface PartitionsChange {
 export interface Round extends GroupTiming {
   readonly memberId: string
   readonly generation: number
-  /** Empty where the broker assigns (KIP-848). */
+  /**
+   * The member id of the group leader. Empty if the group has no leader because the broker computes the assignments
+   * (KIP-848).
+   */
   readonly leaderId: string
   readonly protocol: string
   readonly isCooperative: boolean
   readonly reason: string
-  /** Milliseconds from the JoinGroup request to the SyncGroup response, and to the JoinGroup response (`joinMs`). */
+  /** `durationMs` is the time from the JoinGroup request to the SyncGroup response; `joinMs` ends at the JoinGroup response. */
   readonly durationMs: number
   readonly joinMs: number
   /** True if the member lost its membership since the previous round. */
   readonly afterLoss: boolean
-  /** The member's partitions before and after the round. */
+  /** `before` is this member's assignment from the previous round, and `assigned` is its assignment from this round. */
   readonly before: readonly TopicPartitions[]
   readonly assigned: readonly TopicPartitions[]
   /** The report on the group's plan. Null except on the leader. */
@@ -66,11 +75,20 @@ export interface Round extends GroupTiming {
 /** Sends a consumer's events to the log, metrics, diagnostics channels and the user's callbacks. Never throws. */
 export class Reporter {
   private options: ReporterOptions = {}
-  /** The `client_id` label of metrics. `Consumer` sets it shortly after construction. */
+  /**
+   * The consumer's client id, for the `client_id` label of metrics. It is read asynchronously, so `Consumer` sets it after
+   * construction.
+   */
   clientId = ''
-  /** The end of the queue of partition callbacks. They run one at a time, unless one times out. */
+  /**
+   * Resolves when the last queued partition callback has ended. Each new callback is chained to this promise, so the user's
+   * callbacks run one at a time, unless one exceeds its timeout.
+   */
   private callbackQueue: Promise<void> = Promise.resolve()
-  /** Time spent in callbacks since the last report, in ms. */
+  /**
+   * The time in ms that the user's partition callbacks have taken since the last round was reported. The next report
+   * includes it.
+   */
   private spent = { revoke: 0, assign: 0 }
   private totals = new RebalanceTotals()
   private lastStrategy = ''
@@ -95,12 +113,18 @@ export class Reporter {
     this.log.error({ event, groupId: this.groupId, ...fields }, message)
   }
 
-  /** `event` names the kind of log line. Each kind needs a row in docs/operations.md, which a test checks. */
+  /**
+   * Logs a warning. `event` identifies the kind of line, and needs a row in the log table of docs/operations.md; a test
+   * checks that.
+   */
   warn(event: string, fields: LogFields, message: string): void {
     this.log.warn({ event, groupId: this.groupId, ...fields }, message)
   }
 
-  /** Logs once, until `forget` is called with the same event. */
+  /**
+   * Logs a warning unless one with the same `event` was logged before. `forget(event)` allows that warning to be logged
+   * again.
+   */
   warnOnce(event: string, fields: LogFields, message: string): void {
     if (this.logged.has(event)) return
     this.logged.add(event)
@@ -141,7 +165,8 @@ export class Reporter {
       const { fields, message } = roundLine(report, plan)
       this.log.debug(fields, message)
     }
-    // A leader logs the change of protocol with the last round of the rebalance.
+    // The leader logs `changed-over` above only in the last round of a rebalance. So it keeps the old `lastStrategy`
+    // through the earlier rounds, or that comparison would miss the change.
     if (finished || !plan) this.lastStrategy = strategy
     const assignment = assignmentLine(report)
     if (assignment) this.log.info(assignment.fields, assignment.message)
@@ -171,12 +196,15 @@ export class Reporter {
     }
   }
 
-  /** Publishes a state change on the diagnostics channel. `what` is `member` or a partition name. */
+  /**
+   * Publishes a state change on the diagnostics channel. `what` names what changed: the word `member`, or a partition like
+   * `orders-3`.
+   */
   stateChanged(what: string, state: string): void {
     publishState({ groupId: this.groupId, clientId: this.clientId, what, state })
   }
 
-  /** Reports a lost membership. Other members may already own the partitions. */
+  /** Logs that the member has lost its membership and with it this number of partitions, and updates the metrics. */
   lost(reason: string, partitions: number): void {
     this.warn('partitions-lost', { reason, partitions }, `Lost the membership and ${partitions} partitions (${reason})`)
     this.measure(metrics => metrics.ended(this, this.labels))
@@ -224,7 +252,8 @@ export class Reporter {
       isCounted = true
       this.error('callback-failed', { callback: name }, `${name} ${what}`)
     }
-    // `run` catches its own errors, so that a rejection after the timeout is still logged.
+    // The error is caught inside `run`, so that it is logged even if the callback rejects after `within` below has timed
+    // out.
     const run = async () => {
       try {
         await callback()

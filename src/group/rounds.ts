@@ -16,9 +16,15 @@ interface Joined extends JoinGroupResponse {
   readonly joinMs: number
 }
 
-/** A round of a rebalance: JoinGroup, the plan if this member leads, SyncGroup, and the new assignment. */
+/**
+ * Runs the rounds of a rebalance: sends JoinGroup, plans if this member is the leader, sends SyncGroup, and applies the
+ * assignment.
+ */
 export class Rounds {
-  /** On the leader: when `rebalanceDelayMs` ends for the partitions of members that have left. A new leader restarts the delay. */
+  /**
+   * When the running `rebalanceDelayMs` ends, by `now()`; Infinity if no delay is running. At that time the leader rejoins,
+   * to assign the partitions of departed members. Only the leader knows this time, so a new leader starts the delay again.
+   */
   delayEndsAt = Number.POSITIVE_INFINITY
 
   constructor(
@@ -33,7 +39,8 @@ export class Rounds {
     membership.isInRound = true
     try {
       const joined = await this.join()
-      // A static leader that restarts within its session gets no members: the last plan stays.
+      // Only the leader gets the member list, and so computes a plan. A static leader that restarts within its session gets
+      // no list either, because the group keeps its current assignment.
       const plan = joined.members.length > 0 ? await this.plan(joined) : null
       if (!plan?.report?.waiting) this.delayEndsAt = Number.POSITIVE_INFINITY
       const assignment = await membership.group.coordinator.syncGroup(plan?.assignments ?? [])
@@ -63,10 +70,13 @@ export class Rounds {
 
   private async plan({ groupProtocol, members }: Joined): Promise<GroupPlan> {
     const { group, options, withheld, lastRound } = this.membership
-    // A stock kafkajs member has joined while others still hold partitions. An empty plan makes the holders release them.
+    // The group has fallen back to stock kafkajs' eager protocol because a stock member has joined, but cooperative members
+    // still hold partitions. Assign nothing in this round: those members then release their partitions and rejoin.
     if (groupProtocol === stockName && members.some(holdsPartitions)) return noPlan(members)
     this.delayEndsAt = Math.min(this.delayEndsAt, now() + options.rebalanceDelayMs)
-    // No delay after a round that withheld partitions, or with stock members: partitions are then unclaimed though nobody left.
+    // The delay treats unclaimed partitions as those of a departed member. So it is skipped where partitions are unclaimed
+    // though nobody has left: after a round that withheld partitions, and in a group with stock members, which send no
+    // claims.
     const mayDelay = now() < this.delayEndsAt && withheld === 0 && groupProtocol !== stockName
     return group.leader.plan(strategyOf(groupProtocol), members, lastRound?.leaderId, mayDelay)
   }
@@ -79,7 +89,9 @@ export class Rounds {
     const assigned = subscription.subscribed(received)
     const gained = partitions.assign(assigned, generation)
     this.markAdded(gained, bytes)
-    // After the empty plan for a stock member, the previous assignment stays this member's claim.
+    // Remember the assignment, to claim it in the next round. An empty assignment under stock kafkajs' protocol is not
+    // remembered: it may only serve to make members release their partitions (see `plan`), and the member would like those
+    // back.
     if (assigned.length > 0 || protocol !== stockName) subscription.last = { generation, partitions: assigned }
     this.takeRole(joined, plan)
     const round: Round = {
@@ -112,7 +124,8 @@ export class Rounds {
 
   private decode(bytes: Buffer) {
     const { partitions, problem } = decodeAssignment(bytes)
-    // kafkajs' own leaders send zero bytes to a member without partitions.
+    // An empty buffer is no reason for a warning: a stock kafkajs leader sends zero bytes to a member that gets no
+    // partitions.
     if (problem && problem.reason !== 'empty')
       this.membership.group.reporter.warnOnce(
         'assignment-unreadable',
@@ -122,7 +135,11 @@ export class Rounds {
     return partitions
   }
 
-  /** Sets `wasAdded` on partitions just added to their topic. The leader lists them too, for members that started later. */
+  /**
+   * Sets `wasAdded` on the gained partitions that were recently added to their topic, so that they are read from their
+   * first record. A member that started after the addition has not seen it, so the leader also lists such partitions in the
+   * assignment's userData.
+   */
   private markAdded(gained: readonly Partition[], bytes: Buffer): void {
     const added = new Set(
       decodeAddedPartitions(bytes).flatMap(({ topic, partitions }) => partitions.map(id => nameOf(topic, id))),
@@ -137,7 +154,8 @@ export class Rounds {
     if (leaderId !== memberId) leader.follow()
     if (plan) {
       plan.accepted()
-      // All members have just sent their protocols, so the coordinator knows them again: see `checkAfterReload`.
+      // Every member has just sent all its protocols in JoinGroup. So even a coordinator that had reloaded the group knows
+      // them again, and `ProtocolProbe.checkAfterReload` has nothing to repair.
       coordinator.mayHaveReloaded = false
       this.topicWatch.lead(plan.topics)
     } else if (coordinator.instanceId && !this.membership.lastRound) this.topicWatch.afterRestart(subscription.topics)

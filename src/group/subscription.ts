@@ -13,16 +13,17 @@ import { listOf, type Partitions } from './partitions'
 
 export const cooperativeName = 'cooperative-sticky'
 
-/** What this member subscribes, offers and claims. */
+/** Builds what this member sends in JoinGroup: its topics, the protocols that it offers, and the partitions that it claims. */
 export class Subscription {
   rackId: string | null = null
   topics: readonly string[] = []
   /** The names of the consumer's `partitionAssigners`, in their order. */
   strategies: readonly string[] = []
   /**
-   * The assignment and generation of the last successful SyncGroup, which this member claims in the next round. A
-   * JoinGroup alone does not update it (KAFKA-13419, KAFKA-14639), and neither does an empty assignment under stock
-   * kafkajs' protocol.
+   * The assignment and generation of the last successful SyncGroup, which this member claims in the next round. A JoinGroup
+   * response does not update the generation: if the SyncGroup then failed, outdated claims would carry the newest
+   * generation (KAFKA-13419, KAFKA-14639). An empty assignment under stock kafkajs' protocol is not stored either (see
+   * `Rounds.apply`).
    */
   last: { readonly generation: number; readonly partitions: readonly TopicPartitions[] } | null = null
 
@@ -31,19 +32,27 @@ export class Subscription {
     private readonly cluster: Cluster,
   ) {}
 
-  /** The protocols that this member offers: its own strategies, then that of stock kafkajs. */
+  /**
+   * The protocol list for JoinGroup: the configured assignors, then stock kafkajs' protocol, so that stock members can
+   * share the group.
+   */
   get protocols(): GroupProtocol[] {
     return [...new Set([...this.strategies, stockName])].map(name => this.under(name))
   }
 
-  /** The subscription under a protocol's name, in the bytes that Java's assignors write: always a complete version 3. */
+  /**
+   * Encodes this member's subscription for the protocol `name`, in the format of Java's assignors: version 3, with all its
+   * fields.
+   */
   under(name: string): GroupProtocol {
     const { topics, last } = this
     const { held } = this.partitions
     const generationId = last?.generation ?? null
     const metadata = encodeSubscription({
       topics,
-      // A partition that this member's metadata do not list yet is claimed too: the group leader had newer metadata.
+      // Claim the held partitions, except those that have vanished from their topic. A partition that this member's
+      // metadata have never listed is claimed too: the group leader assigned it from newer metadata, and would move it if
+      // it were not claimed.
       ownedPartitions: this.subscribed(
         listOf(held.filter(partition => !partition.wasInMetadata || this.exists(partition.topic, partition.id))),
       ),
@@ -54,7 +63,7 @@ export class Subscription {
     return { name, metadata: toBuffer(metadata) }
   }
 
-  /** Leaves out the topics that this member does not subscribe. */
+  /** Returns `partitions` without the topics that this member does not subscribe to. */
   subscribed(partitions: readonly TopicPartitions[]): TopicPartitions[] {
     const topics = new Set(this.topics)
     return partitions.filter(({ topic }) => topics.has(topic))
@@ -68,16 +77,25 @@ export class Subscription {
     }))
   }
 
-  /** False if the topic was recreated too small to have this partition. Claiming the partition would make Java leaders throw. */
+  /**
+   * False if the metadata list the topic without this partition, as happens when a topic is recreated with fewer
+   * partitions. Such a partition must not be claimed, because the claim would make a Java group leader throw.
+   */
   private exists(topic: string, id: number): boolean {
     const known = this.cluster.partitions(topic)
     return known.length === 0 || id in known
   }
 }
 
-/** @param released the last assignment of a member that holds no partitions now: it is eager, was stopped or was dropped */
+/**
+ * Encodes the userData field of the subscription for the protocol `name`.
+ *
+ * @param released the last assignment of a member that holds no partitions now, because it rebalances eagerly, was stopped
+ * or lost its membership. Empty while the member holds partitions.
+ */
 function userDataOf(name: string, released: readonly TopicPartitions[], generation: number | null): Uint8Array | null {
-  // Claims are sent under `range` and `roundrobin` too, where the leader needs them only to count the moves.
+  // Released partitions are claimed under every protocol. `range` and `roundrobin` do not plan by claims, but the leader
+  // uses the claims to count how many partitions moved.
   if (released.length > 0) return encodeStickyUserData(released, generation)
   return name === cooperativeName ? encodeCooperativeUserData(generation) : null
 }
@@ -89,20 +107,26 @@ const factories: Readonly<Record<string, string>> = {
   roundrobin: 'roundRobinAssignor()',
 }
 
-/** What the user can do about a group that uses this protocol, and refuses this member. */
+/**
+ * Returns advice for the log when the coordinator rejects this member because it does not offer `protocol`, which the group
+ * uses.
+ */
 export const adviceFor = (protocol: string): string =>
   protocol === 'NestReplyPartitionAssigner'
     ? "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
     : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners`
 
-/** The strategy for a group protocol. Stock kafkajs' protocol gets `sticky`: its members accept any assignment. */
+/**
+ * Returns the strategy with which the leader plans under the group's protocol. Under stock kafkajs' protocol it plans with
+ * `sticky`, which is possible because stock members accept any assignment.
+ */
 export const strategyOf = (protocol: string): Strategy => (protocol === stockName ? 'sticky' : (protocol as Strategy))
 
-/** Whether a member says that it may still be working on partitions. */
+/** Whether a member's subscription lists any `ownedPartitions`, which means that the member may still be processing them. */
 export const holdsPartitions = ({ memberMetadata }: GroupMember): boolean =>
   decodeSubscription(memberMetadata).ownedPartitions.some(({ partitions }) => partitions.length > 0)
 
-/** kafkajs' encoder takes Buffers only. */
+/** Wraps the bytes in a Buffer without copying them, because kafkajs' request encoder does not accept a plain Uint8Array. */
 export function toBuffer(bytes: Uint8Array<ArrayBuffer>): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

@@ -3,24 +3,27 @@ import { decodeAssignment, decodeSubscription } from '../protocol'
 import type { Group } from './membership'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 
-/** How long a restarted member waits before it counts assigned partitions: those being handed over have no owner. */
+/**
+ * How long a restarted static member waits before it counts the group's assigned partitions (see `afterRestart`). A
+ * partition that is moving between members is briefly unassigned, and would be missing from the count.
+ */
 const handOverMs = 2000
 
 /**
- * Requests a rebalance when the partitions of a topic are no longer those that the plan was made for. Followers check their own
- * topics too, because in some clients the leader watches only the topics that it subscribes to. A follower waits until a
- * second check finds a change, so that the leader can act first.
+ * Polls topic metadata, and requests a rebalance when a topic's partitions differ from those that the current plan was made
+ * for. Followers watch their own topics too, because a leader that runs another Kafka client may watch only the topics that
+ * it subscribes to. A follower acts only when a second check finds a change too, so that the leader can act first.
  */
 export class TopicWatch {
   private timer: NodeJS.Timeout | undefined
   /**
-   * By topic, the partitions that the plan was made for. Null for a missing topic; undefined until a follower's first
-   * check.
+   * By topic, the partitions that the current plan was made for, with which each check compares the metadata. The value is
+   * null for a topic that was missing, and undefined on a follower until its first check.
    */
   private planned: Map<string, TopicRacks | null | undefined> = new Map()
-  /** Whether the next check that finds a change requests the rebalance. */
+  /** Whether a check that finds a change requests a rebalance. On a follower it is false until one check has found a change. */
   private mayRejoin = false
-  /** The interval between checks while a topic is missing. */
+  /** The time until the next check while a subscribed topic is missing. It starts at one second, and doubles with each check. */
   private missingTopicIntervalMs = 0
   private isCheckingDeleted = false
 
@@ -35,16 +38,17 @@ export class TopicWatch {
   }
 
   /**
-   * Starts watching on a follower. Its first check is the baseline, since its own metadata may be older than the
-   * leader's.
+   * Starts watching on a follower. A follower does not know which metadata the leader planned with, and its own cached
+   * metadata may be older. So later checks compare with the result of its first check.
    */
   follow(topics: readonly string[]): void {
     this.start(new Map(topics.map(topic => [topic, undefined])), false)
   }
 
   /**
-   * Starts watching on a static member that has just restarted, perhaps without a rebalance. If it is the leader,
-   * nobody has watched the topics meanwhile. So the baseline is what the group is assigned now.
+   * Starts watching on a static member that has just restarted, perhaps without a rebalance. If this member is the leader,
+   * a topic may have changed unnoticed while it was down. So the checks compare the metadata with the number of partitions
+   * that the group's members are currently assigned.
    */
   afterRestart(topics: readonly string[]): void {
     this.stop()
@@ -52,13 +56,17 @@ export class TopicWatch {
     this.timer = setTimeout(async () => {
       const assigned = await this.countAssigned()
       if (planned !== this.planned) return
-      // The broker assigns (KIP-848), or does not respond.
+      // There is nothing to compare with if the broker computes the assignments (KIP-848) or DescribeGroups has failed. In
+      // that case watch the topics as a follower does.
       if (assigned.size === 0) return this.follow(topics)
       this.start(new Map([...assigned].map(([topic, count]) => [topic, baselineOf(count)])), true, 0)
     }, handOverMs).unref()
   }
 
-  /** Counts the group's assigned partitions for each topic, ignoring those whose owner does not subscribe to it. */
+  /**
+   * Counts, with DescribeGroups, how many partitions of each topic are assigned in the group. A partition that is assigned
+   * to a member without a subscription to its topic is not counted. The result is empty if the request fails.
+   */
   private async countAssigned(): Promise<ReadonlyMap<string, number>> {
     const counts = new Map<string, number>()
     const description = await this.group.coordinator.describeGroup().catch(() => undefined)
@@ -72,8 +80,8 @@ export class TopicWatch {
   }
 
   /**
-   * Requests a rebalance if an assigned topic was deleted: if it is created again, the old positions would skip its
-   * records. Never rejects.
+   * Requests a rebalance if the topic of an assigned partition was deleted, so that the member drops its position in that
+   * partition. If the topic were recreated, reading on from the old position would skip its first records. Never rejects.
    */
   async checkForDeleted(): Promise<void> {
     const { cluster, partitions, topics } = this.group
@@ -85,7 +93,8 @@ export class TopicWatch {
     }
     if (missing.size === 0 || this.isCheckingDeleted) return
     this.isCheckingDeleted = true
-    // The coordinator has to confirm it: a broker that has just started knows no topics either.
+    // The cached metadata may come from a broker that has just started and knows no topics yet. So the topic counts as
+    // deleted only if the coordinator also reports it as unknown.
     const states = await topics.read(missing).catch(() => undefined)
     this.isCheckingDeleted = false
     const deleted = [...missing].find(topic => states?.failed.get(topic) === topicErrors.unknown)
@@ -111,7 +120,8 @@ export class TopicWatch {
 
   private schedule(ms = this.group.cluster.maxAgeMs): void {
     const { planned } = this
-    // A missing topic may be about to be created: it is checked soon, then at growing intervals.
+    // A subscribed topic that is missing (null in `planned`) may be created soon. So check again soon, then at doubling
+    // intervals.
     if ([...planned.values()].includes(null)) {
       ms = Math.min(ms, this.missingTopicIntervalMs)
       this.missingTopicIntervalMs *= 2
@@ -119,7 +129,8 @@ export class TopicWatch {
     this.timer = setTimeout(async () => {
       // A check that fails is repeated at the next interval.
       const reason = await this.check().catch(() => undefined)
-      // The result is stale if the watch was restarted or stopped during the check.
+      // `start()` and `stop()` replace `this.planned`. If one of them was called during the check, the check's result is
+      // discarded.
       if (planned !== this.planned) return
       if (reason && this.mayRejoin) return this.onChange(reason)
       this.mayRejoin ||= reason !== undefined
@@ -130,14 +141,18 @@ export class TopicWatch {
   private async check(): Promise<string | undefined> {
     const { planned } = this
     const current = await this.group.topics.read(planned.keys())
-    // A follower's baseline has no racks, because only the leader knows whether the plan depends on them.
+    // On a follower the first check stores each topic's partition count, for later checks to compare with. Racks are not
+    // stored, because only the leader knows whether the plan depends on them.
     for (const [topic, before] of planned)
       if (before === undefined) planned.set(topic, baselineOf(current.found.get(topic)?.length))
     return firstChange(planned, current)
   }
 }
 
-/** Where nothing is known of the racks, only the numbers of partitions are compared. */
+/**
+ * Builds an entry of `TopicWatch.planned` from a partition count alone, without racks. A count of 0 gives null: a missing
+ * topic.
+ */
 const baselineOf = (partitions = 0) => (partitions > 0 ? withoutRacks(partitions) : null)
 
 function firstChange(
@@ -157,7 +172,10 @@ function firstChange(
   return undefined
 }
 
-/** Compares the replica racks of a partition. An unknown rack on either side counts as unchanged. */
+/**
+ * Whether two lists of a partition's replica racks are equal. If either list is empty or has an unknown rack, they count as
+ * equal.
+ */
 const haveSameRacks = (a: readonly (string | null)[], b: readonly (string | null)[]) =>
   a.length === 0 ||
   b.length === 0 ||

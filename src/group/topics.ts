@@ -7,20 +7,29 @@ export type TopicRacks = readonly (readonly (string | null)[])[]
 export const withoutRacks = (partitions: number): TopicRacks => Array.from({ length: partitions }, () => [])
 
 export interface TopicStates {
-  /** Topics that have partitions. */
+  /** The requested topics that exist and have partitions, with the replica racks of each partition. */
   readonly found: ReadonlyMap<string, TopicRacks>
-  /** Kafka's error code of each topic that the cluster does not have, or does not show to this client. */
+  /**
+   * Kafka's error code for each requested topic that is unavailable, for example because it does not exist or is not
+   * authorized.
+   */
   readonly failed: ReadonlyMap<string, number>
 }
 
 /** Reads topic metadata for the whole group, including other members' topics. Never auto-creates a topic. */
 export class Topics {
-  /** Racks by broker id. Cached because Metadata omits a broker that is down, which must not make partitions move. */
+  /**
+   * The rack of every broker seen so far, by broker id. A Metadata response omits a broker that is down. Without this cache
+   * the racks of its replicas would seem to change, and partitions could move for that reason alone.
+   */
   private readonly racks = new Map<number, string | null>()
 
   constructor(private readonly coordinator: Coordinator) {}
 
-  /** Retries until the coordinator responds. Omits invalid names, so that no member can make the request fail. */
+  /**
+   * Requests the metadata of `topics` from the coordinator, and retries transient failures. Illegal topic names are
+   * reported in `failed` without being sent, so that one member's bad subscription cannot make the whole request fail.
+   */
   async read(topics: Iterable<string>): Promise<TopicStates> {
     const found = new Map<string, TopicRacks>()
     const failed = new Map<string, number>()
@@ -28,7 +37,7 @@ export class Topics {
     for (const topic of new Set(topics))
       if (legalName.test(topic)) legal.push(topic)
       else failed.set(topic, topicErrors.invalid)
-    // An empty list would request all topics of the cluster.
+    // Without a legal topic name nothing is sent, because a Metadata request with an empty list would return all topics.
     if (legal.length === 0) return { found, failed }
     const response = await this.coordinator.sendWithRetries(broker => broker.metadata(legal))
     for (const { nodeId, rack } of response.brokers) this.racks.set(nodeId, rack || null)
