@@ -35,8 +35,7 @@ const inRack = (rackId: string, topics: string[]) => ({
   assigners: [{ name: 'cooperative-sticky', options: { rackId } }],
 })
 
-// The two cases put the same members into different racks. An assignor that ignores racks could pass one
-// case by luck, but not both.
+// The two cases put the members into different racks, so that an assignor that ignores racks cannot pass both by luck.
 test.each([
   ['local', racks],
   ['rotated', [...racks.slice(1), racks[0]!]],

@@ -27,9 +27,8 @@ test('a group changes from stock to cooperative, to static members, and back to 
   await group.add('a1', 'b1', 'c1')
   await group.settled()
   expect(await deploy(group, 2, () => ours)).toEqual([stockProtocol, stockProtocol, ours])
-  // `onStop: 'leave'` makes a static member leave the group when it stops. That is needed before the rollback to
-  // stock kafkajs below, because otherwise each stopped member would stay in the group until its session expires
-  // (see docs/operations.md).
+  // Without `onStop: 'leave'`, each static member that the rollback to stock kafkajs stops would stay in the group until its
+  // session expires.
   const staticMember = (groupInstanceId: string) => ({ name: ours, options: { groupInstanceId, onStop: 'leave' } })
   expect(await deploy(group, 3, staticMember)).toEqual([ours, ours, ours])
   expect(await deploy(group, 4, () => stock)).toEqual([stockProtocol, stockProtocol, stockProtocol])

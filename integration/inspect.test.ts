@@ -65,8 +65,7 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
   expectPredicted(group, leaving, joined, left)
 
   const growing = (await inspect(group, '--partitions', `${orders}=15`)).whatIf!
-  // Stop the producer and wait until all records are handled, so that `expectLag` below counts only the
-  // records that it produces.
+  // Stop the producer and wait until all records are handled, so that `expectLag` below counts only its own records.
   await group.nothingLost()
   await group.grow(orders, 15)
   expectPredicted(group, growing, left, await group.settled())

@@ -15,7 +15,7 @@ import { createTopics } from '../testkit/topics'
 import { until } from '../testkit/wait'
 import { spawnWatched, temporaryDirectory, type WatchedProcess } from '../testkit/watchdog'
 
-/** The folder with the Prometheus programs. `npm run verify` unpacks Debian's Prometheus package into `.cache/`. */
+/** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run verify` has unpacked them there, else the system's. */
 const bin = [join(root, '.cache/prometheus/usr/bin'), '/usr/bin'].find(folder => existsSync(`${folder}/prometheus`))
 const testWithPrometheus = bin ? test : test.skip
 const groupId = 'monitored'
@@ -36,14 +36,11 @@ async function addConsumer(name: string, groupSize: number) {
   return { name, address: `127.0.0.1:${port}`, lines }
 }
 
-/**
- * Starts a Prometheus that scrapes the targets (host:port) every second. Returns a function that runs a PromQL query and
- * resolves to the first value of the result.
- */
+/** Starts a Prometheus that scrapes `targets` (host:port). Returns a function that gives the first value of a PromQL query. */
 async function startPrometheus(targets: string[]) {
   const cwd = temporaryDirectory('prometheus')
   const job = { job_name: 'consumers', scrape_interval: '1s', static_configs: [{ targets }] }
-  // Prometheus expects YAML. The configuration can be written with JSON.stringify, because JSON is valid YAML.
+  // Prometheus expects YAML, and JSON is valid YAML.
   writeFileSync(join(cwd, 'config.yml'), JSON.stringify({ scrape_configs: [job] }))
   const address = `127.0.0.1:${await freePort()}`
   const flags = ['--config.file=config.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`]

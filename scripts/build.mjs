@@ -10,7 +10,7 @@ const dist = join(root, 'dist')
 rmSync(dist, { recursive: true, force: true })
 const status = await run(process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'])
 if (status !== 0) {
-  // Delete what the failed compilation has written. Otherwise `ensureBuild` (lib/run.mjs) would take dist for up to date.
+  // Delete the failed compilation's output. Otherwise `ensureBuild` (lib/run.mjs) would think that dist is up to date.
   rmSync(dist, { recursive: true, force: true })
   process.exit(status)
 }

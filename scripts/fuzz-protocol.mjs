@@ -15,8 +15,7 @@ const { int, chance, pick } = createRandom(Number(options.seed))
 
 if (isMainThread) {
   console.log(`seed ${options.seed}, ${options.count} inputs for each decoder`)
-  // The fuzzing runs in a worker thread with a heap of 64 MB. If a decoder allocates more, V8 ends the
-  // worker and the run fails.
+  // The worker thread has a heap of 64 MB. If a decoder allocates more, V8 ends the worker and the run fails.
   const resourceLimits = { maxYoungGenerationSizeMb: 24, maxOldGenerationSizeMb: 40 }
   new Worker(new URL(import.meta.url), { resourceLimits, argv: [`--count=${options.count}`, `--seed=${options.seed}`] })
 } else fuzz(validSamples())

@@ -1,5 +1,4 @@
-// `npm run verify` sets up what the tests need and runs them. `--full` adds the long tests that CONTRIBUTING.md lists. In the
-// totals that are printed at the end, each step that does not use jest (such as the lint) counts as one test.
+// `npm run verify` sets up what the tests need and runs them. `--full` adds the long tests that CONTRIBUTING.md lists.
 import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ensurePackages, root, run, seconds } from './lib/run.mjs'

@@ -15,9 +15,8 @@ export interface PartitionAssigner {
 }
 
 /**
- * The type of `cooperativeStickyAssignor` and the other assignor factories. Both `partitionAssigners:
- * [stickyAssignor(options)]` and `partitionAssigners: [stickyAssignor]` work. In the second form kafkajs calls the factory,
- * and the default options apply.
+ * The type of `cooperativeStickyAssignor` and the other assignor factories. In `partitionAssigners`, list either the result of a
+ * call, `stickyAssignor(options)`, or the factory itself, `stickyAssignor`, which uses the default options.
  */
 export interface AssignorFactory {
   (config: AssignerConfig): Assigner
@@ -25,9 +24,8 @@ export interface AssignorFactory {
 }
 
 /**
- * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`.
- * Partitions that do not move are consumed throughout a rebalance. Other clients with this protocol can share the
- * group.
+ * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`. Partitions that do
+ * not move are consumed throughout a rebalance. Other clients with this protocol can share the group.
  *
  * If `partitionAssigners` lists another assigner too, the consumer rebalances eagerly, as Java's does.
  *
@@ -44,8 +42,8 @@ export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'c
 export const stickyAssignor = factory('stickyAssignor', 'sticky')
 
 /**
- * Kafka's range assignment under the protocol name `range`: of each topic every member gets a contiguous range, so that
- * topics with equal partition counts are co-partitioned.
+ * Kafka's range assignment under the protocol name `range`. Every member gets a contiguous range of each topic's partitions, so
+ * that topics with equal partition counts are co-partitioned.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -79,10 +77,7 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
 
 const unused: ConsumerStatus = { ...notStarted, reason: 'no consumer uses this assigner yet' }
 
-/**
- * Whether the argument of an assignor factory comes from kafkajs, which passes `groupId` and `cluster`, and not from the
- * user.
- */
+/** Whether an assignor factory was called by kafkajs, which passes `groupId` and `cluster`, and not by the user. */
 function isAssignerConfig(value: unknown): value is AssignerConfig {
   return typeof value === 'object' && value !== null && 'groupId' in value && 'cluster' in value
 }

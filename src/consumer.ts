@@ -37,10 +37,8 @@ export class Consumer {
   /** The latest `consumer.run()` whose consume loop this package has taken over; null if there was none. */
   private run: Run | null = null
   /**
-   * Why this package could not take over the consume loop: usually the name of a kafkajs internal that was not found.
-   * `warnOfFallback` logs it. The initial value covers the case that kafkajs never calls the wrapped
-   * `Runner.prototype.start`. Null if no warning is due: the takeover worked, or was skipped because the user also lists a
-   * third-party assigner.
+   * Why this package could not take over the consume loop, usually the name of a kafkajs internal that was not found. Null if
+   * `warnOfFallback` has nothing to warn of. The initial value stays if kafkajs never calls this package's hook on that method.
    */
   private missing: string | null = 'Runner.prototype.start'
 
@@ -120,9 +118,9 @@ export class Consumer {
   }
 
   /**
-   * Returns a stand-in for the coordinator, to which kafkajs sends the request of `consumer.describeGroup()`. The stand-in
-   * uses this package's connection, because kafkajs does not refresh its own broker list while this package runs the
-   * consumer. Returns null when this package is not running the consumer.
+   * Returns a stand-in for the coordinator that sends `consumer.describeGroup()` over this package's connection, or null if this
+   * package is not running the consumer. kafkajs' own broker list may be stale, because kafkajs stops refreshing it after the
+   * takeover.
    */
   private ownCoordinator(): Pick<Broker, 'describeGroups'> | null {
     if (!this.run?.membership.isAlive) return null

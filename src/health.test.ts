@@ -13,10 +13,7 @@ afterEach(() => {
   jest.useRealTimers()
 })
 
-/**
- * Starts a `Health` for a member with one partition and a session timeout of 10 s. `obstacleOf` says why the partition is
- * stalled.
- */
+/** Starts a `Health` for a member with one partition and a 10 s session timeout. `obstacleOf` says why the partition stalls. */
 function start(obstacleOf: () => Obstacle | null) {
   const { reporter, lines } = new ReportedGroup('sticky')
   const partitions = new Partitions()

@@ -27,9 +27,7 @@ export interface ConsumerStatus {
   readonly standstillMs: number
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
   readonly ready: boolean
-  /**
-   * For a liveness probe: false if the consumer crashed without a restart, is denied access, or has a stuck handler.
-   */
+  /** For a liveness probe: false if the consumer crashed without a restart, is denied access, or has a stuck handler. */
   readonly healthy: boolean
   /** A human-readable description of the consumer's problem. If there is no problem, it is the value of `state`. */
   readonly reason: string
@@ -56,10 +54,7 @@ interface Standstill extends Obstacle {
   readonly since: number
 }
 
-/**
- * Computes the result of an assigner's `status()`. Checks every second for stalled partitions, and logs why they are
- * stalled.
- */
+/** Computes an assigner's `status()`. Checks every second for stalled partitions, and logs why they are stalled. */
 export class Health {
   private run: Watched | null = null
   /**

@@ -29,15 +29,9 @@ export interface AssignorOptions {
    * that have a replica in this rack.
    */
   readonly rackId?: string | undefined
-  /**
-   * The object that records rebalance metrics: `prometheusMetrics({ client })` from `kafkajs-sticky-assignor/metrics`, or
-   * your own implementation of `RebalanceMetrics`. Default: no metrics.
-   */
+  /** Records rebalance metrics: `prometheusMetrics({ client })` from `kafkajs-sticky-assignor/metrics`, or your own object. */
   readonly metrics?: RebalanceMetrics | undefined
-  /**
-   * How many rebalances or partition moves in a time window trigger the `rebalance-storm` warning; `false` disables the
-   * warning.
-   */
+  /** How many rebalances or partition moves in a time window trigger the `rebalance-storm` warning. `false` disables it. */
   readonly stormWatch?: StormLimits | false | undefined
   /**
    * Time between background heartbeats in ms, at least 20. A member learns of a rebalance from its next heartbeat.
@@ -45,12 +39,11 @@ export interface AssignorOptions {
    */
   readonly heartbeatIntervalMs?: number | undefined
   /**
-   * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A
-   * handler makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns.
+   * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A handler
+   * makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns.
    *
-   * Default: 300000, or `sessionTimeout` if that is longer. If the option is not set, the member leaves only if the same
-   * slow handler would have cost a stock kafkajs consumer its membership. Otherwise it stays, and `status()` reports it as
-   * unhealthy.
+   * Default: 300000, or `sessionTimeout` if that is longer. The default is more lenient than a value that you set: the member
+   * leaves only if stock kafkajs would have been evicted as well. Otherwise it stays, and `status()` reports it as unhealthy.
    */
   readonly maxPollIntervalMs?: number | undefined
   /**
@@ -77,10 +70,7 @@ export interface AssignorOptions {
   readonly rebalanceDelayMs?: number | undefined
 }
 
-/**
- * Fills in the defaults of the assignor's options. Some defaults depend on the second argument: two options of
- * `kafka.consumer()`.
- */
+/** Fills in the defaults of the assignor's options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
 export const memberOptions = (
   options: AssignorOptions,
   { heartbeatInterval, sessionTimeout }: { heartbeatInterval: number; sessionTimeout: number },

@@ -11,9 +11,7 @@ export interface PlatformaticMember {
   readonly rackId?: string | null
 }
 
-/**
- * The part of @platformatic/kafka's cluster metadata that the planner needs: the brokers' racks and the partitions' replicas.
- */
+/** The part of @platformatic/kafka's cluster metadata that the planner needs: brokers' racks and partitions' replicas. */
 export interface PlatformaticMetadata {
   readonly brokers: ReadonlyMap<number, { readonly rack: string | null | undefined }>
   readonly topics: ReadonlyMap<string, { readonly partitions: readonly { readonly replicas: readonly number[] }[] }>

@@ -1,7 +1,4 @@
-/**
- * Monotonic time in ms. The check for an expired session (`Membership.hasSession`) uses `Date.now()` instead, because the
- * monotonic clock stops while the machine is suspended, and the session at the coordinator runs out meanwhile.
- */
+/** Monotonic time in ms. This clock stops while the machine is suspended, so it cannot tell whether a session has expired. */
 export const now = (): number => Math.round(performance.now())
 
 /** Converts a timestamp that was taken with `now()` to a `Date`. The timestamp 0 stands for "never", and gives null. */
@@ -45,7 +42,6 @@ export async function whileOverdue<Value>(
   }
 }
 
-/** Yields to the event loop, so that timers and sockets are served. */
 export const yieldToEventLoop = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
 /** A condition variable: waiters check their condition again after each `notify()`. */

@@ -53,10 +53,7 @@ export function movedBetween(before: Owners, after: Owners): string[] {
   return [...after.keys()].filter(key => before.get(key) !== after.get(key))
 }
 
-/**
- * Returns the fewest partitions that have to change their owner to get from `before` to a balanced assignment over `members`.
- * Assumes that all members subscribe to the same topics.
- */
+/** The fewest partitions that must move from `before` to balance `members`, if all members subscribe to the same topics. */
 export function fewestMoves(before: Owners, members: string[]): number {
   const owned = members.map(name => [...before.values()].filter(owner => owner === name).length).sort((a, b) => b - a)
   // A member can keep as many partitions as it gets in a balanced assignment. Where the count does not divide evenly (7

@@ -54,8 +54,7 @@ export class Group {
     const { admin } = group
     try {
       await admin.connect()
-      // A broker that has just started may list no brokers in its metadata. kafkajs' listTopics() then
-      // throws, so it is retried.
+      // listTopics() is retried, because it throws while a broker that has just started lists no brokers in its metadata.
       const existing = await until('that the topics are listed', () => admin.listTopics())
       for (const topic of existing) ok(!(topic in options.topics), `another test uses the topic ${topic}`)
       await createTopics(admin, options.topics)

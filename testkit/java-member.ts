@@ -1,7 +1,4 @@
-/**
- * Lets a test add Kafka's Java consumer to a group: `group.addWith('j', { properties }, await javaMember())`. The Java
- * sources are in integration/java.
- */
+/** Lets a test add Kafka's Java consumer to a group: `group.addWith('j', { properties }, await javaMember())`. */
 import { spawnSync } from 'node:child_process'
 import { compileJava, shortLivedJvm } from './kafka/java'
 

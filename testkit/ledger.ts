@@ -78,10 +78,7 @@ export class Ledger {
         this.commits.push({ at, key: partitionKey({ topic, partition: Number(partition) }), offset: Number(offset) })
   }
 
-  /**
-   * Notes when a member's process ended. This is called twice for a killed member, at the kill and again at the exit of its
-   * process, and the earlier time is kept.
-   */
+  /** Notes when a member's process ended. A killed member is reported at the kill and at its exit; the first time is kept. */
   died(member: string, at: number): void {
     if (!this.deaths.has(member)) this.deaths.set(member, at)
   }
@@ -116,8 +113,8 @@ export class Ledger {
   }
 
   /**
-   * Returns the repeated handler calls that at-least-once delivery does not excuse: the record's offset had been committed
-   * before the repeating member last joined, so that member should have started after the record.
+   * Returns the duplicates that should not happen even with at-least-once delivery. In these, a member handled a record again
+   * although the record had been committed before that member last joined.
    */
   needlessDuplicates(): { record: string; by: string }[] {
     return this.duplicates().flatMap(([, ...later]) =>

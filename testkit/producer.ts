@@ -17,7 +17,7 @@ export class SteadyProducer {
   constructor(
     private readonly kafka: KafkaAddress,
     private readonly ledger: Ledger,
-    /** Maps each topic to write to its partition count. Callers may change the map while the producer runs. */
+    /** The partition count of each topic that gets records. Callers may change the map while the producer runs. */
     readonly topics: Map<string, number>,
     private readonly perSecond = 60,
     /** The time between two Produce requests, in ms. */
@@ -30,7 +30,6 @@ export class SteadyProducer {
     this.loop = this.work()
   }
 
-  /** Stops producing, waits for the Produce request that is in flight, and disconnects. */
   async stop(): Promise<void> {
     this.running = false
     await this.loop
@@ -71,8 +70,7 @@ export class SteadyProducer {
       try {
         await this.send(Math.max(1, Math.round((this.perSecond * everyMs) / 1000)))
       } catch {
-        // After a failed send, the idempotent producer's sequence numbers or metadata may be wrong, so a
-        // new producer replaces it.
+        // After a failed send, the idempotent producer's sequence numbers or metadata may be wrong, so replace the producer.
         await this.producer?.disconnect().catch(() => {})
         await this.connect().catch(() => {})
       }

@@ -1,7 +1,4 @@
 import { dirname } from 'node:path'
 
-/**
- * The project's root folder. It is found through the package's name and not through `__dirname`, because scripts/main.mjs
- * bundles this file into `.cache/`, where `__dirname` differs.
- */
+/** The project's root folder. `__dirname` would be wrong when scripts/main.mjs bundles this file into `.cache/`. */
 export const root = dirname(require.resolve('kafkajs-sticky-assignor/package.json'))

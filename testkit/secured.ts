@@ -1,25 +1,18 @@
-/**
- * Starts brokers that require TLS and SASL PLAIN. They never run in containers, because they read their
- * certificate from a local file.
- */
+/** Starts brokers that require TLS and SASL PLAIN. They read a local certificate file, so they never run in containers. */
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type KafkaOptions, type RunningKafka, startKafka } from './kafka'
 import { temporaryDirectory } from './watchdog'
 
-/**
- * Whether the JDK's `keytool` is missing. It creates the brokers' certificate, so tests of secured
- * brokers are skipped without it.
- */
+/** The JDK's `keytool` creates the brokers' certificate, so tests of secured brokers are skipped without it. */
 export const keytoolMissing = spawnSync('keytool', ['-help']).error !== undefined
 
 export const passwords = { admin: 'admin-pw', operator: 'operator-pw', half: 'half-pw', nobody: 'nobody-pw' }
 
 /**
- * How long an authentication is valid (`connections.max.reauth.ms`). The broker closes a connection that sends a request
- * later without having authenticated again. By default kafkajs authenticates again 10 s before the expiry, so 16 s leave a
- * short-lived client, such as the `inspect` command, 6 s to finish on its first authentication.
+ * How long a SASL session lasts. After that, the broker closes a connection that has not authenticated again. By default kafkajs
+ * renews a session 10 s early, so a short-lived client such as `inspect` has 6 s to finish without renewing.
  */
 export const saslSessionMs = 16_000
 
@@ -33,8 +26,7 @@ export async function startSecuredKafka(options: KafkaOptions): Promise<RunningK
   const users = Object.entries(passwords).map(([user, password]) => `user_${user}="${password}"`)
   const trust = { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': ca }
   const properties = {
-    // kafka/process.ts always names the client listener PLAINTEXT. This mapping makes that listener use
-    // SASL_SSL despite its name.
+    // kafka/process.ts always names the client listener PLAINTEXT. This mapping makes it use SASL_SSL all the same.
     'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT',
     'listener.name.plaintext.plain.sasl.jaas.config': `${login} ${users.join(' ')};`,
     'inter.broker.listener.name': 'PLAINTEXT',
@@ -57,7 +49,7 @@ export async function startSecuredKafka(options: KafkaOptions): Promise<RunningK
     credentials: {
       ssl: { ca: readFileSync(ca, 'utf8') },
       sasl: { mechanism: 'plain', username: 'admin', password: passwords.admin },
-      // kafkajs authenticates again this many ms before its session expires, which here is 4 s after each authentication.
+      // kafkajs renews a SASL session this many ms before it expires. This value makes it renew after 4 s.
       reauthenticationThreshold: saslSessionMs - 4000,
     },
     javaCredentials: {

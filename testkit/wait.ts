@@ -15,13 +15,13 @@ export function say(text: string): void {
   process.stderr.write(`    ${prefix}${text}\n`)
 }
 
-/** A function that `until` polls throws this error to end the wait at once, when the awaited condition can no longer come true. */
+/** Throw this from the `probe` of `until` to end the wait at once, when the awaited condition can no longer come true. */
 export class Unrecoverable extends Error {}
 
 /**
- * Calls `probe` repeatedly until it returns something other than undefined or false, and returns that value. If `probe`
- * throws, it is called again too. After `timeoutMs` this throws "Expected <what>, but gave up", followed by the text that
- * `explain` returns. The default timeout is long, so that a slow machine fails no test.
+ * Polls `probe` until it returns something other than undefined or false, and returns that value. An error from `probe` does not
+ * end the polling, unless it is `Unrecoverable`. After `timeoutMs` this throws "Expected <what>, but gave up", followed by the
+ * text from `explain`. The default timeout is long, so that a slow machine fails no test.
  */
 export async function until<T>(
   what: string,

@@ -28,6 +28,6 @@ function kill(pid) {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {
-    // process.kill() throws if the process has exited already, and then nothing is left to do.
+    // The process has exited already.
   }
 }

@@ -27,8 +27,7 @@ export async function main(argv: string[]): Promise<number> {
   const others = values['no-others'] ? [] : await installOthers()
   const lines: Cell[][] = []
   await withBroker(async broker => {
-    // This first run only warms up the broker's JVM, and its result is discarded. A cold broker would
-    // slow down the first client.
+    // A discarded run warms up the broker's JVM, because a cold broker would slow down the first client.
     await measure(broker, chosen[0]![1], { id: 'stock' })
     for (const [name, row] of chosen) lines.push(...(await compare(broker, name, row, runs, others)))
   })

@@ -16,7 +16,7 @@ export interface Contender {
 
 export type Figures = Partial<Record<Metric, number>>
 
-/** Runs one scenario of rows.ts once with one Kafka client, in a new process and a new group. */
+/** Measures one row of the benchmark's table once with one Kafka client, in a new process and a new group. */
 export async function measure(broker: Broker, row: Row, { id, execPath, packagePath }: Contender): Promise<Figures> {
   const { load, service, roundTripMs } = row
   const groupId = randomUUID()
@@ -37,8 +37,7 @@ export async function measure(broker: Broker, row: Row, { id, execPath, packageP
       return await withTraffic(broker, { ...steady, topics: [topic] }, figures)
     }
     if (load === 'idle') {
-      // Send one record and wait until it is handled. That proves that the consumer has joined before its
-      // idle requests are counted.
+      // Wait until one record is handled, so that the consumer has joined before its idle requests are counted.
       await start({ records: 1 })
       await broker.producer.send({ topic, messages: [{ value: 'first' }] })
       await figures()

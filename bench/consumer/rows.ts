@@ -19,10 +19,7 @@ interface Service {
   eachBatch?: boolean
   workers?: number
   fetch?: { maxBytes?: number; maxBytesPerPartition?: number }
-  /**
-   * Makes the handler sleep for `ms` once in every `everyCalls` calls. If `partition` is set, only calls
-   * for that partition sleep.
-   */
+  /** Makes the handler sleep for `ms` once in `everyCalls` calls. If `partition` is set, only calls for it sleep. */
   delay?: { ms: number; everyCalls: number; partition?: number }
 }
 

@@ -6,10 +6,7 @@ const clients = require('./clients.cjs')
 let finish
 const figures = new Promise(resolve => (finish = resolve))
 
-/**
- * Returns a record handler that lets the first `warmUp` records pass unmeasured, measures the next `records` records, and
- * then resolves the promise `figures` with the results.
- */
+/** Returns a handler that measures `records` records after the first `warmUp`, and then resolves the promise `figures`. */
 function handlerFor({ service: { delay }, records, warmUp = 0, timestamped }) {
   const snapshot = () => ({ ms: now(), cpu: cpuSeconds() })
   const waits = []

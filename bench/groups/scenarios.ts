@@ -113,8 +113,8 @@ async function addMember(group: Group, name: string, { assigner, isJava }: Candi
 }
 
 /**
- * Waits until the group is stable and has no backlog. Returns the partitions' owners, the current time, and the longest wait
- * of a record while the group is undisturbed, with which the pauses during a rebalance can be compared.
+ * Waits until the group is stable and has no backlog. Returns the partitions' owners, the current time, and the longest wait of a
+ * record in the undisturbed group. That wait is the baseline for the pauses during a rebalance.
  */
 async function baseline(group: Group) {
   const { owners } = await group.settled(polling)

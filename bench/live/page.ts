@@ -7,7 +7,7 @@ import { root } from '../../testkit/root'
 
 export type Cell = string | number
 
-/** Returns a Markdown table whose first column (the names) is aligned left, and whose other columns (the figures) right. */
+/** Returns a Markdown table. The first column is aligned left, and the others are aligned right. */
 export const table = (heads: string[], rows: Cell[][]): string =>
   markdownTable([heads, ...rows.map(row => row.map(String))], { align: heads.map((_, i) => (i === 0 ? 'l' : 'r')) })
 
@@ -44,7 +44,6 @@ export function writeResults(page: string, results: string): void {
   writeFileSync(file, [text.split('\n')[0], results, text.slice(text.indexOf('## Method'))].join('\n\n'))
 }
 
-/** Returns the `[name, value]` entries of `all` for the given names, by default for all names. Throws for an unknown name. */
 export function select<T>(all: Record<string, T>, names = Object.keys(all)): [string, T][] {
   for (const name of names) if (!(name in all)) throw new Error(`${name} is not one of ${Object.keys(all).join(', ')}`)
   return names.map(name => [name, all[name]!])

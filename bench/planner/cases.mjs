@@ -1,7 +1,4 @@
-/**
- * The consumer groups on which `npm run bench:planner` times the planners. Most start from a balanced assignment, and
- * then members leave or join.
- */
+/** The groups on which `npm run bench:planner` times the planners. Most start balanced, and then members leave or join. */
 import { rng } from '../../simulation/runtime/random.mjs'
 import { initialAssignment } from './initial-assignment.mjs'
 
@@ -44,10 +41,7 @@ export const cases = {
   'J62-new': ['100 × 500, 500 members on random halves, all new', { ...halves, isNew: true }],
 }
 
-/**
- * Generates the group of the case `name`, as the `topics` and `members` of a request to the `plan` command. The random
- * choices are seeded with `name`, so a case always gives the same group.
- */
+/** Generates the `topics` and `members` of a case. `name` seeds the random choices, so a case always gives the same group. */
 export function buildGroup(name) {
   const [, { sizes, members: count, share, topicsOf, leave, spared = 0, join = 0, isNew }] = cases[name]
   const { shuffled, hex } = seededRandom(name)

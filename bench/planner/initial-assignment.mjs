@@ -31,9 +31,7 @@ function balance(members, subscribers) {
     const receiver = open.reduce((least, member) => (member.load < least.load ? member : least))
     const { donor, stepFrom } = findDonor(receiver, subscribers)
     if (!donor) {
-      // The search has found no member that could pass a partition to `receiver` and has at least two partitions
-      // more. So the members that it has reached (the keys of `stepFrom`) are as balanced as possible, and are no
-      // longer tried as receivers.
+      // Without a donor for `receiver`, the other members that the search has reached have none either, so drop them all.
       open = open.filter(member => !stepFrom.has(member))
       continue
     }

@@ -29,7 +29,7 @@ type Change = Record<'seconds' | 'moved' | 'fewest', number>
 export interface Result {
   leave: Change
   back: Change
-  /** What each consumer process has used and counted during the whole run, one entry for each process. */
+  /** One entry for each consumer process, covering the whole run. */
   usage: Usage[]
 }
 

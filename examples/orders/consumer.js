@@ -26,8 +26,7 @@ const consumer = kafka.consumer({
   partitionAssigners: [assigner()],
   sessionTimeout: Number(process.env.SESSION_MS ?? 6000),
   heartbeatInterval: 500,
-  // Fetches wait 0.5 s instead of 5 s, because an idle stock kafkajs consumer notices a rebalance or
-  // stop() only between fetches.
+  // The default is 5 s, but an idle stock kafkajs consumer notices a rebalance or stop() only between fetches.
   maxWaitTimeInMs: 500,
 })
 

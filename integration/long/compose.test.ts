@@ -43,8 +43,7 @@ testWithCompose('scale to 4, kill one, and read the moves in the logs (needs an 
     await admin.connect()
     expect(await lastRebalance(log3!, 3)).toMatchObject({ strategy: 'cooperative-sticky', partitions: 12 })
 
-    // Running `docker compose up` again must keep the same consumer containers. Recreating them would
-    // cause needless rebalances.
+    // A second `docker compose up` must not recreate the consumer containers, which would cause needless rebalances.
     const running = await shell('docker compose ps -q consumer')
     await shell('docker compose up -d --scale consumer=3')
     expect(await shell('docker compose ps -q consumer')).toBe(running)

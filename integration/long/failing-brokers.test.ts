@@ -62,7 +62,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   await group.admin.createTopics({ waitForLeaders: false, topics: [{ topic: alone, replicaAssignment }] })
   await topicsReady(group.admin, { [alone]: 2 })
   const flags = (nodes: KafkaNode[]) => ['--brokers', nodes.map(({ address }) => address).join(',')]
-  // First case: freeze the broker that `inspect` is given first, and run `inspect` before the cluster notices the failure.
+  // First case: the first broker in `--brokers` is frozen. It is not the coordinator, and the cluster has not noticed yet.
   await others[0]!.pause()
   try {
     const { group: shown } = await inspect(group, ...flags([others[0]!, frozen, others[1]!]))

@@ -27,10 +27,7 @@ afterEach(async () => {
 })
 afterAll(async () => browser?.close())
 
-/**
- * Opens a URL in a new tab. If `url` is empty or only a fragment such as `#preset=fleet`, lab/dist/index.html is opened
- * from disk.
- */
+/** Opens `url` in a new tab. An empty URL, or a fragment such as `#preset=fleet`, opens lab/dist/index.html from disk. */
 export async function open(url: string, options: BrowserContextOptions = {}): Promise<void> {
   const { href } = new URL(url, pathToFileURL(join(root, 'lab/dist/index.html')))
   browser ??= await chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })

@@ -24,10 +24,7 @@ export function encode({ scenario, step }: Position): string {
   return `#group=${encodeURIComponent(base64)}&step=${step}`
 }
 
-/**
- * Reads the scenario and step from a URL fragment. An empty fragment gives the first built-in scenario. Throws an Error
- * that says what is invalid.
- */
+/** Reads the scenario and step from a URL fragment; an empty one gives the first built-in scenario. Throws if it is invalid. */
 export function decode(hash: string): Position {
   const parameters = new URLSearchParams(hash.slice(1))
   const group = parameters.get('group')
@@ -49,10 +46,7 @@ function parseBase64Json(base64: string): unknown {
   }
 }
 
-/**
- * Returns a message for the user if the scenario exceeds one of the `limits`, and undefined if it fits. Throws a
- * StickyAssignorError if a step is impossible.
- */
+/** Returns a message for the user if the scenario exceeds the `limits`. Throws a StickyAssignorError if a step is impossible. */
 export function tooLarge(scenario: Scenario): string | undefined {
   const groups = groupsOf(scenario)
   const sizes = {

@@ -1,7 +1,4 @@
-/**
- * Draws a board for each strategy. A board is a card that shows which consumer has which partitions at the current
- * step, and highlights the partitions that moved in this step.
- */
+/** Draws a board for each strategy: a card that shows which consumer has which partitions, and which of them just moved. */
 
 import { type Strategy, strategies } from '../../src/tools/kafka-sticky'
 import { partitionsOf } from '../../src/tools/scenario/scenario'
@@ -12,10 +9,7 @@ import { descriptions, isSticky } from './descriptions'
 import { type Chip, Rows } from './rows'
 import { group, outcomeOf, showRound, state, update } from './state'
 
-/**
- * If no consumer has more than this many partitions, they are drawn beside the consumer's name. Otherwise they are
- * drawn below it.
- */
+/** If no consumer has more than this many partitions, they are drawn beside the consumer's name instead of below it. */
 const BESIDE_NAME = 4
 /** If any consumer has more than this many partitions, they are all drawn without their ids, so that the boards fit the screen. */
 const WITH_NUMBERS = 10
@@ -79,8 +73,8 @@ function Board({ strategy }: { strategy: Strategy }) {
 }
 
 /**
- * Describes the chip, which is the small button that stands for a partition (rows.tsx), as it looks after `round`. The
- * field `to` is the consumer in whose row the chip is drawn: the owner, or the future owner of a withheld partition.
+ * Returns how a partition's chip (its small button, see rows.tsx) looks after `round`. The chip is drawn in the row of the
+ * consumer `to`. That is the owner, or the next owner while the partition waits for the previous one to revoke it.
  */
 function chipOf(outcome: Outcome, round: Round | undefined, topic: string, partition: number) {
   const from = outcome.before.get(topic)?.[partition] ?? null

@@ -9,8 +9,7 @@ export function CopyButton({ label, text }: { label: string; text: (() => string
       setCopied(true)
       setTimeout(setCopied, 1600, false)
     } catch {
-      // Writing to the clipboard failed, as it does on a page that another machine serves over plain HTTP. The text is
-      // opened in a new tab instead, where the user can copy it.
+      // The clipboard is unavailable, for example on a remote page over plain HTTP. Open the text in a new tab for copying.
       open(URL.createObjectURL(new Blob([text!()], { type: 'text/plain;charset=utf-8' })))
     }
   }
@@ -29,7 +28,7 @@ interface SwitchProps {
   readonly onChange: (index: number) => void
 }
 
-/** A row of buttons, one for each option, of which exactly one is selected, as with radio buttons. */
+/** A row of buttons that work like radio buttons. */
 export const Switch = ({ name, options, value, onChange }: SwitchProps) => (
   <fieldset class="switch" name={name} aria-label={name}>
     {options.map((option, i) => (

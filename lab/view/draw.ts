@@ -18,10 +18,7 @@ export function draw(page: VNode): void {
   }
 }
 
-/**
- * Finds the button of each partition (the class `chip`) and its position in pixels. It reads `offsetLeft` and
- * `offsetTop`, because scrolling and running animations do not change them.
- */
+/** Finds each partition's button and its position. `offsetLeft` and `offsetTop` are not affected by scrolling or animations. */
 function chipPositions() {
   const chips = [...document.querySelectorAll<HTMLElement>('.chip')]
   return new Map(chips.map(chip => [chip.dataset.key, { chip, left: chip.offsetLeft, top: chip.offsetTop }]))

@@ -1,7 +1,4 @@
-/**
- * The forms with which the user adds or changes topics and consumers. A change becomes a new step of the scenario or,
- * if `state.editsStart` is set, modifies the scenario's initial group.
- */
+/** The forms for topics and consumers. An edit adds a step to the scenario, or changes its start if `state.editsStart` is set. */
 
 import type { ComponentChildren, ComponentProps } from 'preact'
 import type { Action, Consumer, Member, Topic } from '../../src/tools/scenario/scenario'
@@ -11,8 +8,7 @@ import { edit, state, update } from './state'
 
 /** A form that edits `topic`, or creates a new topic if `topic` is undefined. */
 export function TopicEditor({ topic }: { topic: Topic | undefined }) {
-  // Kafka cannot remove partitions, so a step must raise an existing topic's count. A new topic, or one in the
-  // scenario's initial group, can have any count from 1.
+  // Kafka cannot remove partitions, so an existing topic can only grow, unless the user is editing the scenario's start.
   const min = topic && !state.editsStart ? topic.partitions + 1 : 1
   const initial = Math.max(min, topic?.partitions ?? 6)
   const read = (form: FormData): Topic => ({

@@ -1,7 +1,4 @@
-/**
- * Makes sure that the Tab key stops at one partition button (the class `chip`) in each assignment, instead of at all of
- * them. If no button of an assignment has `tabIndex` 0 after a redraw, its first button gets that value.
- */
+/** Keeps each assignment reachable by the Tab key after a redraw: if none of its buttons is a tab stop, the first becomes one. */
 export function keepTabStops(): void {
   for (const rows of document.querySelectorAll('.rows')) {
     const chips = rows.querySelectorAll<HTMLElement>('.chip')
@@ -34,10 +31,7 @@ export function moveFocus(event: KeyboardEvent & { currentTarget: HTMLElement })
   next.focus()
 }
 
-/**
- * Returns the button in `others` that is vertically closest to the button `from`. In a tie, the horizontally closest
- * one is chosen.
- */
+/** Returns the button in `others` that is vertically closest to `from`. Horizontal distance breaks ties. */
 function nearest(from: HTMLElement, others: HTMLElement[]): HTMLElement | undefined {
   const rows = (chip: HTMLElement) => Math.abs(chip.offsetTop - from.offsetTop)
   const columns = (chip: HTMLElement) => Math.abs(chip.offsetLeft - from.offsetLeft)

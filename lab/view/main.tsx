@@ -61,7 +61,6 @@ function screenReaderSummary(): string {
 
 addEventListener('statechange', () => draw(<App />))
 addEventListener('keydown', handleShortcut)
-// Browsers fire popstate both for the Back button and when the URL fragment changes, so this one listener loads the
-// scenario from the URL in both cases.
+// Browsers fire popstate both for the Back button and when the URL fragment changes, so one listener is enough.
 addEventListener('popstate', loadUrl)
 loadUrl()

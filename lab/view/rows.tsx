@@ -72,10 +72,7 @@ const chipButton = ({ key, topic, partition, status, description, isSelected, on
 const hues = [250, 155, 55, 320, 195, 105, 285, 20]
 export const hueOf = (topicIndex: number): string => `--hue:${hues[topicIndex % hues.length]}`
 
-/**
- * Returns the letter that marks a topic's partitions, so that partition 3 of the first topic is labelled A3. If the
- * group has only one topic, the result is empty.
- */
+/** The letter in the labels of a topic's partitions: A3 is partition 3 of the first topic. Empty if there is only one topic. */
 const letterOf = (index: number, topics: readonly Topic[]) =>
   topics.length > 1 ? String.fromCharCode(65 + (index % 26)) : ''
 

@@ -5,10 +5,7 @@ import { sumOf } from '../../src/tools/scenario/simulate'
 import { lastStep, simulation, state } from './state'
 
 const isCooperative = (strategy: Strategy): boolean => strategy === 'cooperative-sticky'
-/**
- * The longest pause of a partition in a rebalance, in seconds. The pause lasts until every member has learned of the rebalance
- * from a heartbeat, and the default heartbeat interval is 1 s with cooperativeStickyAssignor and 3 s otherwise.
- */
+/** The longest pause of a partition in a rebalance: one default heartbeat interval, since heartbeats announce a rebalance. */
 const maxStopSeconds = (strategy: Strategy): number => (isCooperative(strategy) ? 1 : 3)
 
 export function Scores() {

@@ -10,16 +10,12 @@ import { reducedMotion } from './draw'
 interface State extends Position {
   /** The strategy whose assignment is shown on a narrow screen, which has room for only one. */
   frontBoard: Strategy
-  /**
-   * A cooperative rebalance can take two rounds. True if the page shows the assignment after the first, false for the final one.
-   */
+  /** True if the page shows the assignment after the first of the two rounds of a cooperative rebalance, not the final one. */
   showsFirstRound?: boolean
   isPlaying?: boolean
   /** True if the user's edits change the scenario's initial group, false if they add a step after the current one. */
   editsStart: boolean
-  /**
-   * A message at the top of the page, such as why an edit was impossible. It stays until it is dismissed or the scenario changes.
-   */
+  /** A message at the top of the page, such as why an edit was impossible. Stays until dismissed or the scenario changes. */
   note?: string | undefined
   /** The partition that the user clicked. The panel of details.tsx explains what happened to it. */
   selected?: { topic: string; partition: number } | undefined
@@ -30,10 +26,7 @@ interface State extends Position {
 export let state: Readonly<State> = { ...decode(''), frontBoard: 'cooperative-sticky', editsStart: false }
 export let simulation: Simulation = simulate(state.scenario, strategies)
 
-/**
- * Merges `changes` into the state, and simulates the scenario again if it has changed. Then fires the event
- * `statechange`, on which main.tsx redraws the page.
- */
+/** Applies `changes`, simulates the scenario if it has changed, and fires `statechange`, on which main.tsx redraws the page. */
 export function update(changes: Partial<State>): void {
   state = { ...state, ...changes }
   if (simulation.scenario !== state.scenario) simulation = simulate(state.scenario, strategies)

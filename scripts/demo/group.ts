@@ -44,8 +44,7 @@ export class DemoGroup {
 
   start(...names: string[]): void {
     for (const name of names) {
-      // INSTANCE_ID makes the consumer a static member. consumer.js ignores it in the stock group, as
-      // kafkajs has no static members.
+      // INSTANCE_ID makes the consumer a static member. The stock group ignores it, as kafkajs has no static members.
       const env = { ...this.env, NAME: name, INSTANCE_ID: name }
       const consumer = startProgram('orders/consumer.js', env, record => this.onLog(name, record))
       this.consumers.set(name, consumer)
@@ -98,10 +97,7 @@ export class DemoGroup {
     return result
   }
 
-  /**
-   * Waits until every produced record is handled, and returns a sentence with the totals of all steps.
-   * Rejects if a record is lost.
-   */
+  /** Waits until every produced record is handled, and returns a sentence with the totals. Rejects if a record is lost. */
   async summary(): Promise<string> {
     await this.ledger.nothingLost()
     const total = (field: 'moved' | 'leastPossible') => this.results.reduce((sum, step) => sum + step[field], 0)

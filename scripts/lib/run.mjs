@@ -50,10 +50,7 @@ export async function ensurePackages() {
   console.log(`packages installed in ${seconds(start)}`)
 }
 
-/**
- * Builds the package if `dist` is missing or older than a source file. An up-to-date `dist` is left alone, because a build
- * deletes it while programs that run in parallel may be loading it.
- */
+/** Builds the package only if `dist` is missing or outdated: a build deletes `dist`, which parallel programs may be loading. */
 export async function ensureBuild() {
   const sources = ['src', ...readdirSync(join(root, 'src'), { recursive: true }).map(file => join('src', file))]
   const built = join(root, 'dist/index.js')

@@ -1,11 +1,10 @@
-// Compares two runs of the same randomly generated service (`spec`, from generate.mjs): one with stock kafkajs, one with the
-// package. A difference fails the test unless its field `row` names the row of the table in docs/differences.md that documents it.
+// Compares two runs of one randomly generated service (`spec`, from generate.mjs): with stock kafkajs, and with the package.
 import { isDeepStrictEqual as same } from 'node:util'
 import { durations } from './durations.mjs'
 
 /**
- * Returns the differences between the run with stock kafkajs and the run with the package (`ours`), both results of `runPhases`.
- * Each is `{ kind, text, row? }`, where `row` names the row of docs/differences.md that allows the difference.
+ * Returns the differences between `stock` and `ours`, both results of `runPhases`, each as `{ kind, text, row? }`. A difference
+ * fails the test unless its `row` names the row of the table in docs/differences.md that allows it.
  */
 export function compare(spec, stock, ours) {
   const checks = [records, contents, batches]
@@ -98,16 +97,13 @@ function* payloads({ spec, stock, ours }) {
       yield { kind: `payload of ${type}`, text: both('types', shape, mine.get(type)) }
 }
 
-/**
- * The type of a payload field. Null and undefined count as 'string', because offset fields are either a string or null, and it is
- * no difference if only one of the two runs had an offset to report.
- */
+/** The type of a payload field. Null and undefined count as 'string', because an offset may be set in only one of the runs. */
 const typeOf = (key, value) => (key === 'batch' ? shapeOf(value) : typeof (value ?? ''))
 const shapeOf = payload => Object.fromEntries(Object.entries(payload ?? {}).map(([k, v]) => [k, typeOf(k, v)]))
 
 /**
- * Checks the package's START_BATCH_PROCESS and END_BATCH_PROCESS events. The package may split records into other batches than
- * stock kafkajs does, but the events must come in pairs and describe the records that were really handled.
+ * Checks the package's START_BATCH_PROCESS and END_BATCH_PROCESS events. Batch boundaries may differ from those of stock
+ * kafkajs, but the events must come in pairs and describe the records that were really handled.
  */
 function* batches({ spec, stock, ours }) {
   const counts = [stock, ours].map(side => emitted(side, 'START_BATCH_PROCESS').length)

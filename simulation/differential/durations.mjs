@@ -38,8 +38,8 @@ const withNoise = ({ cluster }, ms) => 1.1 * ms + 8 * cluster.latency + 30
 function rowOf(spec, phase, stock, ours) {
   const { minBytes, maxWaitTimeInMs } = spec.consumer
   const isIdleAtMost = moreMs => ours.idleMs <= withNoise(spec, stock.idleMs + moreMs)
-  // The package's start may take six round trips longer than stock's, because it opens three connections of its own with two
-  // round trips each. With `fromBeginning: false` it needs four more, to look up the partitions' end offsets.
+  // The package needs six more round trips to start than stock: it opens three connections of its own, at two round trips each.
+  // With `fromBeginning: false` it needs another four, to look up the partitions' end offsets.
   const roundTrips = spec.consumer.fromBeginning ? 6 : 10
   if (phase === 'start')
     return ours.ms <= stock.ms + 1.1 * 2 * roundTrips * spec.cluster.latency + 5 ? 'start' : undefined
@@ -49,16 +49,15 @@ function rowOf(spec, phase, stock, ours) {
   // The package left its workers idle no longer than stock did, so the delay only comes from taking the partitions in another
   // order. That is documented: as 'turns' for eachMessage, and as 'prefetch' for eachBatch.
   if (isIdleAtMost(0)) return spec.handler === 'message' ? 'turns' : 'prefetch'
-  // With minBytes, the broker holds a Fetch for up to maxWaitTimeInMs even when a few records have arrived. How long a new record
-  // waits depends on when that Fetch was sent, which differs between the runs. So a whole maxWaitTimeInMs is tolerated.
+  // With minBytes, the broker holds a Fetch for up to maxWaitTimeInMs. A new record may arrive early in that time in one run, and
+  // late in the other. So the package may be slower by a whole maxWaitTimeInMs.
   if (minBytes && phase === 'wait' && ours.ms <= withNoise(spec, maxWaitTimeInMs + spec.handlerMs)) return 'prefetch'
   if (minBytes && (phase !== 'backlog' || spec.second) && isIdleAtMost(maxWaitTimeInMs)) return 'prefetch'
   // After a seek (the 'rewind' phase) the package may wait up to 200 ms for a pending Fetch to return before it fetches the new
   // offset. Stock usually waits longer, but not at all if the seek falls between two fetches. So 200 ms more are tolerated.
   if (phase === 'rewind' && isIdleAtMost(200)) return 'seek'
-  // When a second member joins, the cooperative assignor (the default if `spec.assigner` is unset) pauses a moving partition
-  // until a second round. Members learn of that round from their next heartbeat, so that wait is tolerated. The package sends the
-  // heartbeat after a quarter of the time since the first round, and after one second at most.
+  // With the cooperative assignor (no `spec.assigner`), a moving partition is paused until a second round. Members learn of that
+  // round from their next heartbeat. Its interval is a quarter of the time since the first round, and at most one second.
   const heartbeatMs = spec.assigner ? 0 : Math.min(1000, ours.ms / 4)
   // A moved partition may have less than minBytes of records left. Its new owner's Fetch then waits for the whole maxWaitTimeInMs.
   const fetchMs = minBytes ? maxWaitTimeInMs : 0

@@ -39,8 +39,7 @@ export function generate(seed) {
       maxBytesPerPartition: sometimes(0.4, [200, 1000, 3000]),
       heartbeatInterval: sometimes(0.4, [500, 1000]),
       maxInFlightRequests: sometimes(0.1, [1]),
-      // `factor: 0` turns off the random jitter of kafkajs' retries, which would delay the stock run and the
-      // package's run differently.
+      // `factor: 0` turns off the jitter of kafkajs' retries, so that stock and the package get the same delays.
       retry: { factor: 0, initialRetryTime: random.pick([50, 300]) },
     },
     run: {

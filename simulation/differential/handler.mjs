@@ -1,12 +1,11 @@
-// The eachMessage or eachBatch handler of a generated service. Stock kafkajs and the package split records into different
-// batches, so this handler is written to process the same records wherever the batches end.
+// The eachMessage or eachBatch handler of a randomly generated application. Its runs with stock kafkajs and with the package are
+// compared, and their batches differ. So the records that it processes must not depend on where a batch ends.
 import { sleep } from '../runtime/clock.mjs'
 
 export class Handler {
   /**
-   * `spec` describes the service (generate.mjs), and `ledger` checks the records that it handles (ledger.mjs).
-   * `spec.incidents` lists the records at which the handler throws, pauses, seeks or is slow; the handler removes
-   * each entry, so that it happens once.
+   * `spec` describes the application (generate.mjs), and `ledger` checks the handled records (ledger.mjs). Each entry of
+   * `spec.incidents` makes the handler throw, pause, seek or be slow at one record, and is then removed.
    */
   constructor(service, spec, ledger) {
     Object.assign(this, { service, spec, ledger })

@@ -1,4 +1,4 @@
-// Checks each record that a generated service handles against the partition's log, and collects in `mistakes` the records that
+// Checks each record that the consumer under test handles against the partition's log. Collects in `mistakes` the records that
 // were skipped, repeated, or part of an aborted transaction. Also measures how long records waited although a worker was free.
 
 export class Ledger {

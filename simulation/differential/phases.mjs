@@ -44,7 +44,7 @@ export async function runPhases(sim, spec) {
 
   phases.wait = { ms: 0 }
   for (const { partition, afterMs } of spec.probes) {
-    // Wait until the previous record's handler has returned. It may still be committing, which would delay the record measured next.
+    // Let the previous record's handler return first, because a handler that is still committing would delay the next record.
     await sim.until(() => ledger.working.size === 0)
     await sleep(afterMs)
     const { ms } = await measure(() => send(spec.partitions[partition], { count: 1 }))

@@ -63,8 +63,8 @@ export class Service {
   }
 
   /**
-   * Connects, subscribes to all topics, and calls `consumer.run()` with the options `run`. Unless `run` has an `eachBatch`, each
-   * record is passed to `run.eachMessage` (which may be omitted) and then added to the testbed's list `handled`.
+   * Connects, subscribes to all topics, and calls `consumer.run(run)`. Unless `run` has an `eachBatch`, each record is passed to
+   * the optional `run.eachMessage` and then added to `sim.handled`.
    */
   async start(run = {}) {
     const eachMessage = async payload => {

@@ -12,7 +12,7 @@ export class CallbackInvariants {
     this.sim = sim
   }
 
-  /** Returns the three rebalance callbacks for a member's assignor options. Each checks its call against `owners`. */
+  /** Returns the three rebalance callbacks for a member's assignor options. They check the rules at the top of this file. */
   of(member) {
     member.hasCallbacks = true
     const call = what => event => this.call(member, what, keysOf(event))

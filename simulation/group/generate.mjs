@@ -31,8 +31,8 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
   // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch when the handler returns early in a rebalance. That
   // would be reported as lost records, so the option is turned off if the group has stock members.
   if (hasStock) config.autoResolve = false
-  // Without faults, a partition that a cooperative member keeps may go unhandled for 4 s plus 50 times the highest network
-  // latency. The latency counts because the partition may have to wait for a handler that awaits a commit after each record.
+  // In a scenario without faults, the check fails if a partition that a member keeps in a rebalance waits longer than this. The
+  // limit grows with the network latency, because the partition may wait for a handler that awaits a commit after each record.
   if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
   const steps = []
   const add = (at, what, more = {}) => steps.push({ at: Math.round(at), do: what, ...more })
@@ -118,10 +118,7 @@ function settings(random, { assigner, ms }) {
   }
 }
 
-/**
- * Random assigner names for one member's `partitionAssigners`. Every list includes kafkajs' own assigner ('stock'), so that the
- * members always have a protocol in common.
- */
+/** Random names for a member's `partitionAssigners`. All lists include 'stock', so that the members share a protocol. */
 function mixed(random) {
   if (random.chance(0.3)) return ['stock']
   const list = ['cooperative', 'sticky', 'range', 'roundrobin'].filter(() => random.chance(0.4))
@@ -129,7 +126,7 @@ function mixed(random) {
   return list
 }
 
-/** Draws the parameters for a step of the given `kind`. steps.mjs defines the steps, and what `who`, `part` and `topic` select. */
+/** Draws a step's parameters. `who` picks a member, `part` a partition and `topic` a topic, each modulo their number. */
 function details(kind, random, { sessionTimeout, brokers }) {
   const who = random.int(0, 99)
   const part = random.int(0, 99)

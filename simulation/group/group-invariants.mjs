@@ -5,14 +5,11 @@ import { partitionsOf } from '../kafka/protocol.mjs'
 const nameOf = ({ id, instanceId }) => instanceId ?? id
 
 export class GroupInvariants {
-  /**
-   * By `topic-partition`, what `checkProgress` last saw: the offset up to which records were `handled`, `by` which member, and
-   * `since` when no further record has been handled.
-   */
+  /** By `topic-partition`: how far it is `handled`, `by` which member last, and `since` when it has made no progress. */
   progress = new Map()
   stableAt = 0
   unstableAt = 0
-  /** The latest complete and balanced assignment that `checkStickiness` has seen. It compares the next assignment with this one. */
+  /** The latest complete and balanced assignment, with which `checkStickiness` compares the next one. */
   lastAssignment = null
   constructor(sim) {
     this.sim = sim
@@ -20,8 +17,8 @@ export class GroupInvariants {
     /** For this many ms the partitions of a member that has left may stay unassigned, waiting for its replacement. */
     this.delay = options.rebalanceDelayMs ?? 0
     /**
-     * How long the group may take to become stable after a fault, in ms. It allows three session timeouts, because a rebalance
-     * can wait one for a dead member, and two for a member that died while joining.
+     * How long the group may take to become stable after a fault, in ms. A rebalance can wait one session timeout for a dead
+     * member, and two for a member that died while joining, which makes three.
      */
     this.convergenceMs = 3 * sessionTimeout + rebalanceTimeout + this.delay + 10_000
   }
@@ -52,7 +49,7 @@ export class GroupInvariants {
       this.assignmentProblem() === null &&
       group.members.size === live().length &&
       live().every(m => this.sim.inGroup(m))
-    // An earlier fault can still cause a rebalance much later, so the check is skipped in a run that has had a fault.
+    // Expect nothing if the run has had a fault, because a fault can cause a rebalance much later.
     if (!member.instance || member.step.onStop === 'leave' || checker.hadFault || !isStable) return null
     const { generation } = group
     const { stepCount } = this.sim
@@ -111,7 +108,7 @@ export class GroupInvariants {
     return Math.max(...counts) - Math.min(...counts) > 1 ? `unbalanced: ${counts}` : null
   }
 
-  /** Runs the checks that repeat every 500 ms. `faultAt` is the time at which the effect of the scenario's latest step ends. */
+  /** Runs the checks that repeat every 500 ms. `faultAt` is the time at which the latest fault or other disturbance ends. */
   check(faultAt) {
     const { clock, checker, group, working } = this.sim
     if (group.state !== 'stable') this.unstableAt = clock.now
@@ -140,8 +137,8 @@ export class GroupInvariants {
       this.progress.set(key, { handled, by, since: clock.now, idleSince: clock.now, isKept: true })
       return
     }
-    // `isKept` stays true only while the member that last handled the partition owns it at every check. If the partition moves
-    // away and comes back, its pause is legitimate, so `checkKeptStall` is not applied.
+    // `isKept` says whether the member that last handled the partition has owned it ever since. A partition that moved away and
+    // came back may pause, so `checkKeptStall` is not called for it.
     known.isKept &&= known.by === undefined || group.loading || this.sim.owns(known.by, key)
     if ([...checker.running.values()].flat().some(call => call.member === known.by)) known.idleSince = clock.now
     const limit = config.maxStallMs ?? config.sessionTimeout + this.delay + 10_000 + config.slowMs
@@ -209,9 +206,9 @@ export class GroupInvariants {
     // Skip the check if racks may explain the moves: to keep partitions in their consumer's rack, the planner may swap them when
     // a member leaves, or when a broker returns and its rack is in the metadata again.
     if (config.racks && (now.members.length < before.members.length || cluster.hasBrokerReturned)) return
-    // Whether the leader cannot know which partitions the member `id` had, so that moves from or to it are excused. That is so if
-    // the member was removed from the group meanwhile. It is also so if a static member restarted and the leader changed: the
-    // restarted process claims nothing, and only the previous leader remembered its partitions.
+    // A move is excused if the leader cannot know which partitions the old or new owner had. That happens if the member was
+    // removed from the group meanwhile. It also happens if a static member restarted and the leader changed: the restarted
+    // process claims nothing, and only the previous leader remembered its partitions.
     const isForgotten = id =>
       group.removedAt.get(id) >= before.at ||
       (now.leader !== before.leader && this.sim.members.some(m => m.instance === id && m.startedAt >= before.at))
@@ -223,8 +220,8 @@ export class GroupInvariants {
   }
 
   /**
-   * The members that have started or stopped since the previous assignment, which was seen at the time `at`. The list serves to
-   * check `rebalanceDelayMs`, so it is empty where that check does not apply: after the delay, after a fault, or with racks.
+   * Returns the members that have started or stopped since the time `at`, from which `checkStickiness` tells whether the group
+   * ignored `rebalanceDelayMs`. Returns none if an early move can be legitimate: after the delay, after a fault, or with racks.
    */
   changedInDelay({ at }) {
     const { clock, config, checker, members } = this.sim
@@ -259,8 +256,8 @@ export class GroupInvariants {
     const { checker, config, members } = this.sim
     for (const m of members) {
       if (m.killed) continue
-      // disconnect() may take 20 s by default. There is no limit for a member that was cut off or frozen around that time,
-      // because kafkajs waits for a Fetch to an unreachable broker until the request times out.
+      // Unless the scenario sets a limit, disconnect() must finish within 20 s. A member that was cut off or frozen around that
+      // time may take longer, because kafkajs waits for a Fetch to an unreachable broker until the request times out.
       const limit = config.maxStopMs ?? (m.mayBeEvictedUntil < m.stopAt ? 20_000 : Number.POSITIVE_INFINITY)
       const took = Math.round(m.stoppedAt - m.stopAt)
       if (!m.stopped) checker.fail('stop hangs', `${m.name}, stopped at ${Math.round(m.stopAt)}`, m)

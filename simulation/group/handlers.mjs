@@ -12,7 +12,6 @@ export class Handlers {
     this.random = createRandom(mix(member.sim.seed, 99 + member.id))
   }
 
-  /** The handler options for `consumer.run()`. */
   forRun() {
     if (this.config.each === 'message') return { eachMessage: payload => this.message(payload) }
     return { eachBatch: payload => this.batch(payload), eachBatchAutoResolve: this.config.autoResolve }

@@ -16,7 +16,6 @@ export class Member {
   lostAt = -1
   /** By `topic-partition`: the offset of a seek() in onPartitionsAssigned. The next handled record must have that offset. */
   sought = new Map()
-  /** The partitions that this member has paused with `consumer.pause()`. */
   paused = new Set()
   hasPaused = false
 
@@ -57,7 +56,7 @@ export class Member {
     for (let ready = false; !ready; )
       try {
         await consumer.connect()
-        // Leave out topics that the scenario has deleted. If none of the member's topics is left, subscribe to all others.
+        // Leave out topics that the scenario has deleted. If that leaves none, subscribe to every topic of the cluster.
         const known = [...this.sim.cluster.topics.keys()]
         const wanted = known.filter(topic => this.topics.includes(topic))
         this.topics = wanted.length ? wanted : known

@@ -10,13 +10,9 @@ export class RecordInvariants {
   sought = new Map()
   /** Records handled before this time may be handled again, because a fault may have lost their commit. */
   duplicatesAllowedUntil = Number.NEGATIVE_INFINITY
-  /** Whether any fault has been injected in this run. */
   hadFault = false
   records = 0
-  /**
-   * `Member.checkForLeaks` kills a member that leaks timers or sockets, and sets this to the time at which that member's session
-   * expires. The group checks treat the kill as a fault, and allow the group time to recover from then on.
-   */
+  /** `Member.checkForLeaks` kills a leaking member, and sets this to when its session expires. Recovery is timed from then. */
   faultAt = 0
   constructor(sim) {
     this.sim = sim
@@ -35,9 +31,8 @@ export class RecordInvariants {
   }
 
   /**
-   * Called when a handler of `member` starts a record; `batchAt` is the time at which its batch started. Checks
-   * that no other handler is working on the partition, and that the record is no duplicate. Returns
-   * `done(succeeded)`, to be called when the record ends.
+   * Called when a handler of `member` starts a record of a batch that began at `batchAt`. Checks that no other handler is working
+   * on the partition, and that the record is no duplicate. Returns `done(succeeded)`, to be called when the record ends.
    */
   handlerStarted(member, key, offset, batchAt) {
     const { clock } = this
@@ -73,8 +68,8 @@ export class RecordInvariants {
   }
 
   mayRepeat(key, { by, at }) {
-    // kafkajs ignores `consumer.commitOffsets()` once stop() has been called, even from a handler that is still running. So a
-    // record that was to be committed that way, and finished after the stop began, may be handled again by the next owner.
+    // Without autoCommit, the simulated eachMessage handler calls `consumer.commitOffsets()`, which kafkajs ignores after stop().
+    // So a record that finished after stop() was called stays uncommitted, and the next owner may handle it again.
     const lostCommit = !by.config.autoCommit && by.config.each === 'message' && at >= by.stopAt
     return this.duplicatesAllowedUntil >= at || lostCommit || this.sought.get(key)?.at >= at
   }
@@ -87,7 +82,7 @@ export class RecordInvariants {
     return this.mayBeZombie(member) || batchAt <= member.lostAt
   }
 
-  /** Whether the member has stopped or may have been evicted unknowingly, so that another member may own its partitions. */
+  /** Whether another member may own this member's partitions: it has stopped, or may have been evicted without noticing. */
   mayBeZombie(member) {
     return member.gone || member.mayBeEvictedUntil >= this.clock.now
   }
@@ -109,8 +104,8 @@ export class RecordInvariants {
   }
 
   seeks(member, key, offset) {
-    // Records that finish before the time `at` may be handled again. `at` is 5 s plus the slowest handler's duration from now,
-    // because a record that is in progress at the seek finishes later, and is then rightly repeated.
+    // Records that finish before the time `at` may be handled again. `at` lies in the future, because a record in progress
+    // during the seek finishes later, and the seek then rightly repeats it.
     this.sought.set(key, { member, offset, at: this.clock.now + 5000 + member.config.slowMs })
   }
 
@@ -166,8 +161,8 @@ export class RecordInvariants {
   }
 
   logged(member, isError, line) {
-    // A member that is stock or lists a third-party assigner joins with kafkajs' own code, which logs ordinary rebalances as
-    // errors. So error lines of such a member are no violation.
+    // A member that runs stock kafkajs or lists a third-party assigner joins with kafkajs' own code. That code logs ordinary
+    // rebalances as errors, so the error lines of such a member are no violation.
     const usesStockJoin = member.isStock || member.assigners.includes('foreign')
     if (isError && !this.hadFault && !member.stopping && !usesStockJoin)
       this.fail('error logged without a fault', line, member)

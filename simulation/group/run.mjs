@@ -7,10 +7,10 @@ import { GroupInvariants } from './group-invariants.mjs'
 import { RecordInvariants } from './record-invariants.mjs'
 import { nonFaults, steps } from './steps.mjs'
 
-/** The state of one run, shared by its steps, members and invariants. */
+/** The state of one run of a scenario. A scenario is a list of timed steps, such as starting or freezing a member. */
 class GroupSimulation extends Simulation {
   members = []
-  /** The virtual time at which the effects of all steps so far (a freeze, say) end. Deadlines for recovery count from it. */
+  /** Deadlines for recovery count from this virtual time: the end of the effects of all steps so far, such as a freeze. */
   faultAt = 0
   producing = true
   stepCount = 0
@@ -46,8 +46,8 @@ class GroupSimulation extends Simulation {
   }
 
   /**
-   * Called when a step makes a member unresponsive for `ms`. If that exceeds half the session or rebalance timeout, the member
-   * may get evicted, so the checks tolerate a second owner of its partitions for `ms` plus one session timeout.
+   * Notes that a member will be unresponsive for `ms`. If that is over half the session or rebalance timeout, the coordinator may
+   * evict the member. The invariant checks then tolerate a second owner of its partitions, for `ms` plus one session timeout.
    */
   mayBeEvicted(member, ms) {
     const { sessionTimeout, rebalanceTimeout } = this.config
@@ -94,8 +94,8 @@ class GroupSimulation extends Simulation {
     this.producing = false
     this.log('faults end; nothing is produced any more')
     this.faultAt = Math.max(this.faultAt, clock.now)
-    // Let the group recover. Keep running as long as it has not converged (stable, with all records handled) and either records
-    // are still being handled, or the time allowed for recovering from the last fault is not over.
+    // Wait until the group has converged, which means that it is stable and has handled all records. Give up only when no more
+    // records are being handled and the deadline for recovery has passed.
     for (
       let before = -1;
       !this.converged && (checker.records > before || groupInvariants.mayStillConverge(this.faultAt));

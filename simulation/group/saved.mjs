@@ -47,8 +47,8 @@ export const defaults = {
 export const savedFiles = () => readdirSync(folder).map(file => folder + file)
 
 /**
- * Loads a scenario file, and returns as many scenarios as its field `variations` says. They have consecutive seeds, and in each a
- * step with a field `within` is delayed by a random time of up to that many ms.
+ * Loads a scenario file, and returns `variations` versions of it, each with its own seed. A step with a field `within` is delayed
+ * by a random time of up to `within` ms, so the versions differ in their timing.
  */
 export function loadScenarios(file) {
   const { seed = 1, variations = 1, config, steps } = JSON.parse(readFileSync(file, 'utf8'))

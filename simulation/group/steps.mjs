@@ -1,7 +1,7 @@
 // The actions that a scenario can take. A step such as `{ at: 5000, do: 'freeze', who: 1, ms: 200 }` calls `steps.freeze` at the
 // virtual time `at`. The function may return how long its effect lasts, in ms.
 // `who` selects a running member, `part` a partition and `topic` a topic, each by its index modulo the length of the list.
-// A step that starts a member gives it a number for its name (3 for `m3`): `who` in a `start` step, and `as` in other steps.
+// In a `start` step, `who: 3` instead names the new member `m3`. Other steps that start a member name it with `as: 3`.
 import { Member } from './member.mjs'
 
 const maxMembers = 6
@@ -64,7 +64,6 @@ export const steps = {
 
   // ---- Member faults
 
-  /** Shifts the wall clock of a member by `by` ms. */
   setClock(sim, { who, by }) {
     const member = at(sim.live(), who)
     member.log(`its clock is set by ${by} ms`)

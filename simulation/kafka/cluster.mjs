@@ -13,10 +13,7 @@ export class Cluster {
   version = 0
   /** By transactional id: the consumer offsets that an open transaction has sent. They take effect when the transaction commits. */
   transactions = new Map()
-  /**
-   * Tests set an error code here to make all brokers reject one kind of request with it; 0 means no error. `group` covers all
-   * requests to the group coordinator.
-   */
+  /** Tests set an error code here to make brokers reject that kind of request. `group` means all requests to the coordinator. */
   refusals = { fetch: 0, commit: 0, group: 0, authentication: 0 }
   /** Until this virtual time the coordinator delays its Heartbeat responses. Tests set this to simulate a slow coordinator. */
   heartbeatsWaitUntil = 0
@@ -107,7 +104,7 @@ export class Cluster {
 
   /**
    * Stops broker `id`. Does nothing if that would leave a partition without a live replica.
-   * - `clean`: other brokers take over its partitions and the group first. Otherwise they take over after `failOverMs`.
+   * - `clean`: other brokers take over as leader and coordinator before it stops. Otherwise they take over after `failOverMs`.
    * - `silent`: its host is down, so its connections are not closed. `frozen`: the same, but new connections are accepted.
    * - `loseMs`: if the broker is the coordinator and the stop is not clean, the commits of the last `loseMs` ms are lost.
    */
@@ -188,7 +185,7 @@ export class Cluster {
     this.publish()
   }
 
-  /** Makes `leader` the partition's leader. No record is lost: `synced` notes that all replicas have the whole log now. */
+  /** Changes the leader without losing records: every replica now counts as having the log up to its current end, `synced`. */
   electLeader(partition, leader) {
     Object.assign(partition, { leader, synced: partition.end })
   }

@@ -13,7 +13,7 @@ export class Coordinator extends Group {
     this.offsets = new Offsets(this.clock, onCommit)
   }
 
-  /** As in Kafka, a coordinator that is still loading accepts every heartbeat. */
+  /** As in Kafka, a coordinator that is still loading the group reports success for every heartbeat, without checking it. */
   heartbeat(request) {
     return this.loading ? 0 : super.heartbeat(request)
   }

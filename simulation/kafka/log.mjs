@@ -18,9 +18,8 @@ export class Log {
   aborted = []
 
   /**
-   * Appends a batch of `count` records at the virtual time `at`. Each record's value has `size` bytes. With a
-   * `producer` id, the batch belongs to that producer's transaction. With `marker` ('commit' or 'abort'), it is
-   * the control batch that ends the transaction.
+   * Appends a batch of `count` records of `size` bytes at the virtual time `at`. With a `producer` id, the batch belongs to that
+   * producer's transaction. With `marker` ('commit' or 'abort'), it is the control batch that ends the transaction.
    */
   append({ count, at, size = 1, producer = -1, marker }) {
     const base = this.end
@@ -49,10 +48,9 @@ export class Log {
   }
 
   /**
-   * Reads the log for a Fetch, from the batch that contains `offset` up to the offset `end`. Returns `{ records, aborted }`: the
-   * encoded batches, cut off at `maxBytes` even inside a batch, and the aborted transactions that overlap them.
-   * If the first batch alone exceeds `maxBytes`, it is returned whole if `isFirst` (the response has no records yet, KIP-74).
-   * Otherwise, and if there are no records, the result is `{}`.
+   * Reads the log for a Fetch, from the batch that contains `offset` up to the offset `end`. Returns the encoded batches, cut off
+   * at `maxBytes` even inside a batch, and the aborted transactions that overlap them. A first batch larger than `maxBytes` is
+   * sent whole if the response is still empty (`isFirst`, KIP-74), and otherwise not at all. Returns `{}` if nothing is sent.
    */
   read(offset, end, maxBytes, isFirst) {
     const { batches } = this
@@ -83,7 +81,7 @@ export class Log {
     }
   }
 
-  /** The index of the first batch that ends after `offset`. */
+  /** The index of the batch that contains `offset`. If that batch has been removed, the index of the next one. */
   indexOf(offset) {
     let [low, high] = [0, this.batches.length]
     while (low < high) {

@@ -1,4 +1,3 @@
-/** The committed offsets of the group. */
 export class Offsets {
   /** By `topic-partition`: the committed `offset`, the time `at` of its commit, and the previous such entry (`before`). */
   values = new Map()

@@ -80,9 +80,8 @@ export const handlers = {
     const error = coordinatorError(broker)
     if (error) joined(joinError(error, memberId))
     else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
-    // The JoinGroup has a member id and an unknown instance id, as the package's probe does (src/group/protocol-probe.ts). Tests
-    // set `cluster.unknownJoin` to simulate brokers that treat such a request differently from Apache Kafka: they accept it as a
-    // new member, close the connection, never respond, or respond with the error code in `unknownJoin`.
+    // The package tests which protocols a group offers by sending a JoinGroup with made-up ids (src/group/protocol-probe.ts).
+    // `cluster.unknownJoin`, a word or an error code, simulates brokers that treat such a request unlike Apache Kafka.
     else if (unknownJoin === 'accepts') group.join({ ...request, clientId, memberId: '' }, joined)
     else if (unknownJoin === 'closes') link.reset(false)
     else if (unknownJoin !== 'ignores') joined(joinError(unknownJoin, memberId))

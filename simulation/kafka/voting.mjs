@@ -2,7 +2,7 @@
 
 const namesOf = protocols => protocols.map(p => p.name)
 
-/** Whether all members support at least one of `protocols`. */
+/** Whether one of `protocols` is supported by every member. */
 export const hasCommonProtocol = (members, protocols) =>
   namesOf(protocols).some(name => members.every(m => namesOf(m.protocols).includes(name)))
 

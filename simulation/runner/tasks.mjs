@@ -1,6 +1,6 @@
-// A task describes one simulation run as plain data, so that it can be sent to a worker process. The task of a scenario is `{
-// name, seed, config, steps }`, and that of a differential test is `{ name, seed, script? }`. The results of tasks with the same
-// `name` are printed as one summary.
+// A task describes one simulation run as plain data, so that it can be sent to a worker process:
+// `{ name, seed, config, steps }` for a scenario, and `{ name, seed, script? }` for a differential test.
+// The results of tasks with the same `name` are printed as one summary.
 import { scripts } from '../differential/scripts/index.mjs'
 
 export const seeds = (first, count) => Array.from({ length: Number(count) }, (_, i) => Number(first) + i)

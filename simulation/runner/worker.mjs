@@ -3,9 +3,9 @@ import { Worker } from 'node:worker_threads'
 import { progress } from '../runtime/clock.mjs'
 import { execute } from './execute.mjs'
 
-// A watchdog thread that detects endless loops: it kills this process when one simulated event has used 10 s of CPU time. (A
-// limit on wall-clock time would also be reached on a busy machine.) The signal shows pool.mjs whose code was stuck. SIGTERM
-// means a consumer that runs stock kafkajs, which does not fail the test. SIGKILL means any other code.
+// A watchdog thread kills this process when one simulated event has used 10 s of CPU time, which indicates an endless loop. It
+// sends SIGTERM if the event belongs to a stock kafkajs consumer, and otherwise SIGKILL. The signal tells pool.mjs who is to
+// blame: stock's hangs do not fail the test. CPU time is measured because a busy machine would also reach a wall-clock limit.
 const watchdog = `
 const { workerData: progress } = require('node:worker_threads')
 const spent = () => process.cpuUsage().user / 1e6

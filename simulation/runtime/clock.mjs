@@ -58,7 +58,7 @@ export class Clock {
     return event
   }
 
-  /** Runs events until the virtual time `until` (ms), or until `done()` is true. Rejects if endless events stop the clock. */
+  /** Runs events until the virtual time `until` (ms), or until `done()` is true. Rejects if time stops advancing (a livelock). */
   runUntil(until, done = () => false) {
     this.eventsAtThisTime = 0
     return new Promise((resolve, reject) => {
@@ -86,8 +86,7 @@ export class Clock {
     if (event.cancelled) return true
     if (event.time > this.now) this.eventsAtThisTime = 0
     else if (++this.eventsAtThisTime > 200_000) throw new Error('livelock: endless events without time advancing')
-    // `now` can already be past the event's time, because some tests simulate a CPU-bound handler by adding to `clock.now`. The
-    // clock must not go back then.
+    // Never move the clock back. It may be past the event's time, as some tests add to `clock.now` to simulate a busy CPU.
     this.now = Math.max(this.now, event.time)
     const { process } = event
     if (process && !process.admits(event)) return true
@@ -229,7 +228,7 @@ globalThis.setInterval = timer(true)
 globalThis.clearTimeout = globalThis.clearInterval = stop
 globalThis.setImmediate = (run, ...args) => {
   const process = clock.running
-  // The callback is due 0.01 ms later. With no delay, code that loops over setImmediate would keep virtual time from advancing.
+  // Delay the callback by 0.01 ms. Otherwise a loop of setImmediate calls would keep virtual time from advancing.
   clock.at(clock.now + 0.01, process, (process?.id ?? 0) * 1009 + 7, inContext(run, args))
 }
 const date = () => Math.floor(epoch + clock.now + (clock.running?.clockOffsetMs ?? 0))

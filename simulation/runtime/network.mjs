@@ -37,7 +37,7 @@ export class Network {
     return Math.max(clock.now, cut) + travel
   }
 
-  /** Closes all connections of a killed process towards the brokers, as the kernel of its host would. */
+  /** Tells the brokers that the connections of a killed process are closed, as the kernel of its host would. */
   processDied(process) {
     for (const link of this.links) if (link.process === process) link.toServer(() => link.peer?.finish())
   }

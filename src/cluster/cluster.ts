@@ -12,10 +12,7 @@ import {
   topicErrors,
 } from './requests'
 
-/**
- * `sendToAny` sends its request to a second broker too if the first has not responded after this time: the first may be
- * frozen.
- */
+/** If a broker has not responded after this time, it may be frozen, so `sendToAny` sends the request to a second broker too. */
 const hedgeMs = 500
 /**
  * If a metadata refresh follows the previous one within this time, the problem that caused the refreshes probably persists.
@@ -31,10 +28,7 @@ const newForMs = 300_000
 export const keyOf = ({ host, port }: Address): string => `${host}:${port}`
 
 export interface MetadataListener {
-  /**
-   * Called when new metadata have arrived, and again when the back-off after a refresh has ended, so that another can be
-   * requested.
-   */
+  /** Called when new metadata have arrived, and when `refresh()` has finished its back-off and can be called again. */
   refreshed(): void
   /** Called when a Metadata request has failed with an error that is not retried. */
   failed(error: unknown): void
@@ -52,20 +46,14 @@ export class Cluster {
   /** When the last response from any broker arrived, by `now()`. A response with an error code counts too. */
   respondedAt = 0
   private readonly topics = new Map<string, readonly PartitionMetadata[]>()
-  /**
-   * By topic: its partition count (`size`), the count before partitions were added (`before`), and when the addition was
-   * seen (`at`).
-   */
+  /** By topic: its partition count now (`size`), its count `before` partitions were added, and when that was noticed (`at`). */
   private readonly growth = new Map<string, { size: number; before: number; at: number }>()
   /** The topics for which `refresh` requests metadata. Null before `open()` and after `close()`. */
   private subscribed: readonly string[] | null = null
   private listener: MetadataListener | undefined
   private readonly connections = new Map<string, Connection>()
   private readonly closing = new Condition()
-  /**
-   * A counter by which `sendToAny` rotates through the brokers, so that a broker with stale metadata does not get every
-   * request.
-   */
+  /** `sendToAny` rotates through the brokers by this counter, so that a broker with stale metadata does not get every request. */
   private nextBroker = Math.floor(Math.random() * 1000)
   private failuresInARow = 0
   private updatedAt = 0
@@ -120,15 +108,15 @@ export class Cluster {
     return this.brokers.get(this.partitions(topic)[id]?.leader ?? -1)
   }
 
-  /** Whether this consumer has seen the partition being added to its topic within the last minutes (see `newForMs`). */
+  /** Whether the partition counts as new, because this consumer has recently seen its topic grow to include it. */
   wasAdded(topic: string, id: number): boolean {
     return id >= (this.oldSize(topic) ?? Number.POSITIVE_INFINITY)
   }
 
   /**
-   * Returns the partition count that the topic had before partitions were added; partitions with higher ids count as new.
-   * Some minutes after the addition it returns the current count, so that no partition is new any more. Otherwise an
-   * application that never commits would read the added partitions from their first record again after every move.
+   * Returns the topic's partition count before its recent growth. Partitions from this id on are new, and are read from their
+   * first record if they have no committed offset. After some minutes the result is the current count, so that none is new any
+   * more. Otherwise an application that never commits would read them from the start again after every move.
    */
   private oldSize(topic: string): number | undefined {
     const growth = this.growth.get(topic)
@@ -159,12 +147,9 @@ export class Cluster {
     }
   }
 
-  /**
-   * Picks the first and the second broker of `sendToAny` together. Concurrent requests advance `nextBroker`, so a second
-   * pick made later could be the first broker again. After as many consecutive failures as there are brokers, the known
-   * addresses may be outdated, so null, which stands for a bootstrap broker, becomes a candidate too.
-   */
+  /** Picks both brokers for `sendToAny` at once. A later second pick could be the same broker, as other requests rotate too. */
   private pickTwoBrokers(): [Address | null, Address | null] {
+    // After as many failures as there are brokers, their addresses may be outdated, so a bootstrap broker (null) is tried too.
     const candidates = [...this.brokers.values(), ...(this.failuresInARow >= this.brokers.size ? [null] : [])]
     const index = this.nextBroker++
     return [candidates[index % candidates.length] ?? null, candidates[(index + 1) % candidates.length] ?? null]
@@ -210,8 +195,7 @@ export class Cluster {
       // the next Fetch is still sent and fails with the authorization error, which the user then sees.
       if (topicErrorCode === topicErrors.unauthorized) continue
       const size = partitionMetadata.length
-      // The partitions are indexed in an array for speed: with thousands of partitions, building a Map would take half as
-      // long as decoding the whole response.
+      // An array, because with thousands of partitions building a Map would take half as long as decoding the whole response.
       const byId = new Array<PartitionMetadata>(size)
       for (const partition of partitionMetadata) byId[partition.partitionId] = partition
       this.topics.set(topic, byId)

@@ -33,17 +33,15 @@ const rules: readonly (readonly [RegExp, FailureKind])[] = [
   // Node's TLS error codes for a certificate that the client or the broker rejects.
   [/CERT|UNABLE_TO_VERIFY|ERR_SSL_\w*ALERT_(UNKNOWN_CA|HANDSHAKE_FAILURE|ACCESS_DENIED)/, 'denied'],
   [/KafkaJS(Connection|RequestTimeout|LockTimeout)|ILLEGAL_SASL_STATE/, 'unreachable'],
-  // UNKNOWN is retried because the coordinator responds with it when it could not write the group's state to
-  // `__consumer_offsets`.
+  // UNKNOWN can be temporary: the coordinator responds with it when a write to `__consumer_offsets` has failed.
   [/\b(UNKNOWN|REPLICA_NOT_AVAILABLE|BROKER_NOT_AVAILABLE|OFFSET_OUT_OF_RANGE)\b/, 'retriable'],
-  // These errors end once the member has rejoined its group, which `Member` (src/group/member.ts) does when it sees them.
+  // These errors make `Member` (src/group/member.ts) rejoin the group, after which a retry can succeed.
   [/REBALANCE_IN_PROGRESS|ILLEGAL_GENERATION|UNKNOWN_MEMBER_ID|INCONSISTENT_GROUP_PROTOCOL/, 'retriable'],
 ]
 
 /**
- * Matches the message of a SASL error that a failed connection or token provider has caused. kafkajs throws the same error
- * class as for wrong credentials, so `kindOf` needs the message to classify these errors as `unreachable` and not as
- * `denied`.
+ * Matches the message of a SASL error whose cause is a broken connection or a failed token provider. Such an error counts as
+ * `unreachable`. Only the message tells it from wrong credentials, because kafkajs uses one error class for both.
  */
 const interruptedAuthentication =
   /authentication failed: (Closed connection|Connection (error|timeout|closed)|Not connected|Request .* timed out|No token)/
@@ -65,12 +63,7 @@ export class Backoff {
   private denials = 0
   private firstDeniedAt = 0
 
-  /**
-   * Counts a failure.
-   *
-   * @returns the delay in ms: exponential, with jitter
-   * @throws the same error if it is not to be retried
-   */
+  /** Counts a failure and returns the delay in ms before the next attempt. Throws `error` if it is not to be retried. */
   failed(error: unknown): number {
     const kind = kindOf(error)
     this.error = error
@@ -92,18 +85,12 @@ export class Backoff {
 export const backoffMs = (failures: number): number =>
   Math.min(maxBackoffMs, minBackoffMs * 2 ** (failures - 1)) * (0.8 + 0.4 * Math.random())
 
-/**
- * Returns the name of the Kafka error code, such as `UNKNOWN_MEMBER_ID`. Undefined if the error is not from a broker's
- * response.
- */
+/** The name of the Kafka error code, such as `UNKNOWN_MEMBER_ID`; undefined if the error is not from a broker's response. */
 export const typeOf = (error: unknown): unknown => (error as KafkaError | null)?.type
 
 export const isRebalancing = (error: unknown): boolean => typeOf(error) === 'REBALANCE_IN_PROGRESS'
 
-/**
- * Whether the coordinator does not know the member id, so that the member has to join with a new one. After
- * ILLEGAL_GENERATION, in contrast, the member has to keep its id (KAFKA-13419).
- */
+/** Whether the member has to join with a new member id. ILLEGAL_GENERATION does not count: the id stays valid (KAFKA-13419). */
 export const isUnknownMember = (error: unknown): boolean => typeOf(error) === 'UNKNOWN_MEMBER_ID'
 
 /** Whether the error shows that the coordinator has removed this member, or has begun a new generation without it. */

@@ -38,7 +38,7 @@ export interface Connection {
 export type Connect = (address: Address | null, options?: ConnectionOptions) => Connection
 
 export interface ConnectionOptions {
-  /** Given the member id in a request, returns the `group.instance.id` to send in that request, or null to send none. */
+  /** Returns the `group.instance.id` for a request that carries this member id, or null to send no instance id. */
   readonly instanceIdOf?: (memberId: string | undefined) => string | null
   /** A socket that has been idle for this long is replaced before the next request. */
   readonly maxIdleMs?: number
@@ -96,10 +96,7 @@ export interface JoinGroupRequest extends GroupConfig {
 export interface JoinGroupResponse {
   generationId: number
   groupProtocol: string
-  /**
-   * The member id of the group leader. Empty if the group has no leader because the broker computes the assignments
-   * (KIP-848).
-   */
+  /** The member id of the group leader. Empty if the broker computes the assignments itself (KIP-848). */
   leaderId: string
   memberId: string
   /** All members of the group in the response to the group leader; empty in the responses to the other members. */
@@ -150,10 +147,7 @@ export interface FetchedPartition {
   /** The offset at which the oldest open transaction begins, or the high watermark if none is open. Negative if unknown. */
   lastStableOffset: bigint
   abortedTransactions: { producerId: string; firstOffset: string }[]
-  /**
-   * The id of the broker from which the consumer should fetch this partition instead (KIP-392), or -1 to stay with this
-   * broker.
-   */
+  /** The id of the broker from which to fetch this partition instead (KIP-392), or -1 to stay with this broker. */
   preferredReadReplica: number
   /** Whole record batches, still encoded and compressed. */
   records: Buffer

@@ -6,7 +6,6 @@ test('a new leader reports the former leader as left, unless that is a static me
   const members = [{ memberId: `pod-${uuid('b')}`, instanceId: 'pod', topics: [] }]
   const left = (formerLeader: string) => changesSince(null, plannedGroup(members, new Map()), formerLeader).left
   expect(left(`pod-${uuid('a')}`)).toEqual([])
-  // This member id also starts with `pod-`, but it belongs to the instance `pod-1` and not to `pod`. So it counts as having
-  // left.
+  // This member id also starts with `pod-`, but belongs to another instance, `pod-1`. So it counts as having left.
   expect(left(`pod-1-${uuid('a')}`)).toEqual([`pod-1-${uuid('a')}`])
 })

@@ -8,10 +8,7 @@ export type Changes = Pick<
   'joined' | 'left' | 'resubscribed' | 'topicsAppeared' | 'topicsGrown' | 'topicsVanished' | 'newPartitions'
 >
 
-/**
- * The members and topics that a plan was computed for. The leader compares two of these to report what changed between its
- * plans.
- */
+/** The members and topics that a plan was computed for. The leader compares two of these to report what has changed. */
 export interface PlannedGroup {
   /**
    * Maps each member to its subscribed topics, sorted and joined into one string for easy comparison. The key is the member
@@ -23,8 +20,7 @@ export interface PlannedGroup {
 }
 
 export function plannedGroup(members: readonly PlanMember[], topics: ReadonlyMap<string, TopicRacks>): PlannedGroup {
-  // Members with equal subscriptions usually share one `topics` array object. This cache sorts and joins each array only
-  // once.
+  // Members with equal subscriptions usually share one `topics` array. This cache sorts and joins each array only once.
   const joinedNames = new Map<readonly string[], string>()
   const subscribed = new Map<string, string>()
   for (const { memberId, instanceId, topics: own } of members) {

@@ -45,15 +45,9 @@ interface Connections {
   join: Connection
 }
 
-/**
- * The client of the group coordinator: looks the coordinator up, sends requests to it, and holds this member's ids and
- * generation.
- */
+/** Looks up the group coordinator and sends requests to it. Holds this member's ids and generation. */
 export class Coordinator {
-  /**
-   * This member's id; empty if it has none. It is stored even from a MEMBER_ID_REQUIRED response, because the coordinator
-   * delays the rebalance until every id that it has issued has joined.
-   */
+  /** This member's id; empty if it has none. */
   memberId = ''
   /** `group.instance.id` of a static member (KIP-345). */
   instanceId: string | null = null
@@ -62,9 +56,8 @@ export class Coordinator {
   /** When the last acknowledged heartbeat was sent, by `Date.now()`. The member counts its session timeout from this time. */
   lastContact = 0
   /**
-   * True if the coordinator may have restarted or moved, and so may have reloaded the group from `__consumer_offsets`. It
-   * is set by every transient failure and by a change of address. `ProtocolProbe.checkAfterReload` reacts to it and clears
-   * it.
+   * True after a transient failure or a change of address. The coordinator may then have reloaded the group from its log, and
+   * forgotten which protocols the members offer. `ProtocolProbe.checkAfterReload` checks for that and clears the flag.
    */
   mayHaveReloaded = false
   /** The error of the last failed request. The command-line tools print it as the likely cause when they time out. */
@@ -104,10 +97,7 @@ export class Coordinator {
     this.connections.join = this.connect(this.connections.address, 'join')
   }
 
-  /**
-   * Closes both connections, which rejects the requests in flight. The next request looks the coordinator up and connects
-   * again.
-   */
+  /** Closes both connections, which rejects the requests in flight. The next request looks up the coordinator and reconnects. */
   private disconnect(): void {
     this.connections?.main.close()
     this.connections?.join.close()
@@ -132,8 +122,8 @@ export class Coordinator {
         response.leaderId = response.memberId
       return response
     } catch (error) {
-      // A MEMBER_ID_REQUIRED error contains a new member id, with which the JoinGroup is repeated. Other errors are
-      // rethrown.
+      // A MEMBER_ID_REQUIRED error contains a new member id, with which the JoinGroup is repeated. The id is stored so that any
+      // later attempt uses it too: the coordinator delays the rebalance until every id that it has issued has joined.
       const { memberId } = error as { memberId?: string }
       if (!memberId || this.isClosed) throw error
       this.memberId = memberId
@@ -167,8 +157,7 @@ export class Coordinator {
     this.memberId = ''
     try {
       await this.sendWithRetries(broker => broker.leaveGroup({ groupId, memberId }))
-      // A JoinGroup response that arrived during the LeaveGroup may have stored the old member id again, so clear it once
-      // more.
+      // A JoinGroup response that arrived during the LeaveGroup may have stored the old member id again.
       if (this.memberId === memberId) this.memberId = ''
     } catch (error) {
       this.memberId ||= memberId
@@ -219,8 +208,7 @@ export class Coordinator {
       if (!wasReplaced) this.failed(error)
       if (used && !wasReplaced && kindOf(error) === 'unreachable') this.connectionFailed(on)
       // FENCED_INSTANCE_ID normally means that another process uses this instance id, which is fatal. But if `memberId` has
-      // changed since the request was sent, this member's own newer JoinGroup fenced the request, so a retriable error is
-      // thrown.
+      // changed meanwhile, the request merely carried this member's own previous id, and can be retried.
       if (this.instanceId && isFenced(error)) throw memberId === this.memberId ? this.fenced() : disconnected()
       throw error
     }
@@ -237,19 +225,16 @@ export class Coordinator {
   }
 
   /**
-   * If the `main` connection has failed, `join` is closed too, or a JoinGroup would keep waiting for a dead host. If `join`
-   * has failed, `main` stays open, because a commit may be in flight there. After a close the broker could still store that
-   * commit late, and overwrite a newer offset that was committed on the new connection.
+   * If `main` has failed, `join` is closed too, so that no JoinGroup keeps waiting for a dead host. If `join` has failed, `main`
+   * stays open, because a commit may be in flight there. If `main` were closed, the broker could still store that commit later,
+   * over a newer offset that was committed on the next connection.
    */
   private connectionFailed(which: 'main' | 'join'): void {
     if (which === 'main') this.disconnect()
     else this.needsLookup = true
   }
 
-  /**
-   * Sends FindCoordinator; concurrent calls share one request. The connections are replaced only if the coordinator has
-   * moved.
-   */
+  /** Sends FindCoordinator, and replaces the connections if the coordinator has moved. Concurrent calls share one request. */
   private find(): Promise<void> {
     this.lookup ??= this.cluster
       .sendToAny(this.findCoordinator)
@@ -273,11 +258,10 @@ export class Coordinator {
   private connect(address: Address, which: 'main' | 'join'): Connection {
     return this.cluster.connect(address, {
       ...(which === 'join' && { maxIdleMs: joinIdleMs }),
-      // The test JoinGroup of `ProtocolProbe` is sent with `probeId` as its instance id. Without an instance id, a group
-      // that uses the new consumer protocol (KIP-848) would accept that request as a new member instead of rejecting it.
+      // The test JoinGroup of `ProtocolProbe` must be rejected, so it carries `probeId` as its instance id. Without an instance
+      // id, a group that uses the new consumer protocol (KIP-848) would accept the probe as a new member.
       instanceIdOf: memberId => (memberId?.startsWith(probeId) ? probeId : this.instanceId),
-      // The group leader requests the metadata of other members' topics on this connection, and must not create those
-      // topics.
+      // The group leader requests metadata of other members' topics on this connection, and must not create those topics.
       allowAutoTopicCreation: false,
     })
   }

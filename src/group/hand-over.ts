@@ -3,7 +3,7 @@ import type { MemberListener, Membership, PartitionConsumer } from './membership
 import { listOf, type Partition } from './partitions'
 import type { PartitionsCallbackName } from './reporter'
 
-/** Activates assigned partitions and releases revoked ones, and calls the user's partition callbacks for both. */
+/** Starts consuming assigned partitions, gives up revoked ones, and calls the user's partition callbacks for both. */
 export class HandOver {
   constructor(
     private readonly membership: Membership,
@@ -23,9 +23,9 @@ export class HandOver {
   }
 
   /**
-   * Releases the revoked partitions before a JoinGroup; an eager member first revokes all its partitions. Normally this
-   * waits until the handlers of all revoked partitions have returned. After `drainTimeoutMs` a cooperative member releases
-   * the partitions without a running handler, and keeps the others for a later round.
+   * Before a JoinGroup, waits for the running handlers of the revoked partitions, and then gives these partitions up. An eager
+   * member does so for all its partitions. A cooperative member stops waiting after `drainTimeoutMs`: it gives up the revoked
+   * partitions that have no running handler, and keeps the others until a later JoinGroup.
    */
   async beforeJoin(isCooperative: boolean): Promise<void> {
     const { membership, consumer } = this
@@ -38,8 +38,8 @@ export class HandOver {
       const idle = draining.filter(partition => !consumer.isBusy(partition))
       const isLate = now() >= deadline
       if (idle.length === draining.length || (isLate && idle.length > 0)) return this.release(idle)
-      // `drainTimeoutMs` has passed, every revoked partition still has a running handler, and a JoinGroup is due. Return
-      // without releasing anything, so that the other members do not have to wait for these handlers.
+      // Every revoked partition still has a running handler after `drainTimeoutMs`. If a JoinGroup is due, keep these partitions
+      // and join anyway, so that the other members do not have to wait for the handlers.
       if (isLate && membership.rejoinReason) return
       await membership.changed.wait(isLate ? undefined : deadline - now())
     }
@@ -49,16 +49,12 @@ export class HandOver {
     this.listener.releasing(partitions)
     await this.consumer.flush(partitions)
     await this.announceEnd('onPartitionsRevoked', partitions)
-    // `onPartitionsRevoked` may have started a commit without awaiting it. Wait for that commit before the partitions are
-    // released.
+    // Flush again, because `onPartitionsRevoked` may have started a commit without awaiting it.
     await this.consumer.flush(partitions)
     this.giveUp(partitions.filter(({ phase }) => phase === 'draining'))
   }
 
-  /**
-   * Drops all partitions after the membership was lost, and calls `onPartitionsLost`. Nothing is committed, because other
-   * members may already own the partitions.
-   */
+  /** Drops all partitions and calls `onPartitionsLost`. Commits nothing, because other members may already own them. */
   lose(reason: string): void {
     const { coordinator, partitions, reporter } = this.membership.group
     const lost = partitions.held
@@ -75,10 +71,7 @@ export class HandOver {
     this.consumer.phasesChanged()
   }
 
-  /**
-   * Calls `onPartitionsRevoked` or `onPartitionsLost`. Partitions for which one of the two callbacks was already called are
-   * left out.
-   */
+  /** Calls `callback` for the partitions that have not yet been passed to either of the two callbacks. */
   announceEnd(callback: 'onPartitionsRevoked' | 'onPartitionsLost', all: readonly Partition[]): Promise<void> {
     const partitions = all.filter(({ wasRevoked }) => !wasRevoked)
     for (const partition of partitions) partition.wasRevoked = true

@@ -5,19 +5,13 @@ import type { Membership } from './membership'
 const minIntervalMs = 20
 
 export interface HeartbeatListener {
-  /**
-   * Called and awaited each time a heartbeat is due, even if none is sent because the consumer is not a member at the
-   * moment.
-   */
+  /** Called and awaited each time a heartbeat is due, even if none is sent because the consumer is outside the group. */
   due(): Promise<void>
   /** Called when the coordinator has renewed the session: a heartbeat succeeded, or got the response REBALANCE_IN_PROGRESS. */
   acknowledged(): void
   /** Called when a heartbeat has succeeded while this member has no JoinGroup or SyncGroup in flight. */
   stable(): Promise<void>
-  /**
-   * Called with a heartbeat error that is not retried: the group is rebalancing, the membership is lost, or the error is
-   * fatal.
-   */
+  /** Called with a heartbeat error that is not retried: a rebalance, a lost membership or a fatal error. */
   refused(error: unknown): void
 }
 
@@ -41,17 +35,15 @@ export class Heartbeats {
       const isMember = membership.isAlive && membership.state !== 'stuck' && generation >= 0
       const retryMs = isMember ? await this.send().catch(error => void listener.refused(error)) : undefined
       if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? this.intervalMs)
-      // If the heartbeat was acknowledged, wake `Membership.catchUpHeartbeat`, which waits for that. This comes after the
-      // new wait on `heartbeatDue` above, because that method may notify `heartbeatDue` at once, and the notification must
-      // not be missed.
+      // Wake `catchUpHeartbeat()`, which waits for an acknowledged heartbeat. It may request another heartbeat at once, so
+      // `due` has to be set first (above), or this loop would miss the request.
       if (membership.group.coordinator.lastContact > lastContact) membership.changed.notify()
     }
   }
 
   /**
-   * The time until the next heartbeat. It is 20 ms right after a round, and grows to the configured interval. The second
-   * round of a cooperative rebalance usually follows soon after the first, and the member learns of it only from a
-   * heartbeat response.
+   * The time until the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A cooperative
+   * rebalance is often followed by a second one at once, and the member learns of that only from a heartbeat response.
    */
   private get intervalMs(): number {
     const { syncedAt, options, config } = this.membership
@@ -59,10 +51,7 @@ export class Heartbeats {
     return Math.max(minIntervalMs, Math.min(afterRound, options.heartbeatIntervalMs, config.sessionTimeout / 3))
   }
 
-  /**
-   * Sends one heartbeat. Returns the back-off in ms if it failed and is to be retried, and undefined if the normal interval
-   * applies. Throws the errors that are meant for `HeartbeatListener.refused`.
-   */
+  /** Sends one heartbeat. Returns the back-off in ms if it is to be retried. Throws an error that `refused()` should get. */
   private async send(): Promise<number | undefined> {
     const { membership, listener } = this
     const { coordinator } = membership.group
@@ -79,8 +68,8 @@ export class Heartbeats {
       if (generation !== coordinator.generation) return undefined
       if (membership.isInRound) {
         if (!isUnknownMember(error)) return undefined
-        // UNKNOWN_MEMBER_ID during a round means that the coordinator has removed this member. Abort the JoinGroup or
-        // SyncGroup in flight: if its response was lost, the member would otherwise wait for a long request timeout.
+        // The coordinator has removed this member, so abort its JoinGroup or SyncGroup. The response to that request may
+        // have been lost, and the member would then wait until the long request timeout.
         coordinator.abortJoin()
       }
       if (isRebalancing(error) || isMembershipLost(error)) throw error

@@ -6,8 +6,7 @@ import { toBuffer } from './subscription'
 import { ReportedGroup } from './testing/reported-group'
 import type { Topics } from './topics'
 
-// `jest` is not imported, because only `mock` calls on the global `jest` are hoisted above the imports, as the mock below
-// must be.
+// The `jest.mock()` call must be hoisted above the imports. That works only with the global `jest`, not with an imported one.
 declare const jest: typeof import('@jest/globals').jest
 jest.mock('../planner/sticky', () => ({
   planSticky: () => {

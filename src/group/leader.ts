@@ -25,20 +25,14 @@ import type { Reporter } from './reporter'
 import { toBuffer } from './subscription'
 import { type TopicRacks, type Topics, withoutRacks } from './topics'
 
-/** The decoded subscriptions of all members. */
 interface Subscriptions {
   readonly members: readonly PlanMember[]
   readonly unreadable: readonly UnreadableMember[]
-  /** Every topic that some member subscribes to. */
   readonly topics: ReadonlySet<string>
-  /** True if at least one member sent a rack id. */
   readonly racksMatter: boolean
 }
 
-/**
- * The result of planning one round: the encoded assignments for SyncGroup, and what the leader reports and watches
- * afterwards.
- */
+/** The result of planning one round: the assignments for SyncGroup, and what the leader reports and watches afterwards. */
 export interface GroupPlan {
   readonly assignments: MemberAssignment[]
   /** The figures of the plan, for logs and metrics. Null if the plan comes from `noPlan`, which assigns nothing. */
@@ -48,10 +42,7 @@ export interface GroupPlan {
    * compares later metadata with them.
    */
   readonly topics: ReadonlyMap<string, TopicRacks | null>
-  /**
-   * Makes the leader remember this plan. It is called only after a successful SyncGroup, so a rejected plan is not
-   * remembered.
-   */
+  /** Called after a successful SyncGroup. Only then does the leader remember this plan. */
   accepted(): void
 }
 
@@ -74,8 +65,8 @@ export class Leader {
   private knownTopics: ReadonlyMap<string, TopicRacks> = new Map()
   private readonly warned = new Set<string>()
   /**
-   * The last assignment of each member that may rejoin without claims: static members, which lose their claims in a
-   * restart, and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
+   * The last assignment of each member that may rejoin without saying what it owned (its claims). That is any static member,
+   * because it may restart, and every member under `range` and `roundrobin`. Keyed by instance id, or else member id.
    */
   private readonly remembered = new Map<string, Pick<PlanMember, 'released' | 'generation'>>()
 
@@ -138,9 +129,8 @@ export class Leader {
         topics: new Map([...group.topics].map(topic => [topic, topics.get(topic) ?? null])),
         accepted: () => {
           this.last = current
-          // Under `range` and `roundrobin`, members of other Kafka clients send no claims. So every member's assignment is
-          // remembered, to count the moves of the next plan. Under the sticky strategies only static members' assignments
-          // are.
+          // Under `range` and `roundrobin`, other Kafka clients do not say which partitions they owned. So the leader remembers
+          // every member's assignment, to count the moves of the next plan.
           const remembersAll = strategy === 'range' || strategy === 'roundrobin'
           if (remembersAll) this.remembered.clear()
           for (const { instanceId, memberId } of group.members)
@@ -166,7 +156,7 @@ export class Leader {
     this.remembered.clear()
   }
 
-  /** If a member sent no claims, as a restarted static member does, uses its last assignment from `remembered` as its claims. */
+  /** Fills in the `remembered` assignment of each member that sent no generation, such as a restarted static member. */
   private withRememberedClaims(group: Subscriptions): Subscriptions {
     const members = group.members.map(member => {
       const { instanceId, memberId, generation } = member
@@ -237,7 +227,7 @@ export class Leader {
   }
 }
 
-/** Decodes the members' subscriptions. If one is malformed, only its sender is planned without claims, or without topics. */
+/** Decodes the members' subscriptions. A malformed one affects only its sender, which loses its claims or all its topics. */
 function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<Subscriptions> {
   const names = new NameTable()
   const unreadable: UnreadableMember[] = []
@@ -249,8 +239,7 @@ function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<S
     const { problem, owned, released, generation } = claimsOf(subscription, strategy, names)
     if (problem)
       unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: subscription.topics.length > 0 })
-    // If a member has the same topic list as the previous one, the decoder returns the same array, whose topics are already
-    // added.
+    // The decoder reuses the previous member's array if the topics are the same. They need not be added again then.
     if (subscription.topics !== lastTopics) for (const topic of subscription.topics) topics.add(topic)
     lastTopics = subscription.topics
     planMembers.push({

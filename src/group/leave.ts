@@ -46,9 +46,9 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
 
   const deadline = now() + memberIdMs
   while (membership.isInRound && !coordinator.memberId && now() < deadline) await coordinator.sleep(25)
-  // A fenced member sends no LeaveGroup, because another process has already taken its place. During a rebalance even a
-  // member that is configured to remain leaves, because the other members would otherwise wait for its JoinGroup.
+  // A fenced member sends no LeaveGroup, because another process has already taken its place.
   const wasFenced = isFenced(membership.failure)
+  // During a rebalance the member always leaves, because the other members would otherwise wait for its JoinGroup.
   const remains = !wasFenced && !wasRebalancing && wantsToRemain(membership) && (await isGroupStable(membership))
   if (wasFenced || remains) coordinator.memberId = ''
   else if (coordinator.memberId) await sendLeaveGroup(membership)
@@ -58,8 +58,8 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
 }
 
 /**
- * Sends LeaveGroup, retries it for at most `timeoutMs`, and never rejects. The retries delay a stop during an outage. That is
- * not a bug: if the brokers come back meanwhile, they spare the other members from waiting for this member's session timeout.
+ * Sends LeaveGroup, retries it for at most `timeoutMs`, and never rejects. The retries delay a stop during an outage. But if one
+ * of them succeeds, the other members need not wait for this member's session timeout.
  */
 export async function sendLeaveGroup({ group }: Membership): Promise<void> {
   await within(group.coordinator.leaveGroup(), timeoutMs).catch(() => {})
@@ -73,9 +73,8 @@ const wantsToRemain = ({ options: { onStop }, group }: Membership): boolean =>
   onStop === 'remain' || (onStop === 'default' && group.coordinator.instanceId !== null)
 
 /**
- * Sends one more heartbeat, to find out whether a rebalance has begun since the previous one. Returns false if the
- * coordinator rejects the heartbeat, for example with REBALANCE_IN_PROGRESS. After a timeout or a transient error the group
- * counts as stable.
+ * Sends a heartbeat to find out whether a rebalance has begun. Returns false if the coordinator rejects it, for example with
+ * REBALANCE_IN_PROGRESS. After a timeout or a transient error the group counts as stable.
  */
 async function isGroupStable({ group }: Membership): Promise<boolean> {
   return (

@@ -30,10 +30,7 @@ const failuresToLog = 4
 
 const groupIsRebalancing = 'the group is rebalancing'
 
-/**
- * Keeps a consumer in its group during one `consumer.run()`: joins, rejoins when a rebalance is needed, and recovers from
- * errors.
- */
+/** Keeps a consumer in its group during one `consumer.run()`: joins, rejoins for rebalances, and recovers from errors. */
 export class Member {
   private readonly handOver: HandOver
   private readonly heartbeats: Heartbeats
@@ -65,8 +62,8 @@ export class Member {
   }
 
   /**
-   * Joins the group. Resolves when the member has got its first partitions, when it cannot expect any from a second round
-   * within `secondRoundMs`, or when it has stopped or failed.
+   * Joins the group. Resolves after the first round (JoinGroup and SyncGroup), or when the member has stopped or failed. If that
+   * round assigned no partitions but a second round may, waits up to `secondRoundMs` longer.
    */
   async start(): Promise<void> {
     const { membership } = this
@@ -79,7 +76,7 @@ export class Member {
     await group.reporter.callbacksDone()
   }
 
-  /** Commits, releases the partitions and leaves the group. The caller calls it once, after all handlers have returned. */
+  /** Commits, releases the partitions and leaves the group. Must be called only once, after all handlers have returned. */
   async stop(): Promise<void> {
     if (this.membership.state === 'out') return
     this.topicWatch.stop()
@@ -93,8 +90,8 @@ export class Member {
     const { membership, rounds } = this
     while (membership.isAlive) {
       try {
-        // A member that is leaving or stuck only waits, and sends no JoinGroup. A round during a stop could give other
-        // members the partitions that this member's `onPartitionsRevoked` is still working on.
+        // A member that is leaving, or whose handler is stuck, sends no JoinGroup. If a leaving member rejoined, the leader could
+        // reassign partitions on which its `onPartitionsRevoked` is still working.
         if (!membership.isActive) await membership.changed.wait()
         else if (membership.rejoinReason) await this.rebalance()
         else if (now() >= rounds.delayEndsAt) membership.rejoin('rebalanceDelayMs has expired')
@@ -105,7 +102,7 @@ export class Member {
     }
   }
 
-  /** Runs one rebalance: repeats JoinGroup and SyncGroup until this member has released all revoked partitions. */
+  /** Runs one rebalance. If a round revokes partitions, the member releases them and joins again, so that they can move. */
   private async rebalance(): Promise<void> {
     const { membership } = this
     await this.waitWhileFailing()
@@ -124,10 +121,9 @@ export class Member {
   }
 
   /**
-   * Delays the JoinGroup while all handlers are failing, for at most half the session timeout. Stock kafkajs also rejoins
-   * late while it retries a handler. This helps when a database that all members use is down: the members crash and restart
-   * at about the same time, so one rebalance covers all restarts, and no partition is moved to a member that is about to
-   * crash.
+   * Delays the JoinGroup while the handlers are failing, for at most half the session timeout. If a shared database is down, all
+   * members crash at about the same time. With the delay, one rebalance covers all their restarts, and no partition moves to a
+   * member that is about to crash.
    */
   private waitWhileFailing(): Promise<void> {
     const { sessionTimeout, rebalanceTimeout } = this.membership.config
@@ -135,9 +131,8 @@ export class Member {
   }
 
   /**
-   * Delays the JoinGroup of a member whose event listeners force it to rebalance eagerly. Such a member handles all its
-   * uncommitted records again after every round. The delay lets members that start at about the same time join in a single
-   * round.
+   * Delays the JoinGroup of a member that revokes all its partitions in every round (see `needsEagerRebalance`). Each round makes
+   * such a member handle its uncommitted records again. With the delay, members that start together cause only one round.
    */
   private waitBetweenEagerRounds(): Promise<void> {
     const { membership, listener } = this
@@ -176,8 +171,8 @@ export class Member {
       this.handOver.lose(reason)
       membership.rejoin(reason)
     } else if (isFenced(error) && !membership.lastRound && !this.wasFenced) {
-      // FENCED_INSTANCE_ID in the first round need not mean that a second process has this instance id. After a failover
-      // the new coordinator may know only the member id from before this process restarted. So join once more, without a
+      // FENCED_INSTANCE_ID normally means that a second process has this instance id. But at start-up there is another cause:
+      // after a failover, the new coordinator may know only the member id of this process' predecessor. So retry once without a
       // member id.
       this.wasFenced = true
       membership.group.coordinator.memberId = ''
@@ -216,10 +211,7 @@ export class Member {
       )
   }
 
-  /**
-   * Leaves the group if a handler is stuck, as Java does after `max.poll.interval.ms`. Rejoins once no handler is stuck any
-   * more.
-   */
+  /** Leaves the group if a handler is stuck, as Java does after `max.poll.interval.ms`. Rejoins when none is stuck. */
   private async leaveIfStuck(): Promise<void> {
     const { membership } = this
     const isStuck = this.consumer.isStuck()
@@ -227,7 +219,7 @@ export class Member {
       membership.enter('stuck')
       this.handOver.lose('no progress within maxPollIntervalMs')
       await sendLeaveGroup(membership)
-      // The member has left, so abort any JoinGroup of it that is still waiting for a response.
+      // A JoinGroup may still be pending. The member has left, so stop waiting for the response.
       membership.group.coordinator.abortJoin()
     } else if (!isStuck && membership.state === 'stuck') {
       membership.enter('joining')

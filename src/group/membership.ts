@@ -31,14 +31,10 @@ export interface Group {
 
 /** The assignor's options that concern the membership, with defaults applied. `AssignorOptions` explains them. */
 export interface MemberOptions {
-  /**
-   * Returns the `groupInstanceId` option, or null without one. If the option is a function, calls it, and throws if the id
-   * is invalid.
-   */
+  /** Returns the `groupInstanceId` option, or null. If the option is a function, calls it and throws on an invalid id. */
   instanceId(): string | null
   readonly heartbeatIntervalMs: number
   readonly maxPollIntervalMs: number
-  /** True if the user has set `maxPollIntervalMs`; false if that field has its default value. */
   readonly isMaxPollIntervalSet: boolean
   readonly drainTimeoutMs: number
   readonly rebalanceDelayMs: number
@@ -47,15 +43,9 @@ export interface MemberOptions {
 
 /** What the member needs from the code that consumes its partitions, which is in `src/records/`. */
 export interface PartitionConsumer {
-  /**
-   * Called after each round with the newly assigned partitions, if any. A partition may be consumed only while it is
-   * `active`.
-   */
+  /** Called after each round with the new partitions, if any. They may be consumed only once their `phase` is `active`. */
   assigned(partitions: readonly Partition[]): void
-  /**
-   * Called when partitions have become `active`, `draining` or `gone`, so that the consume loop starts or stops reading
-   * them.
-   */
+  /** Called when the `phase` of some partitions has changed, so that the consume loop starts or stops reading them. */
   phasesChanged(): void
   /** Whether a handler is running for this partition. `Membership.changed` is notified whenever a handler returns. */
   isBusy(partition: Partition): boolean
@@ -73,50 +63,34 @@ export interface PartitionConsumer {
   isFailing(): boolean
 }
 
-/**
- * Receives the events of a member. `src/kafkajs/run.ts` implements it, and emits kafkajs' events such as GROUP_JOIN from
- * them.
- */
+/** Receives the events of a member. `src/kafkajs/run.ts` turns them into kafkajs' events, such as GROUP_JOIN. */
 export interface MemberListener {
   /**
-   * Whether the member has to revoke all its partitions in a rebalance, because the application's REBALANCING or GROUP_JOIN
-   * listeners may discard buffered records and rely on getting them again, as with stock kafkajs.
+   * Whether the member must revoke all its partitions in a rebalance, so that their uncommitted records are delivered again. A
+   * service needs that if it discards its buffered records in a REBALANCING or GROUP_JOIN listener.
    */
   needsEagerRebalance(): boolean
   /**
-   * How long the member waits after a rebalance before it joins the next one, in ms. It is 0, except for a member that
-   * rebalances eagerly and would handle its uncommitted records again in each rebalance.
+   * The least time from one rebalance to this member's next JoinGroup, in ms; usually 0. It keeps an eager member from repeating
+   * its uncommitted records too often, since such a member handles them again after every rebalance.
    */
   betweenRebalancesMs(): number
   /** Called just before a JoinGroup is sent. `reason` says why the member joins, in words for the log. */
   joining(reason: string): void
-  /**
-   * Called after each round. `assignedTopics` are all topics in the received assignment, even those that the member does
-   * not subscribe to.
-   */
+  /** Called after each round. `assignedTopics` may include unsubscribed topics, so that the listener can warn of them. */
   joined(round: Round, assignedTopics: readonly string[]): void
-  /**
-   * Called just before revoked partitions are released. If the listener starts a commit during this call, the release waits
-   * for it.
-   */
+  /** Called just before the member gives up revoked partitions. It waits for any commit that the listener starts here. */
   releasing(partitions: readonly Partition[]): void
   /** Called when the coordinator has acknowledged a heartbeat. */
   heartbeat(): void
-  /** Called with a fatal error, which ends the membership. */
   failed(error: unknown): void
 }
 
-/**
- * After this time without an acknowledged heartbeat, `isHeartbeatLate` is true. `isClusterResponding` allows the brokers
- * the same time to respond. The value is stock kafkajs' default `heartbeatInterval`.
- */
+/** How long a response may be missing before it counts as late. This is stock kafkajs' default `heartbeatInterval`. */
 const lateMs = 3000
 const catchUpMs = 250
 
-/**
- * The state of a member during one `consumer.run()`. `Member`, `Rounds`, `Heartbeats`, `HandOver` and the consume loop
- * share it.
- */
+/** The state of a member during one `consumer.run()`, shared by the classes of this folder and the consume loop. */
 export class Membership {
   state: MemberState = 'out'
   /** When the member entered its current `state`, by `now()`; 0 before it has started. */
@@ -125,10 +99,7 @@ export class Membership {
   failure: unknown = null
   /** Why a JoinGroup has to be sent; null if no JoinGroup is needed. Cleared when the JoinGroup is sent. */
   rejoinReason: string | null = 'first join'
-  /**
-   * True from sending a JoinGroup until the round has ended. Heartbeat errors other than UNKNOWN_MEMBER_ID are ignored
-   * meanwhile.
-   */
+  /** True during a round, which is one JoinGroup and the SyncGroup that follows it. */
   isInRound = false
   lastRound: Round | null = null
   /** When the last round ended with a successful SyncGroup, by `now()`; 0 before the first round. */
@@ -140,16 +111,12 @@ export class Membership {
   stableAt = 0
   /**
    * When this member revoked all its partitions for an eager rebalance, by `now()`; Infinity if its latest rebalance was
-   * cooperative. `HandOver` sets it, and `src/records/handlers.ts` reads it to decide when to interrupt a running
-   * `eachBatch`.
+   * cooperative. The group waits for a running `eachBatch` then, so that handler is interrupted after a grace period.
    */
   revokedAllAt = Number.POSITIVE_INFINITY
   /** True if the membership was lost since the last round. The report of the next round then counts all partitions as gained. */
   wasLost = false
-  /**
-   * Notified when the member's state changes, a rejoin is requested, a handler returns or a heartbeat is acknowledged. Code
-   * that waits for one of these events waits on this condition.
-   */
+  /** Notified when `state` changes, a rejoin is requested, a handler returns or a heartbeat is acknowledged. */
   readonly changed = new Condition()
   /** The heartbeat loop sleeps on this condition between heartbeats, so `notify()` makes it send the next heartbeat at once. */
   readonly heartbeatDue = new Condition()
@@ -165,23 +132,17 @@ export class Membership {
     readonly options: MemberOptions,
   ) {}
 
-  /** Whether the member takes part in rebalances: it is `joining` or `consuming`, and has had no fatal error. */
+  /** Whether the member takes part in rebalances. */
   get isActive(): boolean {
     return (this.state === 'joining' || this.state === 'consuming') && !this.failure
   }
 
-  /**
-   * Whether the member has started, and has neither finished stopping nor failed. Unlike `isActive`, it is true while
-   * `stuck` or `leaving`.
-   */
+  /** Unlike `isActive`, this is also true while the member is `stuck` or `leaving`. */
   get isAlive(): boolean {
     return this.state !== 'out' && !this.failure
   }
 
-  /**
-   * False if no heartbeat was acknowledged for a whole session timeout. Other members may own this member's partitions by
-   * then.
-   */
+  /** False if no heartbeat was acknowledged for a session timeout. Other members may own the partitions by then. */
   get hasSession(): boolean {
     return Date.now() - this.group.coordinator.lastContact <= this.config.sessionTimeout
   }
@@ -223,15 +184,12 @@ export class Membership {
     return this.lastRound?.leaderId === this.group.coordinator.memberId
   }
 
-  /** How many partitions the plan of the last round withheld, which the next round will assign. Always 0 on a follower. */
+  /** How many partitions the last plan left for the next round, as their owners must revoke them first. 0 on a follower. */
   get withheld(): number {
     return this.lastRound?.plan?.withheld ?? 0
   }
 
-  /**
-   * Requests a JoinGroup, which `Member` then sends, and which makes the group rebalance. If one is already requested, its
-   * reason stays.
-   */
+  /** Makes `Member` send a JoinGroup, which starts a rebalance. If a rejoin is already pending, its reason is kept. */
   rejoin(reason: string): void {
     this.rejoinReason ??= reason
     this.changed.notify()

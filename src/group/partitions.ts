@@ -10,10 +10,7 @@ import type { TopicPartitions } from '../protocol'
  */
 export type Phase = 'waiting' | 'active' | 'draining' | 'gone'
 
-/**
- * One partition on this member, from its assignment to its release. A later assignment of that partition creates a new
- * object.
- */
+/** One partition on this member, from its assignment to its release. If it is assigned again, a new object is created. */
 export class Partition {
   readonly name: string
   /** Only the class `Partitions` changes the phase, so that every change is reported to its `onChange` callback. */
@@ -30,8 +27,8 @@ export class Partition {
    */
   wasInMetadata = false
   /**
-   * True if the partition was recently added to its topic. If such a partition has no committed offset, it is read from its
-   * first record, whatever `fromBeginning` says.
+   * True if the partition was recently added to its topic. Without a committed offset it is then read from its first record,
+   * whatever `fromBeginning` says. Otherwise the records produced before its first assignment would be skipped.
    */
   wasAdded = false
 
@@ -55,7 +52,7 @@ export class Partitions {
     return [...this.byName.values()]
   }
 
-  /** The held partitions that are not revoked. */
+  /** The partitions in this member's current assignment. Unlike `held`, this omits those that are being revoked. */
   get assigned(): Partition[] {
     return this.held.filter(({ phase }) => phase !== 'draining')
   }

@@ -18,10 +18,7 @@ const controlProtocol = 'no-such-protocol'
  * takes longer is either down or treats the probe as a real JoinGroup.
  */
 const timeoutMs = 2000
-/**
- * If this many probes in a row fail while the coordinator responds to other requests, the member stops probing and
- * rebalances eagerly.
- */
+/** After this many failed probes in a row, with the coordinator reachable, the member stops probing and rebalances eagerly. */
 const maxFailures = 3
 
 /**
@@ -32,33 +29,27 @@ const maxFailures = 3
  * member rebalances eagerly, which is always safe.
  */
 export class ProtocolProbe {
-  /**
-   * Whether the broker responds to probes as Apache Kafka does, so that their results can be trusted; null until that is
-   * tested.
-   */
+  /** Whether the broker responds to probes as Apache Kafka does, so that they can be trusted. Null until that is tested. */
   private isSupported: boolean | null = null
-  /**
-   * The last result of `checkAfterReload`: whether all members offered stock kafkajs' protocol, and after which round it
-   * probed.
-   */
+  /** Whether all members offered stock kafkajs' protocol when `checkAfterReload` last probed, and the latest round then. */
   private lastStockProbe: { readonly round: Round | null; readonly isOffered: boolean } | null = null
 
   constructor(private readonly membership: Membership) {}
 
   /**
-   * Whether this member may keep its partitions during the next round. That requires all members to offer
-   * `cooperative-sticky`. With a stock kafkajs member in the group, for example, the round uses an eager protocol, whose
-   * leader may reassign partitions that are still held. Throws if the coordinator is unavailable.
+   * Whether this member may keep its partitions during the next round, which requires all members to offer `cooperative-sticky`.
+   * Otherwise, as with a stock kafkajs member in the group, the round is eager, and its leader may reassign partitions that this
+   * member still consumes. Throws if the coordinator is unavailable.
    */
   async mayKeepPartitions(): Promise<boolean> {
     return this.isCooperative && (this.membership.group.partitions.held.length === 0 || this.allOffer(cooperativeName))
   }
 
   /**
-   * Keeps a rollback to stock kafkajs possible. A coordinator that reloads the group after a restart or failover remembers
-   * only the chosen protocol, and forgets that the members also offer stock kafkajs' protocol. It would then reject a stock
-   * member. The leader calls this method after heartbeats. If a probe shows that the stock protocol was forgotten, it
-   * requests a rebalance, in which the members send all their protocols again.
+   * Keeps a rollback to stock kafkajs possible. After a restart or failover, the coordinator reloads only the group's chosen
+   * protocol. It forgets that the members also offer stock kafkajs' protocol, and would reject a stock member. So the leader
+   * calls this method after heartbeats, to probe for the stock protocol. If the coordinator has forgotten it, the leader starts a
+   * rebalance, in which the members send all their protocols again.
    */
   async checkAfterReload(): Promise<void> {
     const { group, lastRound: round } = this.membership
@@ -79,9 +70,8 @@ export class ProtocolProbe {
       if (typeof result === 'boolean') return result
       if (result === undefined) this.membership.group.coordinator.abortJoin()
       const checkedAt = now()
-      // The probe timed out or got an unexpected response. That also happens with Apache Kafka, if it is unavailable or the
-      // group is empty. So the failure counts towards `maxFailures` only if the coordinator responds and still lists this
-      // member.
+      // The probe timed out or got an unexpected response. That also happens with Apache Kafka, if it is unavailable or the group
+      // is empty. So the failure counts only if the coordinator responds and still lists this member.
       if (!(await this.isStillMember())) return false
       // The probe may have timed out only because the broker is slow. So the timeout of the next probe is extended by four
       // times the duration of the DescribeGroups request that `isStillMember()` has just sent.
@@ -91,16 +81,12 @@ export class ProtocolProbe {
     return false
   }
 
-  /**
-   * Returns whether all members offer `protocol`, or a string that describes an unexpected response. The first call tests
-   * the broker before that, with two probes whose results are known: a protocol that no member offers, and this member's
-   * own protocols.
-   */
+  /** Returns whether all members offer `protocol`, or a string that describes an unexpected response. */
   private async probe(protocol: string): Promise<boolean | string> {
     const { group, lastRound } = this.membership
     const { subscription } = group
-    // The test of the broker is skipped if the group has no leader. The broker then computes the assignments (KIP-848), so
-    // it is taken to be Apache Kafka.
+    // First test, once, whether the broker responds as Apache Kafka does, with two probes whose results are known. A group
+    // without a leader needs no test: it uses the KIP-848 protocol, so its broker is taken to be Apache Kafka.
     if (this.isSupported === null && lastRound?.leaderId !== '') {
       const no = await this.send([subscription.under(controlProtocol)])
       if (no !== false) return no === true ? 'checks ids before protocols' : no

@@ -19,10 +19,7 @@ export interface PartitionsEvent {
   readonly memberId: string
   /** The latest generation in which these partitions were assigned to the member. */
   readonly generation: number
-  /**
-   * The partition ids by topic, in ascending order. The object has no prototype, so even a topic named `__proto__` is a
-   * normal key.
-   */
+  /** The partition ids by topic, in ascending order. The object has no prototype, so `__proto__` is safe as a topic name. */
   readonly partitions: PartitionsByTopic
 }
 
@@ -52,10 +49,7 @@ interface PartitionsChange {
 export interface Round extends GroupTiming {
   readonly memberId: string
   readonly generation: number
-  /**
-   * The member id of the group leader. Empty if the group has no leader because the broker computes the assignments
-   * (KIP-848).
-   */
+  /** The member id of the group leader. Empty with KIP-848, where the broker computes the assignments and no member leads. */
   readonly leaderId: string
   readonly protocol: string
   readonly isCooperative: boolean
@@ -75,20 +69,14 @@ export interface Round extends GroupTiming {
 /** Sends a consumer's events to the log, metrics, diagnostics channels and the user's callbacks. Never throws. */
 export class Reporter {
   private options: ReporterOptions = {}
-  /**
-   * The consumer's client id, for the `client_id` label of metrics. It is read asynchronously, so `Consumer` sets it after
-   * construction.
-   */
+  /** The `client_id` label of metrics. `Consumer` sets it after construction, as kafkajs reveals it only asynchronously. */
   clientId = ''
   /**
    * Resolves when the last queued partition callback has ended. Each new callback is chained to this promise, so the user's
    * callbacks run one at a time, unless one exceeds its timeout.
    */
   private callbackQueue: Promise<void> = Promise.resolve()
-  /**
-   * The time in ms that the user's partition callbacks have taken since the last round was reported. The next report
-   * includes it.
-   */
+  /** The ms that the user's partition callbacks have taken since the last report of a round. The next report includes them. */
   private spent = { revoke: 0, assign: 0 }
   private totals = new RebalanceTotals()
   private lastStrategy = ''
@@ -113,18 +101,12 @@ export class Reporter {
     this.log.error({ event, groupId: this.groupId, ...fields }, message)
   }
 
-  /**
-   * Logs a warning. `event` identifies the kind of line, and needs a row in the log table of docs/operations.md; a test
-   * checks that.
-   */
+  /** Logs a warning. `event` names its kind, and must be listed in the log table of docs/operations.md; a test checks that. */
   warn(event: string, fields: LogFields, message: string): void {
     this.log.warn({ event, groupId: this.groupId, ...fields }, message)
   }
 
-  /**
-   * Logs a warning unless one with the same `event` was logged before. `forget(event)` allows that warning to be logged
-   * again.
-   */
+  /** Logs a warning only once for each `event`, until `forget(event)` is called. */
   warnOnce(event: string, fields: LogFields, message: string): void {
     if (this.logged.has(event)) return
     this.logged.add(event)
@@ -165,8 +147,8 @@ export class Reporter {
       const { fields, message } = roundLine(report, plan)
       this.log.debug(fields, message)
     }
-    // The leader logs `changed-over` above only in the last round of a rebalance. So it keeps the old `lastStrategy`
-    // through the earlier rounds, or that comparison would miss the change.
+    // The leader updates `lastStrategy` only in the last round of a rebalance. An earlier update would hide the change of
+    // strategy from the check for `changed-over` above, which runs only in that round.
     if (finished || !plan) this.lastStrategy = strategy
     const assignment = assignmentLine(report)
     if (assignment) this.log.info(assignment.fields, assignment.message)
@@ -196,15 +178,11 @@ export class Reporter {
     }
   }
 
-  /**
-   * Publishes a state change on the diagnostics channel. `what` names what changed: the word `member`, or a partition like
-   * `orders-3`.
-   */
+  /** Publishes a state change on the diagnostics channel. `what` is the word `member`, or a partition such as `orders-3`. */
   stateChanged(what: string, state: string): void {
     publishState({ groupId: this.groupId, clientId: this.clientId, what, state })
   }
 
-  /** Logs that the member has lost its membership and with it this number of partitions, and updates the metrics. */
   lost(reason: string, partitions: number): void {
     this.warn('partitions-lost', { reason, partitions }, `Lost the membership and ${partitions} partitions (${reason})`)
     this.measure(metrics => metrics.ended(this, this.labels))
@@ -240,7 +218,6 @@ export class Reporter {
     return this.callbackQueue
   }
 
-  /** Waits for the partition callbacks queued so far. */
   callbacksDone(): Promise<void> {
     return this.callbackQueue
   }
@@ -252,8 +229,7 @@ export class Reporter {
       isCounted = true
       this.error('callback-failed', { callback: name }, `${name} ${what}`)
     }
-    // The error is caught inside `run`, so that it is logged even if the callback rejects after `within` below has timed
-    // out.
+    // The error is caught inside `run`, so that it is logged even if the callback rejects after the timeout.
     const run = async () => {
       try {
         await callback()

@@ -16,10 +16,7 @@ interface Joined extends JoinGroupResponse {
   readonly joinMs: number
 }
 
-/**
- * Runs the rounds of a rebalance: sends JoinGroup, plans if this member is the leader, sends SyncGroup, and applies the
- * assignment.
- */
+/** Runs each round of a rebalance: JoinGroup, planning (on the leader only), SyncGroup, and applying the assignment. */
 export class Rounds {
   /**
    * When the running `rebalanceDelayMs` ends, by `now()`; Infinity if no delay is running. At that time the leader rejoins,
@@ -74,9 +71,8 @@ export class Rounds {
     // still hold partitions. Assign nothing in this round: those members then release their partitions and rejoin.
     if (groupProtocol === stockName && members.some(holdsPartitions)) return noPlan(members)
     this.delayEndsAt = Math.min(this.delayEndsAt, now() + options.rebalanceDelayMs)
-    // The delay treats unclaimed partitions as those of a departed member. So it is skipped where partitions are unclaimed
-    // though nobody has left: after a round that withheld partitions, and in a group with stock members, which send no
-    // claims.
+    // `rebalanceDelayMs` holds back partitions that no member claims, assuming that their owner has left. That is wrong after a
+    // round that withheld partitions to move them, and in a group with stock members, which never claim any. So no delay then.
     const mayDelay = now() < this.delayEndsAt && withheld === 0 && groupProtocol !== stockName
     return group.leader.plan(strategyOf(groupProtocol), members, lastRound?.leaderId, mayDelay)
   }
@@ -89,9 +85,8 @@ export class Rounds {
     const assigned = subscription.subscribed(received)
     const gained = partitions.assign(assigned, generation)
     this.markAdded(gained, bytes)
-    // Remember the assignment, to claim it in the next round. An empty assignment under stock kafkajs' protocol is not
-    // remembered: it may only serve to make members release their partitions (see `plan`), and the member would like those
-    // back.
+    // Remember the assignment, to claim it in the next round. Under stock kafkajs' protocol, the leader may send an empty one
+    // only to make members release their partitions (see `plan`). So keep the older claim then, to get those partitions back.
     if (assigned.length > 0 || protocol !== stockName) subscription.last = { generation, partitions: assigned }
     this.takeRole(joined, plan)
     const round: Round = {
@@ -124,8 +119,7 @@ export class Rounds {
 
   private decode(bytes: Buffer) {
     const { partitions, problem } = decodeAssignment(bytes)
-    // An empty buffer is no reason for a warning: a stock kafkajs leader sends zero bytes to a member that gets no
-    // partitions.
+    // Zero bytes need no warning: a stock kafkajs leader sends them to a member that gets no partitions.
     if (problem && problem.reason !== 'empty')
       this.membership.group.reporter.warnOnce(
         'assignment-unreadable',
@@ -136,9 +130,8 @@ export class Rounds {
   }
 
   /**
-   * Sets `wasAdded` on the gained partitions that were recently added to their topic, so that they are read from their
-   * first record. A member that started after the addition has not seen it, so the leader also lists such partitions in the
-   * assignment's userData.
+   * Marks the gained partitions that were recently added to their topic, so that they are read from their first record. A new
+   * member cannot tell that from its own metadata, so the leader lists these partitions in the assignment's userData.
    */
   private markAdded(gained: readonly Partition[], bytes: Buffer): void {
     const added = new Set(

@@ -13,17 +13,15 @@ import { listOf, type Partitions } from './partitions'
 
 export const cooperativeName = 'cooperative-sticky'
 
-/** Builds what this member sends in JoinGroup: its topics, the protocols that it offers, and the partitions that it claims. */
+/** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions that it asks to keep). */
 export class Subscription {
   rackId: string | null = null
   topics: readonly string[] = []
   /** The names of the consumer's `partitionAssigners`, in their order. */
   strategies: readonly string[] = []
   /**
-   * The assignment and generation of the last successful SyncGroup, which this member claims in the next round. A JoinGroup
-   * response does not update the generation: if the SyncGroup then failed, outdated claims would carry the newest
-   * generation (KAFKA-13419, KAFKA-14639). An empty assignment under stock kafkajs' protocol is not stored either (see
-   * `Rounds.apply`).
+   * The assignment that this member claims in the next round, and its generation. Both are set only after a successful SyncGroup.
+   * If JoinGroup set the generation and SyncGroup then failed, outdated claims would look current (KAFKA-13419, KAFKA-14639).
    */
   last: { readonly generation: number; readonly partitions: readonly TopicPartitions[] } | null = null
 
@@ -32,27 +30,20 @@ export class Subscription {
     private readonly cluster: Cluster,
   ) {}
 
-  /**
-   * The protocol list for JoinGroup: the configured assignors, then stock kafkajs' protocol, so that stock members can
-   * share the group.
-   */
+  /** The protocols for JoinGroup: the configured assignors, then stock kafkajs', so that stock members can share the group. */
   get protocols(): GroupProtocol[] {
     return [...new Set([...this.strategies, stockName])].map(name => this.under(name))
   }
 
-  /**
-   * Encodes this member's subscription for the protocol `name`, in the format of Java's assignors: version 3, with all its
-   * fields.
-   */
+  /** Encodes this member's subscription for the protocol `name`, in version 3 of the format, as Java's assignors do. */
   under(name: string): GroupProtocol {
     const { topics, last } = this
     const { held } = this.partitions
     const generationId = last?.generation ?? null
     const metadata = encodeSubscription({
       topics,
-      // Claim the held partitions, except those that have vanished from their topic. A partition that this member's
-      // metadata have never listed is claimed too: the group leader assigned it from newer metadata, and would move it if
-      // it were not claimed.
+      // Claim the held partitions, except those that have vanished from their topic. A partition that was never in this member's
+      // metadata has not vanished: the leader assigned it from newer metadata, and would move it if it were not claimed.
       ownedPartitions: this.subscribed(
         listOf(held.filter(partition => !partition.wasInMetadata || this.exists(partition.topic, partition.id))),
       ),
@@ -63,7 +54,6 @@ export class Subscription {
     return { name, metadata: toBuffer(metadata) }
   }
 
-  /** Returns `partitions` without the topics that this member does not subscribe to. */
   subscribed(partitions: readonly TopicPartitions[]): TopicPartitions[] {
     const topics = new Set(this.topics)
     return partitions.filter(({ topic }) => topics.has(topic))
@@ -78,8 +68,8 @@ export class Subscription {
   }
 
   /**
-   * False if the metadata list the topic without this partition, as happens when a topic is recreated with fewer
-   * partitions. Such a partition must not be claimed, because the claim would make a Java group leader throw.
+   * False if the topic is known but has no partition `id`, as happens when a topic is recreated with fewer partitions. Such a
+   * partition must not be claimed, because the claim would make a Java group leader throw.
    */
   private exists(topic: string, id: number): boolean {
     const known = this.cluster.partitions(topic)
@@ -88,14 +78,12 @@ export class Subscription {
 }
 
 /**
- * Encodes the userData field of the subscription for the protocol `name`.
- *
- * @param released the last assignment of a member that holds no partitions now, because it rebalances eagerly, was stopped
- * or lost its membership. Empty while the member holds partitions.
+ * Encodes the subscription's userData. `released` is the member's last assignment if it holds no partitions now (it rebalances
+ * eagerly, was stopped or lost its membership), and is empty otherwise.
  */
 function userDataOf(name: string, released: readonly TopicPartitions[], generation: number | null): Uint8Array | null {
-  // Released partitions are claimed under every protocol. `range` and `roundrobin` do not plan by claims, but the leader
-  // uses the claims to count how many partitions moved.
+  // Tell the leader the previous partitions under every protocol. `range` and `roundrobin` do not need them for planning, but the
+  // leader uses them to count how many partitions moved.
   if (released.length > 0) return encodeStickyUserData(released, generation)
   return name === cooperativeName ? encodeCooperativeUserData(generation) : null
 }
@@ -107,19 +95,13 @@ const factories: Readonly<Record<string, string>> = {
   roundrobin: 'roundRobinAssignor()',
 }
 
-/**
- * Returns advice for the log when the coordinator rejects this member because it does not offer `protocol`, which the group
- * uses.
- */
+/** The advice to log when the coordinator rejects this member for not offering the group's `protocol`. */
 export const adviceFor = (protocol: string): string =>
   protocol === 'NestReplyPartitionAssigner'
     ? "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
     : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners`
 
-/**
- * Returns the strategy with which the leader plans under the group's protocol. Under stock kafkajs' protocol it plans with
- * `sticky`, which is possible because stock members accept any assignment.
- */
+/** The leader's strategy for the group's protocol. Stock members accept any assignment, so their protocol can use `sticky`. */
 export const strategyOf = (protocol: string): Strategy => (protocol === stockName ? 'sticky' : (protocol as Strategy))
 
 /** Whether a member's subscription lists any `ownedPartitions`, which means that the member may still be processing them. */

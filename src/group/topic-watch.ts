@@ -17,11 +17,11 @@ const handOverMs = 2000
 export class TopicWatch {
   private timer: NodeJS.Timeout | undefined
   /**
-   * By topic, the partitions that the current plan was made for, with which each check compares the metadata. The value is
-   * null for a topic that was missing, and undefined on a follower until its first check.
+   * Each topic's partitions as they were when the current plan was made. A check compares fresh metadata with them. Null means
+   * that the topic was missing. Undefined means that this member is a follower and has not checked yet.
    */
   private planned: Map<string, TopicRacks | null | undefined> = new Map()
-  /** Whether a check that finds a change requests a rebalance. On a follower it is false until one check has found a change. */
+  /** Whether a detected change triggers a rebalance. A follower ignores the first detection, so that the leader can act first. */
   private mayRejoin = false
   /** The time until the next check while a subscribed topic is missing. It starts at one second, and doubles with each check. */
   private missingTopicIntervalMs = 0
@@ -46,9 +46,9 @@ export class TopicWatch {
   }
 
   /**
-   * Starts watching on a static member that has just restarted, perhaps without a rebalance. If this member is the leader,
-   * a topic may have changed unnoticed while it was down. So the checks compare the metadata with the number of partitions
-   * that the group's members are currently assigned.
+   * Starts watching on a static member that has just restarted, perhaps without a rebalance. If it is the leader, it may have
+   * missed a topic change while it was down. So its checks compare each topic's partition count with the number of partitions
+   * that are assigned in the group.
    */
   afterRestart(topics: readonly string[]): void {
     this.stop()
@@ -63,10 +63,7 @@ export class TopicWatch {
     }, handOverMs).unref()
   }
 
-  /**
-   * Counts, with DescribeGroups, how many partitions of each topic are assigned in the group. A partition that is assigned
-   * to a member without a subscription to its topic is not counted. The result is empty if the request fails.
-   */
+  /** Counts each topic's partitions that are assigned to subscribers of that topic. Empty if DescribeGroups fails. */
   private async countAssigned(): Promise<ReadonlyMap<string, number>> {
     const counts = new Map<string, number>()
     const description = await this.group.coordinator.describeGroup().catch(() => undefined)
@@ -120,8 +117,7 @@ export class TopicWatch {
 
   private schedule(ms = this.group.cluster.maxAgeMs): void {
     const { planned } = this
-    // A subscribed topic that is missing (null in `planned`) may be created soon. So check again soon, then at doubling
-    // intervals.
+    // A missing topic (null in `planned`) may be created soon. So check again early, then at doubling intervals.
     if ([...planned.values()].includes(null)) {
       ms = Math.min(ms, this.missingTopicIntervalMs)
       this.missingTopicIntervalMs *= 2
@@ -129,8 +125,7 @@ export class TopicWatch {
     this.timer = setTimeout(async () => {
       // A check that fails is repeated at the next interval.
       const reason = await this.check().catch(() => undefined)
-      // `start()` and `stop()` replace `this.planned`. If one of them was called during the check, the check's result is
-      // discarded.
+      // If `start()` or `stop()` has replaced `this.planned` during the check, the result is out of date.
       if (planned !== this.planned) return
       if (reason && this.mayRejoin) return this.onChange(reason)
       this.mayRejoin ||= reason !== undefined
@@ -149,10 +144,7 @@ export class TopicWatch {
   }
 }
 
-/**
- * Builds an entry of `TopicWatch.planned` from a partition count alone, without racks. A count of 0 gives null: a missing
- * topic.
- */
+/** Builds an entry of `TopicWatch.planned`, without racks, from a partition count. 0 gives null, which means a missing topic. */
 const baselineOf = (partitions = 0) => (partitions > 0 ? withoutRacks(partitions) : null)
 
 function firstChange(
@@ -172,10 +164,7 @@ function firstChange(
   return undefined
 }
 
-/**
- * Whether two lists of a partition's replica racks are equal. If either list is empty or has an unknown rack, they count as
- * equal.
- */
+/** Compares two lists of a partition's replica racks. Missing rack data counts as equal, so that it triggers no rebalance. */
 const haveSameRacks = (a: readonly (string | null)[], b: readonly (string | null)[]) =>
   a.length === 0 ||
   b.length === 0 ||

@@ -9,10 +9,7 @@ export const withoutRacks = (partitions: number): TopicRacks => Array.from({ len
 export interface TopicStates {
   /** The requested topics that exist and have partitions, with the replica racks of each partition. */
   readonly found: ReadonlyMap<string, TopicRacks>
-  /**
-   * Kafka's error code for each requested topic that is unavailable, for example because it does not exist or is not
-   * authorized.
-   */
+  /** Kafka's error code for each requested topic that is unavailable, for example because it does not exist. */
   readonly failed: ReadonlyMap<string, number>
 }
 

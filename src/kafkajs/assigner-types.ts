@@ -3,10 +3,7 @@ import type { GroupMember, GroupProtocol, MemberAssignment } from '../cluster/re
 // kafkajs' public types for assigners. They are declared here and not imported, because frameworks such as NestJS have
 // their own copies of kafkajs' types, and this package's assignors have to fit those too.
 
-/**
- * The argument with which kafkajs calls each function in `partitionAssigners`. `cluster` is kafkajs' internal cluster
- * object. Its type is `unknown` so that any copy of kafkajs' types fits.
- */
+/** What kafkajs passes to a function in `partitionAssigners`. `cluster` is `unknown`, to fit any copy of kafkajs' types. */
 export interface AssignerConfig {
   groupId: string
   cluster: unknown

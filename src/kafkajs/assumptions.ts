@@ -1,12 +1,11 @@
 /**
- * The internals of kafkajs that this package uses. For each kafkajs object, the property paths are listed under the type
- * that they must have. `src/consumer.ts` checks them before it takes over a consumer. If one is missing, the warning
- * `eager-instead` names it, and kafkajs runs its own consume loop. If a property of `connection` is missing, the only
- * effect is that the workarounds in `repairs/` are not applied to that connection.
+ * The internals of kafkajs that this package uses. For each kafkajs object, the property paths are listed under the type that
+ * they must have. `src/consumer.ts` checks them before it takes over a consumer. If one is missing, the warning `eager-instead`
+ * names it, and kafkajs runs its own consume loop. If a property of `connection` is missing, the only effect is that the
+ * workarounds in `repairs/` are not applied to that connection.
  *
- * Not listed is what this package needs to send any request, because there is no fallback for it: kafkajs' `Broker` and its
- * connection pool. If those or `cluster.findGroupCoordinator` change, the consumer fails at its start.
- * integration/kafkajs-releases.test.ts runs against each kafkajs release from 2.2.0 on.
+ * kafkajs' `Broker` and its connection pool are not listed: every request needs them, so no fallback is possible. If they or
+ * `cluster.findGroupCoordinator` change, the consumer fails at its start.
  */
 export const assumptions = {
   modules: { function: ['Runner', 'Batch', 'Decoder', 'decodeMessages', 'protocolErrors.createErrorFromCode'] },
@@ -54,9 +53,7 @@ export const assumptions = {
 
 type Objects = Partial<Record<keyof typeof assumptions, unknown>>
 
-/**
- * Checks kafkajs objects against `assumptions`. Throws an error that lists the properties which are missing or of another type.
- */
+/** Throws an error that lists the properties in `assumptions` that these kafkajs objects lack, or have with another type. */
 export function assume(objects: Objects): void {
   const failed = failedAssumptions(objects)
   if (failed.length > 0) throw new Error(failed.join(', '))

@@ -20,10 +20,7 @@ const defaultMaxIdleMs = 60_000
  */
 const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
 
-/**
- * Returns a function that makes broker connections with the kafkajs consumer's own settings: TLS, SASL, timeouts, socket
- * factory and instrumentation events.
- */
+/** Makes connections with the kafkajs consumer's own TLS, SASL, timeouts, socket factory and instrumentation events. */
 export const connectionsOf =
   (cluster: KafkaJSCluster): Connect =>
   (address, options = {}) =>

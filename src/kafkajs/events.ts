@@ -13,9 +13,7 @@ export class Events implements RecordEvents {
     private readonly group: Group,
   ) {}
 
-  /**
-   * Emits a consumer event. If a listener throws, the error is only logged, so that it cannot break a rebalance or a handler.
-   */
+  /** Emits a consumer event. If a listener throws, the error is only logged, so that it cannot break a rebalance or a handler. */
   emit(event: string, payload?: object): void {
     try {
       this.runner.instrumentationEmitter.emit(`consumer.${event}`, payload)

@@ -1,7 +1,7 @@
 import type { FetchedPartition } from '../cluster/requests'
 
-// Byte positions of fields within a record batch. The length, the body and the magic byte (the format's version) are at the
-// same positions in the message formats before Kafka 0.11.
+// Byte positions within a record batch. The first three also hold for the message formats before Kafka 0.11. The magic
+// byte is the format's version.
 const lengthAt = 8
 const bodyAt = 12
 const magicAt = 16
@@ -28,7 +28,7 @@ export function readFetchResponse(bytes: Buffer, version: number) {
     const errorCode = int16()
     const highWatermark = int64()
     const lastStableOffset = version >= 4 ? int64() : -1n
-    // Skip the field `log_start_offset`, which is not needed.
+    // Skip the field `log_start_offset`.
     if (version >= 5) field(8)
     const abortedTransactions =
       version >= 4 ? array(() => ({ producerId: String(int64()), firstOffset: String(int64()) })) : []

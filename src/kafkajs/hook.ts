@@ -33,8 +33,8 @@ export function hookRunner(cluster: KafkaJSCluster, start: Start): void {
 }
 
 /**
- * Loads kafkajs' internal modules from the peer dependency. Returns undefined if another copy of kafkajs has made
- * `cluster`. The `require` paths are string literals, so that bundlers can resolve them.
+ * Loads kafkajs' internal modules from the peer dependency. Returns undefined if `cluster` comes from another copy of kafkajs.
+ * The `require` paths are string literals, so that bundlers can resolve them.
  */
 function peerModules(cluster: KafkaJSCluster): Modules | undefined {
   try {
@@ -53,8 +53,8 @@ function peerModules(cluster: KafkaJSCluster): Modules | undefined {
 }
 
 /**
- * Finds the copy of kafkajs that has made `cluster` in Node's module cache, and loads its internal modules. This covers a
- * second installed copy, a fork with another name, and a kafkajs that is outside the bundle which contains this package.
+ * Searches Node's module cache for the copy of kafkajs that `cluster` comes from, and loads its internal modules. This finds a
+ * second installed copy, a renamed fork, or an unbundled kafkajs when this package is bundled.
  */
 function loadedModules(cluster: KafkaJSCluster): Modules | undefined {
   const cache = (Module as unknown as { _cache?: NodeJS.Require['cache'] })._cache ?? {}

@@ -68,9 +68,7 @@ export interface DecodedMessage {
   batchContext?: { producerId: string; inTransaction: boolean }
 }
 
-/**
- * The internal modules of kafkajs that this package uses. `hook.ts` loads them from the copy of kafkajs that made the consumer.
- */
+/** Internal modules of kafkajs. `hook.ts` loads them from the copy of kafkajs that made the consumer. */
 export interface Modules {
   Runner: new (options: object) => Runner
   Batch: new (topic: string, fetchOffset: string, partitionData: object) => KafkaJSBatch
@@ -88,7 +86,7 @@ export interface KafkaJSCluster {
   addMultipleTargetTopics(topics: string[]): Promise<void>
   /**
    * Returns a group's offsets by topic and partition, from a cache that all consumers and producers of one `Kafka` instance
-   * share. A transaction writes the offsets of its `sendOffsets()` into that cache.
+   * share. This package reads it to learn which offsets a transactional producer has committed with `sendOffsets()`.
    */
   committedOffsets(options: { groupId: string }): Record<string, Record<string, string>>
   brokerPool: {
@@ -108,9 +106,7 @@ export interface KafkaJSCluster {
 export interface KafkaJSBroker extends Broker {
   connect(): Promise<void>
   disconnect(): Promise<void>
-  /**
-   * Returns the encoder of a request type, in the highest version that kafkajs and the broker support. Exists after `connect()`.
-   */
+  /** Returns the encoder of a request type, in the highest version that both sides support. Throws before `connect()`. */
   lookupRequest(
     apiKey: number,
     formats: unknown,

@@ -14,7 +14,7 @@ import type { Events } from './events'
 export class RebalanceEvents {
   /** True from a REBALANCING event until the GROUP_JOIN event that follows it. */
   private isRebalancing = false
-  /** The partitions that the last GROUP_JOIN has listed. */
+  /** The partitions listed in the last GROUP_JOIN event. */
   private listed: ReadonlySet<Partition> = new Set()
 
   constructor(
@@ -32,13 +32,13 @@ export class RebalanceEvents {
   }
 
   /**
-   * Whether the member has to revoke all its partitions in a rebalance, as stock kafkajs does. After a rebalance, stock delivers
-   * all uncommitted records again, so some services discard their buffered records in a REBALANCING or GROUP_JOIN listener. A
-   * kept partition is not rewound, so the discarded records would be lost. Returns true for a service that might do this.
+   * Whether the member must revoke all its partitions in a rebalance, because the service might otherwise lose records. Stock
+   * kafkajs delivers uncommitted records again after a rebalance, so some services discard their buffer in a REBALANCING or
+   * GROUP_JOIN listener. A partition that the member keeps is not rewound, so the discarded records would never come again.
    */
   needsEagerRebalance(): boolean {
     const { commits } = this.loop
-    // Until the first handler has returned it is unknown (null) whether the service buffers records, so it is protected too.
+    // `areDeferred` says whether the service buffers records. Null means not known yet, and to be safe it counts as true.
     if (!this.mayDiscardRecords || commits.areDeferred === false || !this.loop.mayRelyOnRedelivery) return false
     if (commits.areDeferred)
       this.membership.group.reporter.warnOnce(
@@ -55,8 +55,8 @@ export class RebalanceEvents {
   }
 
   /**
-   * Called after each round, to emit REBALANCING and GROUP_JOIN. If the round has only revoked partitions whose handlers
-   * still run, GROUP_JOIN would list the same partitions as before. The events are then left to `releasing()`.
+   * Emits REBALANCING and GROUP_JOIN after a round. The exception is a round that changed nothing except to revoke partitions
+   * whose handlers still run. GROUP_JOIN would list the same partitions as before, so `releasing()` emits the events later.
    */
   joined(): void {
     const { inUse, listed } = this
@@ -65,8 +65,8 @@ export class RebalanceEvents {
   }
 
   /**
-   * Called just before revoked partitions are released, when their handlers have returned. The events are emitted now,
-   * because a listener can still commit offsets of these partitions.
+   * Called when the handlers of revoked partitions have returned, just before the member hands the partitions over. The events
+   * are emitted now, because this is a listener's last chance to commit offsets of these partitions.
    */
   releasing(partitions: readonly Partition[]): void {
     if (this.inUse.length === 0) this.emitRebalancing()
@@ -98,8 +98,8 @@ export class RebalanceEvents {
   }
 
   /**
-   * Whether the service might discard buffered records in a rebalance: it commits manually, listens to REBALANCING or
-   * GROUP_JOIN, and has no `onPartitionsRevoked` callback, which would show that it was written for cooperative rebalancing.
+   * Whether the service might discard buffered records in a rebalance: it commits manually and listens to REBALANCING or
+   * GROUP_JOIN. A service with `onPartitionsRevoked` is taken to be written for cooperative rebalancing, and so to be safe.
    */
   private get mayDiscardRecords(): boolean {
     const hasListeners = this.events.hasListeners('rebalancing') || this.events.hasListeners('group_join')

@@ -2,16 +2,14 @@ import type { Batch, RecordEvents, Service } from '../records/service'
 import { abortedAmong } from './aborted'
 import type { KafkaJSBatch, Modules, Runner } from './internals'
 
-/** Kafka's error code REBALANCE_IN_PROGRESS. */
 const rebalanceInProgress = 27
 
-/** Reads the service's options and handlers from kafkajs' runner. */
+/** Reads the user's options and handlers from kafkajs' `Runner`, the internal object that `consumer.run()` creates. */
 export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents): Service {
   const group = runner.consumerGroup
   const { isolationLevel, rackId, groupId } = group
   return {
-    // The numeric options are converted, because services often pass strings from environment variables, and kafkajs
-    // accepts that.
+    // kafkajs also accepts strings for these numbers, and users often pass them straight from environment variables.
     fetch: {
       maxWaitTime: Number(group.maxWaitTime),
       minBytes: Number(group.minBytes),
@@ -46,8 +44,8 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
     },
     retry: attempt => runner.retrier(attempt),
     async decode(topic, fetchOffset, { partition, highWatermark, abortedTransactions, records }) {
-      // `decodeMessages` expects a 4-byte length in front of the records, which `records` lacks. Prepending the length
-      // would copy all the bytes, so the decoder's `readInt32` is replaced to return it.
+      // `decodeMessages` first reads a 4-byte length, which `records` lacks. Prepending one would copy all the bytes, so
+      // `readInt32` is replaced with a function that returns the length.
       const decoder = Object.assign(new modules.Decoder(records), { readInt32: () => records.length })
       const messages = await modules.decodeMessages(decoder)
       const batch = new modules.Batch(topic, String(fetchOffset), {
@@ -55,9 +53,8 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
         highWatermark: String(highWatermark),
         messages: [],
       })
-      // A broker returns whole batches, so the first few records may lie before `fetchOffset`, and have to be dropped.
-      // kafkajs' `Batch` constructor would parse the offset of every record for that. It is faster to pass it no messages,
-      // search only for the first record to keep, and fill the batch's three lists here.
+      // A broker returns whole batches, so the first records may lie before `fetchOffset`. kafkajs' `Batch` constructor would
+      // drop them by parsing every record's offset. Finding the first record to keep is faster, so the lists are filled here.
       const first = messages.findIndex(({ offset }) => BigInt(offset) >= fetchOffset)
       const withinOffset = first < 0 ? [] : messages.slice(first)
       batch.rawMessages = messages

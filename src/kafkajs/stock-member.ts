@@ -34,15 +34,12 @@ export class StockMember {
 
   constructor(
     private readonly group: Group,
-    /** Called before each JoinGroup that kafkajs sends. */
     private readonly onJoin: () => void,
   ) {}
 
   /**
-   * Wraps `findGroupCoordinator` and `disconnect` of kafkajs' cluster object, so that this class sees kafkajs' group requests.
-   *
-   * @param ownCoordinator returns null unless this package has taken over the consumer. In that case it returns the object
-   *   that serves `consumer.describeGroup()` in place of the coordinator that kafkajs would find
+   * Wraps `findGroupCoordinator` and `disconnect` of kafkajs' cluster object, so that this class sees kafkajs' group requests. If
+   * this package has taken over the consumer, `ownCoordinator` returns a stand-in that serves `consumer.describeGroup()`.
    */
   install(cluster: KafkaJSCluster, ownCoordinator: () => Pick<Broker, 'describeGroups'> | null): void {
     const find = cluster.findGroupCoordinator.bind(cluster)
@@ -60,7 +57,7 @@ export class StockMember {
     }
   }
 
-  /** The fields that override those of the assignor's `status()` while kafkajs runs its own consume loop; otherwise none. */
+  /** Overrides for the assignor's `status()`. They are empty unless kafkajs itself is joining or consuming. */
   status() {
     const { state } = this
     if (state === 'out') return {}

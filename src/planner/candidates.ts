@@ -2,21 +2,17 @@ import type { Grid } from './grid'
 import type { Levels } from './levels'
 
 /**
- * Lists the topics from which `initialCounts` lets each class of members take partitions (`Grid` defines class, row and cell).
- * A *candidate* is one such topic for one class. It includes only the rows that a balanced plan can give to the class, which
- * are those of the class's level (see `findLevels`). Rows without a replica in the class's rack are left out, unless the class
- * has no others.
+ * The topics from which `initialCounts` lets members take partitions. A *class* is a set of interchangeable members, and a
+ * *candidate* is one topic that one class may take from. A candidate covers only the *rows* (parts of a topic, see `Grid`) that a
+ * balanced plan can give to the class. If any such row has a replica in the class's rack, rows without one are left out.
  */
 export interface Candidates {
   /** The index of each class's first candidate. A class's candidates are consecutive, and end where the next class's begin. */
   readonly start: Int32Array
-  /**
-   * `cells` lists the cells (see `Grid`) of all candidates, one candidate after another. `first` says where each candidate
-   * begins.
-   */
+  /** A candidate has one cell (see `Grid`) for each of its rows. The cells of candidate `i` begin at `cells[first[i]]`. */
   readonly first: Int32Array
   readonly cells: Int32Array
-  /** `topic` is each candidate's topic index. `evenShare` is a member's partition count if that topic is split evenly. */
+  /** For each candidate: the index of its topic, and how many partitions a member gets if that topic is split evenly. */
   readonly topic: Int32Array
   readonly evenShare: Int32Array
   /** For each class of members, 1 if none of the partitions that it can get has a replica in its rack. */

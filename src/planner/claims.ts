@@ -7,10 +7,7 @@ import { forEach, type Work } from './work'
 export const nobody = -1
 const several = -2
 
-/**
- * The members' validated claims: who owned each partition, and who may still be consuming it. Partitions and members are given
- * by their indexes in `Group`.
- */
+/** The validated claims: who owned each partition, and who may still be consuming it. All indexes are those of `Group`. */
 export interface Claims {
   /** For each partition, the index of the member whose claim was accepted, or `nobody`. */
   readonly owner: Int32Array
@@ -20,9 +17,8 @@ export interface Claims {
    */
   readonly holder: Int32Array
   /**
-   * An owner normally keeps its partition even while another member still holds it. This array has a 1 for each exception,
-   * where the partition is withheld from the owner too. There are two: the owner has itself released the partition, or a
-   * holder that no longer subscribes to the topic has a newer generation than the owner.
+   * For each partition, 1 if even its owner must wait until the holder has revoked it. That is so if the owner has already
+   * released the partition, or if the holder has unsubscribed from the topic and has a newer generation than the owner.
    */
   readonly ownerMustWait: Uint8Array
   /**
@@ -141,10 +137,7 @@ class ClaimReader {
     }
   }
 
-  /**
-   * Rejects the claim of member `m` on partition `p`, which another member has claimed with the same or a newer generation. If
-   * the generations are equal, the other member's claim is rejected too.
-   */
+  /** Rejects member `m`'s claim on partition `p`, which has an owner already. Equal generations void the owner's claim too. */
   private rejectOutdated(m: number, p: number, topic: string, id: number): void {
     const rival = this.owner[p]!
     const isTie = this.generation[m] === this.generation[rival]

@@ -4,8 +4,8 @@ import { isOffRack, type Racks } from './racks'
 /**
  * The input of the sticky strategy, in which interchangeable partitions and members are grouped to make the problem smaller.
  *
- * - A *row* is a set of partitions that differ only in their previous owner. Normally a row is a whole topic. In rack-aware
- *   planning, it is those partitions of a topic that have replicas in the same racks of members.
+ * - A *row* is a set of partitions that differ only in their previous owner. Normally a row is a whole topic. Rack-aware
+ *   planning splits a topic by where its partitions have replicas. Only racks that contain a member count for this.
  * - A *class* is a set of members with the same subscription and, in rack-aware planning, the same rack.
  * - A *cell* is a pair of a class and a row that the class subscribes to.
  */
@@ -17,18 +17,12 @@ export interface Grid {
   readonly topic: Int32Array
   /** For each class of interchangeable members, the ascending indexes of those members in `Group.members`. */
   readonly members: readonly (readonly number[])[]
-  /**
-   * For each class of members, the index of its first cell, where a cell pairs the class with one row of partitions. A class's
-   * cells are consecutive, sorted by row, and end where the next class's begin.
-   */
+  /** The index of each class's first cell. A class's cells are sorted by row, and end where the next class's begin. */
   readonly first: Int32Array
-  /** A cell pairs a row of partitions with a class of members. These two arrays give each cell's row and each cell's class. */
+  /** For each cell, the index of its row of partitions and the index of its class of members. */
   readonly row: Int32Array
   readonly class: Int32Array
-  /**
-   * For each cell (a class of members paired with a row of partitions), 1 if the members' rack has no replica of the
-   * partitions.
-   */
+  /** For each cell, 1 if the rack of its members has no replica of its partitions. */
   readonly offRack: Uint8Array
   /** For each row of partitions, the indexes of its cells: one cell for each class of members that subscribes to the row. */
   readonly cellsOf: readonly (readonly number[])[]

@@ -63,8 +63,7 @@ function classify(members: readonly PlanMember[], names: readonly string[]) {
   let last: readonly string[] | undefined
   let own: (typeof classes)[number] | undefined
   members.forEach((member, m) => {
-    // Most members subscribe to the same topics as the previous member. Then `own` is already their `Class`, and needs no
-    // lookup.
+    // Most members subscribe to the same topics as the previous member, so reuse that member's class without a lookup.
     if (!own || !last || !areEqual(last, member.topics)) {
       const topics = numbersOf(member.topics, find, missing)
       const key = topics.join()
@@ -102,17 +101,13 @@ export function finderOf(names: readonly string[]): (name: string) => number {
   }
 }
 
-/** Appends `item` to the list that the map holds under `key`, and creates that list if there is none. */
 export function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
   const list = lists.get(key)
   if (list) list.push(item)
   else lists.set(key, [item])
 }
 
-/**
- * Returns a topic's partition count, or 0 if the request lacks the topic. Only own properties are read, so that a topic named
- * `__proto__` or `constructor` is not confused with what every object inherits.
- */
+/** Returns a topic's partition count, or 0 if it is unknown. `hasOwn` is needed because a topic may be named `__proto__`. */
 export function partitionsOf(topics: PlanRequest['topics'], name: string): number {
   const spec = Object.hasOwn(topics, name) ? topics[name] : 0
   const count = Array.isArray(spec) ? spec.length : spec
@@ -148,10 +143,7 @@ function areEqual(a: readonly string[], b: readonly string[]): boolean {
   return true
 }
 
-/**
- * Member indexes in the order in which `range` and `roundrobin` hand out partitions. `order` lists all members, and `ofTopic`
- * lists the subscribers of each topic.
- */
+/** Member indexes in the order that `range` and `roundrobin` use: all members in `order`, a topic's subscribers in `ofTopic`. */
 interface Subscribers {
   readonly order: readonly number[]
   readonly ofTopic: readonly (readonly number[])[]

@@ -19,10 +19,7 @@ import { runAtOnce, runInSlices, type Work } from './work'
  */
 export const plan = (request: PlanRequest): Plan => runAtOnce(planning(request))
 
-/**
- * A function that may plan in place of the sticky strategy, as `planDuringDelay` in group/delay.ts does. It returns the member
- * index (or `nobody`) for each partition, or undefined if the sticky strategy should plan as usual.
- */
+/** Replaces the sticky strategy for one plan. Returns each partition's member index (or `nobody`), or undefined to decline. */
 type PlanOverride = (group: Group, claims: Claims) => Int32Array | undefined
 
 /**
@@ -62,10 +59,8 @@ function planning(request: PlanRequest, override?: PlanOverride): Work<NumberedP
 }
 
 /**
- * Validates the request's claims, lets the strategy function `assign` distribute the partitions, and builds the plan with its
- * report.
- *
- * @param assign returns the member index, or `nobody`, for each partition index (`Group` defines both indexes)
+ * Builds a plan and its report, with `assign` as the strategy.
+ * @param assign returns each partition's new owner, as an index into `group.members` or `nobody`
  * @param isOptimal true if `assign` guarantees the fewest moves and the most even spread of topics. The report then gives the
  * plan's own moves as `minimumMoves`, instead of estimating that number.
  */

@@ -6,14 +6,12 @@ import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
 /**
- * The weights in the cost that the sticky strategy minimises. They make rack mismatches count more than moves, and moves more
- * than an uneven spread of topics. The spread is the base cost: a member's first partition of a topic costs 1, its second 3,
- * its third 5, and so on. So splitting four partitions 2 + 2 costs 8, and splitting them 3 + 1 costs 10.
+ * The weights in the cost that the sticky strategy minimises. A rack mismatch weighs most, then a move, then an uneven spread of
+ * a topic. To favour an even spread, a member's first partition of a topic costs 1, its second 3, its third 5, and so on. So
+ * splitting four partitions 2 + 2 costs 8, and splitting them 3 + 1 costs 10.
  */
 export interface Costs {
-  /**
-   * The amount by which a partition is cheaper for its owner. It exceeds anything that a more even spread of topics can save.
-   */
+  /** The discount for a partition that stays with its owner. It exceeds anything that a more even spread can save. */
   readonly keep: number
   /** The extra cost of a partition without a replica in the member's rack. It exceeds anything that fewer moves can save. */
   readonly offRack: number
@@ -22,10 +20,7 @@ export interface Costs {
 export interface InitialCounts {
   /** For each row (a topic or part of one, see `Grid`), the partitions left to assign. Negative if members took too many. */
   readonly surplus: Int32Array
-  /**
-   * A balanced plan allows each member two partition counts: its level (see `findLevels` in levels.ts), or one fewer. This
-   * array has a 1 for each member that gets the higher count.
-   */
+  /** A balanced plan gives a member either n or n - 1 partitions (see `findLevels`). This is 1 for each member that gets n. */
   readonly extra: Uint8Array
   /**
    * For each row (a topic or part of one, see `Grid`), how many partitions a subscriber gets if the topic is split evenly.
@@ -46,10 +41,7 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
   const { cellsOf, start } = grid
   const { firstShare, classOf } = shares
   const surplus = Int32Array.from(cellsOf, (_, r) => start[r + 1]! - start[r]!)
-  /**
-   * In a balanced plan, a member of level 5 gets 5 or 4 partitions (see `findLevels`). This maps each level to the number of
-   * its members that can still get the higher count.
-   */
+  /** A member of level n gets n or n - 1 partitions. This maps each level n to how many more members can get n. */
   const extras = new Map<number, number>()
   for (let r = 0; r < surplus.length; r++) add(extras, levels.ofRow[r]!, surplus[r]!)
   const evenShare = findEvenShares(grid, levels)
@@ -89,10 +81,7 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
 
 const add = (sums: Map<number, number>, key: number, count: number) => sums.set(key, (sums.get(key) ?? 0) + count)
 
-/**
- * For each row (a topic or part of one, see `Grid`), divides the topic's partition count by the number of members that can get
- * partitions of the row in a balanced plan. Those are its subscribers with the same level (see `findLevels`).
- */
+/** Computes `InitialCounts.evenShare`. It counts only the subscribers that a balanced plan lets take from the row. */
 function findEvenShares({ cellsOf, class: classOf, members, topic, start }: Grid, levels: Levels): Int32Array {
   const sizes = new Int32Array(cellsOf.length)
   for (let r = 0; r < sizes.length; r++) sizes[topic[r]!]! += start[r + 1]! - start[r]!

@@ -3,17 +3,17 @@ import type { Grid } from './grid'
 import type { Shares } from './shares'
 
 /**
- * Chooses, for one member at a time, how many partitions of each topic the member gets, as if no topic could run out.
+ * Chooses how many partitions of each topic a member gets, one member at a time. Together the members may take more partitions
+ * than a topic has. `correctCounts` repairs that afterwards.
  *
- * The *height* of a topic is the member's partition count of it, minus the count that an even split would give. The *target*
- * is the total that the member must reach. A member keeps as many owned partitions as its target allows. Above its target, it
- * gives up partitions of its highest topics. Below its target, it takes partitions of its lowest topics.
+ * A member's *target* is the total number of partitions that it must get. A topic's *height* is how many more of its partitions
+ * the member has than an even split would give it: with 5 instead of 3, the height is 2. A member above its target gives up
+ * partitions where the height is greatest. A member below its target takes partitions where the height is least.
  */
 export class MemberCounts {
   /**
-   * These five fields describe the member that `selectMember` chose last. `from` (inclusive) and `to` (exclusive) bound the
-   * topics that the member can take from, as indexes in `Candidates`. `shareOffset` is the member's result of `shareOffsetOf`.
-   * `owned` is how many partitions of those topics the member owned, and `target` is how many it must get.
+   * These five fields describe the member last passed to `selectMember`. It may get the topics at the indexes `from` to `to - 1`
+   * in `Candidates`. It owned `owned` partitions of those topics, and must get `target`. For `shareOffset`, see `shareOffsetOf`.
    */
   private from = 0
   private to = 0
@@ -24,7 +24,7 @@ export class MemberCounts {
   private readonly own: Int32Array
   private readonly counts: Int32Array
   private readonly sortKeys: Float64Array
-  /** For each topic, the number of partitions that `reserve` has set aside for members that `choose` has not handled yet. */
+  /** For each topic, how many partitions are expected to go to members that `choose` has not handled yet (see `reserve`). */
   private readonly reserved: Int32Array
 
   constructor(
@@ -40,10 +40,7 @@ export class MemberCounts {
     this.reserved = new Int32Array(surplus.length)
   }
 
-  /**
-   * Lets member `m` keep, for now, all partitions that it owned of the topics that it may take from (see `Candidates`).
-   * Returns the number of those partitions.
-   */
+  /** Gives member `m` all its previous partitions of the topics that it may get (`Candidates`), and returns their number. */
   keepAll(m: number): number {
     const { surplus } = this
     const { row } = this.grid
@@ -63,14 +60,14 @@ export class MemberCounts {
     return owned
   }
 
-  /** Returns the number to add to a cell index of `Grid` to get the matching index of member `m` in the arrays of `Shares`. */
+  /** `Shares` and `Grid` list a member's topics in the same order. A `Grid` index plus this offset is the `Shares` index. */
   private shareOffsetOf(m: number): number {
     return this.shares.firstShare[m]! - this.grid.first[this.shares.classOf[m]!]!
   }
 
   /**
-   * Measures how much one more partition than `target` would hurt the spread of topics for member `m`. Returns the height of
-   * the topic that would supply that partition: the member's count of the topic, minus its count in an even split.
+   * Returns the cost of giving member `m` one partition more than `target`: how far the member would then be above an even split
+   * of that partition's topic. The members with the lowest cost get the partitions that are left over after an even division.
    */
   nextHeight(m: number, target: number): number {
     this.selectMember(m, target)
@@ -78,8 +75,8 @@ export class MemberCounts {
   }
 
   /**
-   * Sets partitions aside for member `m` if it has fewer than `target`: of each topic, as many as it lacks compared with an
-   * even split. When `choose` handles other members first, it then prefers topics with unreserved partitions.
+   * Notes how many partitions of each topic member `m` lacks for an even split, so that `choose` steers other members to other
+   * topics where it can. Does nothing if the member owned more than `target`.
    */
   reserve(m: number, target: number): void {
     this.selectMember(m, target)
@@ -101,7 +98,7 @@ export class MemberCounts {
     const height = this.findHeight()
     const missing = target - this.sumAt(height)
     for (let i = this.from; i < this.to; i++) this.counts[i] = this.countAt(height, i)
-    // The member still lacks `missing` partitions, and several topics are equally cheap. Prefer the topics with the most
+    // The last `missing` partitions could come from several topics with an equally even result. Prefer the topics with the most
     // partitions left, because if members take more than a topic has, `correctCounts` must repair that.
     if (missing > 0) this.addFromLargestSurplus(height + 1, missing)
     for (let i = this.from; i < this.to; i++) this.give(i, this.counts[i]! - this.own[i]!)
@@ -124,9 +121,9 @@ export class MemberCounts {
   }
 
   /**
-   * Returns the selected member's partition count of topic `i` (an index in `Candidates`) if the member aims at `height`
-   * partitions more than an even split of each topic. A member that owned more than its target never gets more of a topic than
-   * it owned, and any other member never gets fewer.
+   * Returns how many partitions of topic `i` the selected member gets if it aims for an even split plus `height`. A member above
+   * its target only gives partitions up, so the result is at most what it owned. For other members it is at least what they
+   * owned.
    */
   private countAt(height: number, i: number): number {
     const mark = this.candidates.evenShare[i]! + height
@@ -139,10 +136,7 @@ export class MemberCounts {
     return sum
   }
 
-  /**
-   * Finds how far above an even split of every topic the selected member can go without exceeding its target: returns the
-   * greatest `height` for which `sumAt(height)` is at most `target`.
-   */
+  /** The greatest `height` (partitions per topic beyond an even split) that keeps the selected member within its target. */
   private findHeight(): number {
     const { own, owned, target } = this
     const { evenShare } = this.candidates
@@ -154,7 +148,7 @@ export class MemberCounts {
       const height = own[i]! - evenShare[i]!
       if (isAboveTarget ? height > from && own[i]! > 0 : height < from) from = height
     }
-    // Most members owned exactly their target or one partition more. The search below is not needed for them.
+    // A shortcut for the usual cases: the member changes nothing, or gives up a single partition.
     if (owned === target) return from
     if (owned === target + 1) return from - 1
     const sign = isAboveTarget ? -1 : 1
@@ -174,8 +168,8 @@ export class MemberCounts {
   }
 
   /**
-   * Gives the selected member one more partition of `missing` different topics. A topic is eligible if `countAt` gives it more
-   * partitions at the height `next`. Topics with the most unreserved partitions left come first, and ties go by topic name.
+   * Picks `missing` topics, and gives the selected member one more partition of each. Only topics whose `countAt` grows at the
+   * height `next` qualify. Those with the most unreserved partitions left are picked first, and ties go by topic name.
    */
   private addFromLargestSurplus(next: number, missing: number): void {
     const { own, counts, sortKeys, surplus, reserved, from, to } = this
@@ -193,9 +187,9 @@ export class MemberCounts {
   }
 
   /**
-   * Changes the selected member's partition count of topic `i` (an index in `Candidates`) by `more`, which may be negative. If
-   * racks split the topic into several rows (see `Grid`), each partition is taken from the row with the most partitions left,
-   * or returned to the row with the fewest.
+   * Gives the selected member `more` partitions of topic `i`, or takes some away if `more` is negative. Rack-aware planning
+   * splits a topic into parts (the rows of `Grid`). A partition then comes from the part with the most left, or returns to the
+   * one with the fewest.
    */
   private give(i: number, more: number): void {
     const { surplus, shareOffset } = this

@@ -51,9 +51,7 @@ export class NumberedPlan implements Plan {
     return reasonsFor(this.group, this.claims, this.racks, this.plan)
   }
 
-  /**
-   * Takes the member's partition indexes from `listOf`, and returns those that pass `test` as topic names with partition ids.
-   */
+  /** Converts the member's partition indexes (`listOf`) to topic names and partition ids, skipping those that fail `test`. */
   private named(
     memberId: string,
     listOf: (m: number) => Int32Array,

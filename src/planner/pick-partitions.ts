@@ -5,12 +5,11 @@ import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
 /**
- * Decides which partitions each member gets, given how many it gets of each row (a topic or part of one, see `Grid`). Returns
- * the member index for each partition, and modifies `shares.planned`.
+ * Turns the planned counts into actual partitions. `shares.planned` says how many partitions each member gets of each row (a
+ * topic or part of one), and is modified here. Returns the member index for each partition.
  *
- * Members first keep the partitions that they owned, lowest ids first, up to their planned count. The other partitions of a
- * row are handed out in ascending order. Each goes to the member with the fewest partitions among those that still need one of
- * this row; a tie goes to the smaller member id.
+ * Members first keep the partitions that they owned, lowest ids first, up to their planned count. Each remaining partition goes
+ * to the least loaded member that still needs one of that row. A tie goes to the smaller member id.
  */
 export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): Work<Int32Array> {
   const { partitions, start, cellsOf } = grid
@@ -36,9 +35,8 @@ export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): 
 }
 
 /**
- * Returns the order in which members take the unassigned partitions of row `r` (a topic or part of one, see `Grid`), with one
- * entry per partition. An entry is the number `load * memberCount + memberIndex`, where `load` is how many partitions the
- * member has by then. A numeric sort therefore puts the least loaded member first, and breaks ties by member index.
+ * Returns the order in which members take the unassigned partitions of row `r`. Each partition gets one entry, the number `load *
+ * memberCount + memberIndex`. A numeric sort thus puts the member with the fewest partitions (`load`) first.
  */
 function turnsOf(
   { cellsOf, class: classOf, first, members }: Grid,
@@ -84,10 +82,7 @@ export function restoreFormerOwners(
   for (let r = 0; r + 1 < start.length; r++) {
     const row = partitions.subarray(start[r], start[r + 1])
     if (!row.some(p => former.has(p))) continue
-    /**
-     * The partitions that each member can give away in a swap: those that are planned for it but that it never had. The outer
-     * key is the index of that member, and the inner key is the index of the partition's current owner.
-     */
+    /** By member and then by current owner: partitions planned for the member that it never had, and so may swap away. */
     const swappable = new Map<number, Map<number, number[]>>()
     const addIfSwappable = (p: number) => {
       const m = plan[p]!
@@ -102,8 +97,8 @@ export function restoreFormerOwners(
       const plannedFor = plan[p]!
       const lists = m === undefined || m === plannedFor ? undefined : swappable.get(m)
       if (!lists) continue
-      // If the plan leaves partition `p` with its owner, taking it away adds a move. To cancel that move, the owner must get
-      // back in exchange another partition that it owned. If `p` moves anyway, a partition of any owner will do.
+      // Member `m` gets `p` back, and gives `other` in exchange. If `p` was to stay with its owner, this adds a move. To make up
+      // for that, `other` must belong to the same owner: the swap returns `other` to it, which saves a move.
       const givers = plannedFor === owner[p] ? [plannedFor] : lists.keys()
       const other = takeFrom(lists, givers, each => plan[each] === m)
       if (other === undefined) continue

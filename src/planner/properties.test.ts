@@ -35,7 +35,7 @@ function shuffle(request: PlanRequest): PlanRequest {
 test('the order of members, topics and claims changes nothing', () => {
   const outcome = (request: PlanRequest) => {
     const result = plan(request)
-    // The `examples` of rejected claims are not compared, because ids that are not numbers appear there in input order.
+    // Leave out the `examples` of rejected claims: they list non-numeric ids in input order, which the shuffle changes.
     const rejectedClaims = result.report.rejectedClaims.map(({ examples, ...rest }) => rest)
     return [assignments(result), result.reasons(), { ...result.report, rejectedClaims }]
   }

@@ -7,12 +7,9 @@ import type { Work } from './work'
 export interface Racks {
   /** The rack of each member. An empty string means that the member has no rack, so any partition suits it equally. */
   readonly rackOf: readonly string[]
-  /** For each partition, an index into `localRacks`. The set at that index names the racks in which the partition is local. */
+  /** For each partition, the index of the set in `localRacks` that names the racks of its replicas. */
   readonly localRacksOf: Int32Array
-  /**
-   * The distinct sets of racks in which partitions have replicas, limited to racks that have members. A partition with a
-   * replica in an unknown rack counts as present in all racks.
-   */
+  /** Sets of replica racks, without racks that have no members. A replica in an unknown rack counts as being in all racks. */
   readonly localRacks: readonly ReadonlySet<string>[]
 }
 
@@ -41,7 +38,7 @@ export function* readRacks(group: Group, specs: PlanRequest['topics']): Work<Rac
       listOf[p] = indexIn(distinctLists, typeof spec === 'number' ? '' : spec[p - first]!.join('\n'))
     yield
   }
-  // Each key is split back into a list of replica racks. An unknown rack (null) was joined as an empty string, and stays one.
+  // Each key is one partition's replica racks, joined by newlines. In the resulting lists, '' stands for an unknown rack.
   const lists = [...distinctLists.keys()].map(key => [...new Set(key.split('\n'))])
   if (!doRacksMatter(racks, lists)) return undefined
 
@@ -55,9 +52,7 @@ export function* readRacks(group: Group, specs: PlanRequest['topics']): Work<Rac
   return { rackOf, localRacksOf: listOf.map(list => setOfList[list]!), localRacks }
 }
 
-/**
- * Numbers distinct keys in order of first appearance: returns the number of `key`, and adds the key to `indexes` if it is new.
- */
+/** Returns the index of `key` in `indexes`. A new key is added, with the next free index. */
 function indexIn(indexes: Map<string, number>, key: string): number {
   let index = indexes.get(key)
   if (index === undefined) indexes.set(key, (index = indexes.size))

@@ -68,7 +68,7 @@ class TopicRanges {
     if (++this.counts[i]! > this.share) this.extra--
   }
 
-  /** Gives each subscriber, up to its quota, the lowest unassigned partitions that have a replica in the subscriber's rack. */
+  /** Gives each subscriber, up to its quota, the lowest free partitions with a replica in its rack (any, if it has no rack). */
   giveInRack(): void {
     const partitionsIn = (rack: string) =>
       [...this.plan.keys()].filter(p => rack === '' || this.racks[p]!.includes(rack))
@@ -87,9 +87,7 @@ class TopicRanges {
     for (let i = 0; i < this.subscribers.length; i++) this.take(i, all)
   }
 
-  /**
-   * Gives the member `subscribers[i]` unassigned partitions from `candidates`, until its quota is full or the iterator ends.
-   */
+  /** Gives the member `subscribers[i]` unassigned partitions from `candidates`, until its quota is full or none is left. */
   private take(i: number, candidates: Iterator<number>): void {
     while (this.room(i) > 0) {
       let next = candidates.next()
@@ -130,9 +128,7 @@ function* giveAligned(topics: readonly TopicRanges[]): Work<void> {
   }
 }
 
-/**
- * Returns, for each partition of a topic, the distinct racks of its replicas. The result is empty if `spec` is only a count.
- */
+/** Returns the distinct replica racks of each partition of a topic. The result is empty if `spec` is only a count. */
 export const racksByPartition = (spec: TopicSpec): string[][] =>
   typeof spec === 'number' ? [] : spec.map(racks => [...new Set(racks.flatMap(rack => rack || []))])
 

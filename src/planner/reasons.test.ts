@@ -1,4 +1,3 @@
-/** Tests `Plan.reasons()`, which explains in one line why each partition moves. */
 import { expect, test } from '@jest/globals'
 import { plan } from './index'
 import { group, oneLine } from './testing/notation'
@@ -26,8 +25,8 @@ test('a chain of moves can begin with a partition that nobody owned', () => {
 })
 
 test('a long chain is printed without its middle', () => {
-  // Each of the members m1 to m6 owns the one partition of its own topic (m3 owns t3-0), and also subscribes to the topic
-  // before (t2). m0 owns two partitions and m7 none, so balance needs a chain of seven moves from m0 to m7.
+  // m0 owns two partitions, m1 to m6 one each, and m7 none. Each member shares a topic only with its neighbours. So balance needs
+  // a chain of seven moves: m0 gives a partition to m1, m1 gives one to m2, and so on up to m7.
   const middle = [1, 2, 3, 4, 5, 6].map(i => `m${i}: t${i - 1} t${i}: t${i}-0`).join(' | ')
   const request = oneLine(`t0=2 t1=1 t2=1 t3=1 t4=1 t5=1 t6=1 | m0: t0: t0-0..1 | ${middle} | m7: t6:`)
   const chain =

@@ -6,12 +6,12 @@ import { isOffRack, type Racks } from './racks'
 const maxMovesShown = 6
 
 /**
- * Explains each moved or withheld partition in one line.
+ * Explains in one line each partition that moves, or is withheld (stays unassigned until another member has revoked it).
  *
  * Some moves make sense only together: member A has too many partitions and gives one to B, so that B can give one of another
- * topic to C, which has too few. To show this, each partition that a member loses is paired with one that it gains, and the
- * pairs form *chains*. A chain starts at a member that owned too many partitions, or at a partition without an owner, and ends
- * at a member that had too few.
+ * topic to C, which has too few. To show this, each partition that a member loses is paired with one that it gains, and the pairs
+ * form *chains*. A chain starts at a member that owned too many partitions, or at a partition without an owner, and ends at a
+ * member that had too few.
  */
 export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefined, plan: Int32Array): string[] {
   const { owner } = claims
@@ -61,10 +61,7 @@ export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefine
  * partition to the lost one, and `previous` maps the lost one to the gained one.
  */
 function pairUp(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
-  /**
-   * Maps each member to the partitions that it gains. The lists are reversed, so that `pop` returns the lowest partition
-   * first.
-   */
+  /** The partitions that each member gains. The lists are reversed, so that `pop` returns the lowest partition first. */
   const gains = new Map<number, number[]>()
   for (const p of [...moves].reverse()) if (plan[p] !== owner[p]) append(gains, plan[p]!, p)
   const next = new Map<number, number>()
@@ -78,15 +75,14 @@ function pairUp(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
   return { next, previous }
 }
 
-/** Maps each moved partition to the chain of moves that contains it. */
+/** Maps each moved partition to its chain: the sequence of moves, linked by `next`, in which A gives to B, B to C, and so on. */
 function chainsOf(
   moves: readonly number[],
   next: ReadonlyMap<number, number>,
   previous: ReadonlyMap<number, number>,
 ): Map<number, readonly number[]> {
   const chains = new Map<number, readonly number[]>()
-  // A move without a predecessor starts a chain, so those moves are followed first. Any move not reached that way is in a
-  // cycle.
+  // A move without a predecessor starts a chain, so those moves are followed first. Any move left after that is in a cycle.
   for (const first of [...moves.filter(p => !previous.has(p)), ...moves]) {
     if (chains.has(first)) continue
     const chain = [first]

@@ -9,12 +9,8 @@ interface Found {
   readonly claims: Set<unknown>
 }
 
-/** Collects rejected claims by member, topic and reason. */
 export class Rejections {
-  /**
-   * The rejections by topic name, and within a topic by member and reason. A single map would need a combined key, built from
-   * a possibly long topic name for every rejected partition.
-   */
+  /** By topic name, then by member and reason. Two levels avoid copying a long topic name into a key for each claim. */
   private readonly found = new Map<string, Map<string, Found>>()
 
   constructor(private readonly members: readonly PlanMember[]) {}
@@ -29,10 +25,7 @@ export class Rejections {
     else ofTopic.set(key, { member, topic, reason, claims: new Set([claim]) })
   }
 
-  /**
-   * Returns the rejections sorted by member, topic and reason. The smallest partition ids serve as `examples`, so that the
-   * result does not depend on the order of the claims.
-   */
+  /** Returns the rejections. They and their `examples` are sorted, so that the order of the claims does not matter. */
   list(): RejectedClaims[] {
     return [...this.found.values()]
       .flatMap(ofTopic => [...ofTopic.values()])
@@ -47,10 +40,7 @@ export class Rejections {
   }
 }
 
-/**
- * Returns the sort key of a claimed partition id, which can be any value. Values that are not numbers sort last. They are not
- * converted to numbers, because that can throw, for example for an object without a prototype.
- */
+/** The sort key of a claimed partition id, which may be any value. Non-numbers sort last, as converting them can throw. */
 const rank = (claim: unknown): number =>
   typeof claim === 'number' && !Number.isNaN(claim)
     ? Math.max(-Number.MAX_VALUE, Math.min(claim, Number.MAX_VALUE))

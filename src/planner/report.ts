@@ -89,9 +89,7 @@ function mostKept(owned: Int32Array, counts: Int32Array): number {
     .reduce((total, count, i) => total + Math.min(count, ascending[i]!), 0)
 }
 
-/**
- * Returns the lowest and highest of the members' partition `counts`. Members that subscribe to no existing topic are ignored.
- */
+/** Returns the lowest and highest partition count, ignoring members that subscribe to no existing topic. */
 function rangeOf({ classes }: Group, counts: Int32Array): { min: number; max: number } {
   let min = Number.POSITIVE_INFINITY
   let max = 0

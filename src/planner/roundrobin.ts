@@ -2,8 +2,8 @@ import { type Group, subscribersOf } from './group'
 import type { Work } from './work'
 
 /**
- * Implements Kafka's RoundRobinAssignor: the members take turns to get the next partition, and a member that does not
- * subscribe to the partition's topic is skipped. Racks and claims are ignored. Returns the member index for each partition.
+ * Implements Kafka's RoundRobinAssignor: the members take turns to get the next partition, and a member that does not subscribe
+ * to the partition's topic is skipped. Racks and previous owners are ignored. Returns the member index for each partition.
  */
 export function* roundRobin(group: Group): Work<Int32Array> {
   const { order, ofTopic } = subscribersOf(group)
@@ -14,8 +14,8 @@ export function* roundRobin(group: Group): Work<Int32Array> {
   const plan = new Int32Array(group.start.at(-1)!)
   let next = 0
   for (let t = 0; t < group.topics.length; t++) {
-    // Cycling through only this topic's subscribers gives the same result as skipping the other members, and is faster. The
-    // cycle starts at the first subscriber at or after `next`, the position of the member whose turn it is.
+    // `next` is the position in `order` of the member whose turn it is. Start at the first subscriber from there on, and cycle
+    // through the topic's subscribers only, which is faster than skipping the other members each time.
     const ring = ofTopic[t]!
     let i = Math.max(
       ring.findIndex(m => place[m]! >= next),

@@ -1,6 +1,4 @@
-/**
- * A long computation, written as a generator. It yields regularly, so that its caller can let the event loop run in between.
- */
+/** A long computation, written as a generator that yields regularly, so that its caller can let the event loop run. */
 export type Work<Result> = Generator<undefined, Result, undefined>
 
 /**
@@ -14,7 +12,6 @@ export function* forEach<Item>(items: ArrayLike<Item>, act: (item: Item, i: numb
   }
 }
 
-/** Runs the work to its end synchronously. */
 export function runAtOnce<Result>(work: Work<Result>): Result {
   for (;;) {
     const step = work.next()
@@ -22,7 +19,6 @@ export function runAtOnce<Result>(work: Work<Result>): Result {
   }
 }
 
-/** How many milliseconds `runInSlices` computes before it pauses. The pauses do not affect the result. */
 const sliceMs = 10
 
 /** Runs the work to its end, and awaits `pause` after every `sliceMs` milliseconds of computing. */

@@ -13,8 +13,7 @@ export function decodeAssignment(bytes: Uint8Array | null | undefined, names = n
   const reader = new Reader(bytes, names)
   reader.version()
   const partitions = reader.topicPartitions('partitions')
-  // The content of userData is not needed here. The field is read only so that a truncated assignment is reported in
-  // `problem`.
+  // userData is read only so that a truncated assignment is reported in `problem`.
   reader.nullableBytes('userData')
   if (partitions.some(each => each.partitions.some(partition => partition < 0)))
     reader.fail('partitions', 'negative-partition', 2)

@@ -22,9 +22,7 @@ export function canonicalPartitions(list: readonly TopicPartitions[]): readonly 
   return [...byTopic.keys()].sort().map(topic => ({ topic, partitions: ascending(byTopic.get(topic)!) }))
 }
 
-/**
- * Sorts and deduplicates topic names, so that equal subscriptions give equal bytes. Drops names that are too long to encode.
- */
+/** Sorts and deduplicates topic names, so that equal subscriptions give equal bytes. Drops names too long to encode. */
 export function canonicalTopics(topics: readonly string[]): readonly string[] {
   return [...new Set(topics)].filter(isWritable).sort()
 }

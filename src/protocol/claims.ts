@@ -6,9 +6,8 @@ import { decodeCooperativeUserData, decodeStickyUserData } from './user-data'
 export interface MemberClaims {
   /** Partitions that the member may still be consuming. */
   readonly owned: readonly TopicPartitions[]
-  /** Partitions that the member had last and revoked before it joined. */
+  /** Partitions that the member has already revoked. It claims them so that the leader can give them back to it. */
   readonly released: readonly TopicPartitions[]
-  /** The generation in which these partitions were assigned, or null if unknown. */
   readonly generation: number | null
   /** Why the subscription or its userData could not be decoded, or null. */
   readonly problem: Problem | null
@@ -20,8 +19,8 @@ const nothing: MemberClaims = { owned: [], released: [], generation: null, probl
  * Extracts a member's claims from its subscription, looking in the same fields as Kafka's own assignors:
  * - Under `sticky`, claims and generation come from userData only. That strategy is eager, so the claims count as `released`.
  * - Under other strategies, claims come from ownedPartitions. The generation comes from generationId, or else from userData.
- * - If ownedPartitions is empty, partitions in userData count as `released`. Otherwise they are ignored, because franz-go and
- *   librdkafka merely repeat their owned partitions there. A userData of 4 bytes is Java's, and holds only a generation.
+ * - Partitions in userData count only if ownedPartitions is empty, and then as `released`. This is because the clients franz-go
+ *   and librdkafka repeat their owned partitions in userData.
  *
  * A malformed subscription yields no claims.
  */
@@ -34,6 +33,7 @@ export function claimsOf(subscription: Subscription, strategy: string, names?: N
       generationId ?? decodeCooperativeUserData(userData) ?? decodeStickyUserData(userData, names).generation
     return { ...nothing, owned: ownedPartitions, generation }
   }
+  // The Java client's userData has 4 bytes. It holds a generation, but no partitions.
   if (inOwned && userData?.length === 4) return nothing
   const { partitions, generation, problem: unread } = decodeStickyUserData(userData, names)
   // Only the sticky strategies define a layout for userData. Under any other strategy a member may put anything there, so

@@ -16,9 +16,7 @@ const subscriptions = rows.filter(row => 'metadata_base64' in row)
 const assignments = rows.filter(row => 'assignment_base64' in row)
 
 const bytesOf = (base64: string): Uint8Array => new Uint8Array(Buffer.from(base64, 'base64'))
-/**
- * Converts a generation from the test data, where an unknown one is -1 or absent, to the null that our decoders return for it.
- */
+/** The test data give an unknown generation as -1 or omit it, whereas our decoders return null. */
 const generationOf = (generation = -1) => (generation < 0 ? null : generation)
 
 test.each(subscriptions)('line $line: a subscription of $client, $strategy, $phase', row => {
@@ -39,8 +37,7 @@ test.each(subscriptions)('line $line: a subscription of $client, $strategy, $pha
 })
 
 test.each(assignments)('line $line: an assignment of $client, $strategy, $phase', row => {
-  // librdkafka can list a topic twice. The test data keep both entries but our decoder merges them, so merge the expected ones
-  // too.
+  // librdkafka can list a topic twice. Our decoder merges the two entries, so merge them in the expected result too.
   const partitions = canonicalPartitions(row.decoded.partitions)
   expect(decodeAssignment(bytesOf(row.assignment_base64))).toEqual({ partitions, problem: null })
 })

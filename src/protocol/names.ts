@@ -11,7 +11,7 @@ interface Name extends Source {
   next: Name | undefined
 }
 
-/** The most one-partition lists that a `NameTable` caches, so that a member cannot inflate the cache with arbitrary ids. */
+/** Limits the cache of `NameTable.single`, so that a member cannot inflate it by sending arbitrary partition ids. */
 const maxSingles = 0x4000
 
 /**
@@ -33,8 +33,7 @@ export class NameTable {
 
   /** Returns the string that `bytes` encodes from `start` up to `end`. Invalid UTF-8 becomes U+FFFD, as in Java. */
   read(bytes: Uint8Array, start: number, end: number): string {
-    // Members mostly list their topics in the same order. So first try the name that came after the previous name last time,
-    // which saves computing a hash.
+    // Members mostly list their topics in the same order, so the name can usually be predicted, which saves computing a hash.
     const expected = this.last?.next
     const name = expected && matches(expected, bytes, start, end) ? expected : this.lookUp(bytes, start, end)
     if (this.last) this.last.next = name

@@ -49,10 +49,7 @@ export class Reader {
     return this.advance(field, 4) ? int32At(this.bytes, at) : 0
   }
 
-  /**
-   * Advances the read offset by `size` bytes. Returns false instead if too few bytes remain, or an earlier field was
-   * malformed.
-   */
+  /** Advances the read offset by `size` bytes. Returns false instead if too few remain, or an earlier field was malformed. */
   private advance(field: string, size: number): boolean {
     if (size > this.remaining) this.fail(field, 'truncated', this.offset)
     if (this.problem) return false

@@ -4,9 +4,7 @@ import { Reader } from './reader'
 import type { Subscription, TopicPartitions } from './types'
 import { Writer } from './writer'
 
-/**
- * The input of `encodeSubscription`: the fields that a member sends in JoinGroup. `Subscription` in types.ts describes them.
- */
+/** The fields that a member sends in JoinGroup. `Subscription` in types.ts describes them. */
 export interface SubscriptionFields {
   readonly topics: readonly string[]
   readonly userData?: Uint8Array | null
@@ -20,7 +18,7 @@ export interface SubscriptionFields {
  * as version 3. Never throws. If a field after the topics is malformed, the topics are kept and the owned partitions are
  * dropped. If the version or the topics are malformed, the subscription is empty. The result's `problem` says what was wrong.
  *
- * @param names a cache of decoded topic names. Pass the same one for all members of a round, so that they share the strings.
+ * @param names a cache of decoded topic names. Pass the same one for all members of a group, so that they share the strings.
  */
 export function decodeSubscription(bytes: Uint8Array | null | undefined, names = new NameTable()): Subscription {
   const reader = new Reader(bytes, names)

@@ -18,22 +18,16 @@ const descriptions = {
 
 export type ProblemReason = keyof typeof descriptions
 
-/**
- * The first error that a decoder found in a subscription, an assignment or userData. Decoders return it instead of throwing.
- */
+/** The first error that a decoder found in a subscription, an assignment or userData. Decoders return it instead of throwing. */
 export interface Problem {
   /** Name of the field in Kafka's schema, or a path such as `userData.partitions` for a field inside userData. */
   readonly field: string
   readonly reason: ProblemReason
-  /**
-   * The byte offset of the malformed field, counted from the start of the subscription, assignment or userData being decoded.
-   */
+  /** The byte offset of the malformed field from the start of the subscription, assignment or userData. */
   readonly offset: number
 }
 
-/**
- * What a member sends in JoinGroup: Kafka's ConsumerProtocolSubscription. Lists keep the order in which the member sent them.
- */
+/** What a member sends in JoinGroup: Kafka's ConsumerProtocolSubscription. Lists stay in the order in which they were sent. */
 export interface Subscription {
   /** The topics that the member subscribes to. The list is empty if the version or the topic list was malformed. */
   readonly topics: readonly string[]
@@ -42,20 +36,14 @@ export interface Subscription {
    * different on the wire, and stay different here.
    */
   readonly userData: Uint8Array | null
-  /**
-   * The partitions that the member may still be processing (KIP-429). The list is empty in a subscription of version 0, or if
-   * any field after the topics was malformed.
-   */
+  /** The partitions that the member may still be processing (KIP-429). Empty in version 0, or if any field is malformed. */
   readonly ownedPartitions: readonly TopicPartitions[]
   /**
    * The generation in which the member got its partitions (KIP-792). It is null in a subscription before version 2, if the
    * member sent a negative value, or if the subscription was malformed.
    */
   readonly generationId: number | null
-  /**
-   * The member's rack (KIP-881), or null in a subscription before version 3. The value is passed on as sent, so "no rack" can
-   * be null or, from librdkafka, an empty string.
-   */
+  /** The member's rack (KIP-881), or null before version 3. For "no rack", librdkafka sends an empty string instead of null. */
   readonly rackId: string | null
   readonly problem: Problem | null
 }
@@ -67,7 +55,6 @@ export interface Assignment {
   readonly problem: Problem | null
 }
 
-/** Formats a decoding problem for a log line. */
 export function describeProblem({ field, reason, offset }: Problem): string {
   return `${field} at byte ${offset}: ${descriptions[reason]}`
 }

@@ -31,10 +31,7 @@ export function decodeStickyUserData(bytes: Uint8Array | null | undefined, names
   return { partitions: [], generation: null, problem: { field: 'userData', reason: 'unknown-layout', offset: 0 } }
 }
 
-/**
- * Encodes a member's previous assignment as userData, in the layout of Java's StickyAssignor, with the partitions sorted. A
- * null generation is written as -1, which means unknown.
- */
+/** Encodes a member's previous assignment, sorted, as the userData of Java's StickyAssignor. A null generation becomes -1. */
 export function encodeStickyUserData(
   partitions: readonly TopicPartitions[],
   generation: number | null,
@@ -54,10 +51,7 @@ export function decodeCooperativeUserData(bytes: Uint8Array | null | undefined):
   return generationIn(new Reader(bytes, new NameTable()))
 }
 
-/**
- * Encodes the userData of `cooperative-sticky`: the generation of the member's last assignment, or -1 if there was none
- * (null).
- */
+/** Encodes the userData of `cooperative-sticky`: the generation of the member's last assignment, or -1 for null. */
 export function encodeCooperativeUserData(generation: number | null): Uint8Array<ArrayBuffer> {
   const writer = new Writer()
   writer.int32(generation ?? -1)

@@ -9,20 +9,18 @@ import type { PartitionState, RunState } from './state'
  * responses to JoinGroup and SyncGroup. That period is short, so the delay does not grow with each attempt.
  */
 const duringRebalanceMs = 50
-/** The warning `commit-failed` is logged after this many consecutive failures of a commit, which take about three seconds. */
+/** The warning `commit-failed` is logged once a commit has failed this many times in a row, after about three seconds. */
 const failuresToLog = 6
 
 export interface Commit {
   readonly topic: string
   readonly name: string
   readonly entry: PartitionOffset
-  /** Undefined if the service commits an offset of a topic that this consumer does not subscribe to. */
+  /** Undefined for a topic that this consumer does not subscribe to. A service may commit offsets of such topics too. */
   readonly state: PartitionState | undefined
 }
 
-/**
- * Receives the outcome of a commit: null once its offset, or a newer commit that replaced it, is accepted; otherwise the error.
- */
+/** Receives null once the coordinator has stored the commit or a newer one that replaced it, and otherwise the error. */
 type Callback = (error: unknown) => void
 
 interface Pending extends Commit {
@@ -63,7 +61,6 @@ export class CommitQueue {
     return this.queued.has(name)
   }
 
-  /** Queues a commit for the next `send()`. */
   add(commit: Commit, callback: Callback): void {
     const queued = this.queued.get(commit.name)
     const sent = this.inFlight.get(commit.name)
@@ -123,8 +120,8 @@ export class CommitQueue {
       const stoppingMs = now() - stoppedAt
       if (stoppingMs >= (membership.mayConsume ? membership.config.sessionTimeout : 0)) throw error
       const keepsFailing = pending.backoff.failures >= failuresToLog
-      // After ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID, no commit succeeds until the next round has ended, and that round
-      // may wait a whole session timeout for a dead member. A stopping consumer gives up after a few attempts instead.
+      // After ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID, no commit succeeds until the member has rejoined. That can take a whole
+      // session timeout if the group waits for a dead member, so a stopping consumer gives up after a few attempts.
       if (stoppingMs >= 0 && keepsFailing && isMembershipLost(error)) throw error
       if (keepsFailing)
         reporter.warnOnce(

@@ -7,27 +7,20 @@ import type { PartitionState, RunState } from './state'
 /** The longest time that a partition's handler waits for an auto commit. After that the commit continues in the background. */
 const maxWaitMs = 500
 /**
- * An auto commit normally follows the end of a batch. With `eachMessage`, partitions that share a worker take turns, and it
- * may be long before any batch ends. So a switch between partitions also commits, if the last commit is this old.
+ * Auto commits normally follow the end of a batch. That can take long if `eachMessage` alternates between partitions. So a
+ * worker also commits when it switches to another partition, if the last commit is older than this.
  */
 const overdueMs = 1500
 
-/**
- * Decides which offsets are committed and when: automatically, by the `autoCommit` options of `run()`, or on the service's
- * request.
- */
+/** Decides which offsets are committed and when, both for `autoCommit` and for the service's manual commits. */
 export class Commits {
   /**
-   * Whether the service commits records only after their handler has returned, as a service that buffers records does. It
-   * becomes true, and stays so, the first time that a handler returns with its records uncommitted. Null until a handler
-   * has returned, and always null with `autoCommit`.
+   * True once any handler has returned without having committed its records. That indicates a service that buffers records
+   * and commits later. Null until the first handler returns, and always null with `autoCommit`.
    */
   areDeferred: boolean | null = null
   private readonly queue: CommitQueue
-  /**
-   * The partitions whose position has changed since their last commit was queued. An auto commit checks these, not all
-   * partitions.
-   */
+  /** The partitions whose position has changed since their last commit was queued. An auto commit checks only these. */
   private readonly dirty = new Set<PartitionState>()
   private lastCommitAt = now()
 
@@ -45,12 +38,9 @@ export class Commits {
     if (!this.run.service.autoCommit) this.areDeferred ||= state.stored > this.sentOffset(state)
   }
 
-  /**
-   * Called after a seek or an offset reset has set the position. With `autoCommit`, commits it at once, as stock kafkajs does.
-   */
+  /** Called after a seek or an offset reset. With `autoCommit`, commits the new position at once, as stock kafkajs does. */
   moved(state: PartitionState): void {
-    // A position equal to `state.initial`, the offset at which reading began, counts as committed. Clearing `initial` makes
-    // sure that a seek to that very offset is committed too.
+    // The offset at which reading began (`initial`) is normally not committed. Clear it, so that a seek to it is committed.
     if (this.run.service.autoCommit) state.initial = -1n
     this.dirty.add(state)
     this.autoCommitIdlePartitions()
@@ -77,8 +67,8 @@ export class Commits {
   }
 
   /**
-   * With `autoCommit`, commits the resolved offsets. If an OffsetCommit request is in flight, the offsets wait for its response,
-   * so that they can share the next request. With `isUrgent` they skip that wait, unless their own partition is in that request.
+   * With `autoCommit`, queues a commit of the resolved offsets. To save requests, the queue is sent only when no OffsetCommit
+   * is in flight. `isUrgent` sends it at once, except for the partitions that already have a commit in flight.
    */
   autoCommit(isUrgent = false): void {
     if (this.run.service.autoCommit) this.lastCommitAt = now()
@@ -105,8 +95,8 @@ export class Commits {
   }
 
   /**
-   * Waits until the partition's pending commits are sent, or accepted by the coordinator. The wait ends after `maxWaitMs`, or as
-   * soon as any commit fails: the coordinator refuses commits during a rebalance, and kept partitions must not pause then.
+   * Waits up to `maxWaitMs` until the partition's commits are sent, or accepted by the coordinator. Any failure ends the wait.
+   * Otherwise consumption would pause in a rebalance, during which the coordinator refuses commits.
    */
   async waitBriefly({ name }: PartitionState, until: 'sent' | 'accepted'): Promise<void> {
     const { queue } = this
@@ -117,9 +107,7 @@ export class Commits {
     }
   }
 
-  /**
-   * Sends the last commits of partitions that this member is about to release, and waits until they have succeeded or failed.
-   */
+  /** Sends the last commits of partitions that are about to be released, and waits until they succeed or fail. */
   async flush(states: readonly PartitionState[]): Promise<void> {
     const { queue, run } = this
     this.autoCommitIdlePartitions()
@@ -139,26 +127,21 @@ export class Commits {
   }
 
   /**
-   * Called when a rebalance round has ended, so that the coordinator accepts commits again. Retries the failed commits
-   * without waiting for their back-off, because handlers of kept partitions may be waiting for them.
+   * Called after a rebalance, when the coordinator accepts commits again. Retries the failed commits without their back-off,
+   * because handlers may be waiting for them.
    */
   roundEnded(): void {
     this.queue.retryNow()
   }
 
-  /**
-   * Called when the member has released or lost the partition. A commit that is still queued for it fails with a rebalance
-   * error.
-   */
+  /** Called when the member has released or lost the partition. Its queued commit then fails with a rebalance error. */
   drop(state: PartitionState): void {
     this.dirty.delete(state)
     this.queue.send()
     this.queue.changed.notify()
   }
 
-  /**
-   * Implements `uncommittedOffsets()` of `eachBatch`: returns the positions that differ from their partition's committed offset.
-   */
+  /** Implements `uncommittedOffsets()` of `eachBatch`: the positions that differ from the committed offsets. */
   uncommitted(): Offsets {
     const states = [...this.run.partitions.values()].filter(
       state => state.position >= 0n && state.position !== this.committedOffset(state),
@@ -183,8 +166,8 @@ export class Commits {
     const name = nameOf(topic, entry.partition)
     const state = partitions.get(name)
     const turn = turns.get(name)
-    // The running handler dates from before the member lost this partition. Other members may have committed later offsets
-    // since then, and this commit could overwrite them, so it is rejected.
+    // Reject the commit if the member has lost the partition since the running handler began. The commit could overwrite
+    // later offsets that other members have committed meanwhile.
     if (turn && turn.state !== state) throw service.rebalanceError()
     if (!state && membership.group.subscription.topics.includes(topic))
       return membership.group.reporter.warnOnce(
@@ -199,8 +182,8 @@ export class Commits {
       turn.pendingCommits--
       turn.progressAt = now()
     }
-    // UNKNOWN_TOPIC_OR_PARTITION for a held partition means that its topic was deleted. That error is ignored: the offset
-    // no longer matters, and throwing would fail the service's whole call, which may include other topics.
+    // If the member owns the partition, UNKNOWN_TOPIC_OR_PARTITION means that the topic was deleted. Ignore that error: the
+    // offset no longer matters, and throwing would fail the service's whole call, which may include other topics.
     if (error && !(state && typeOf(error) === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
   }
 
@@ -211,7 +194,7 @@ export class Commits {
 
   /**
    * Receives the outcome of an auto commit. The service cannot catch its errors, so an error that is not retriable crashes
-   * the consumer, as in stock kafkajs. FENCED_INSTANCE_ID is left to `Member`, whose next heartbeat gets the same error.
+   * the consumer, as in stock kafkajs. FENCED_INSTANCE_ID is ignored here: `Member` handles it at the next heartbeat.
    */
   private readonly autoCommitEnded = (error: unknown): void => {
     if (error && !isFenced(error) && (kindOf(error) === 'fatal' || kindOf(error) === 'denied')) this.run.crash(error)

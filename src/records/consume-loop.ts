@@ -13,10 +13,7 @@ import type { Service } from './service'
 import { PartitionState, RunState } from './state'
 import { Workers } from './workers'
 
-/**
- * The longest time that `consumer.run()` waits for the partitions' start offsets. After that time `run()` resolves anyway,
- * and the offset lookups continue in the background.
- */
+/** How long `consumer.run()` waits at most for the partitions' start offsets. Slower lookups continue in the background. */
 const startOffsetsMs = 1000
 
 /** Why a partition is not being read. */
@@ -28,10 +25,9 @@ export interface Obstacle {
 }
 
 /**
- * The consume loop of one `consumer.run()`. Its stages are: positions → fetcher → a fetch buffer for each partition →
- * workers → handler → commits. Whatever may give a stage new work (a response, a timer, a handler that returns) calls
- * `wake()`. That schedules `update()`, in which each stage starts the work that is due.
- * In this folder "the service" is the user's application: its handlers and options.
+ * The consume loop of one `consumer.run()`. Its stages are: positions → fetcher → a fetch buffer for each partition → workers →
+ * handler → commits. Whatever may give a stage new work (a response, a timer, a handler that returns) calls `wake()`. That
+ * schedules `update()`, in which each stage starts the work that is due.
  */
 export class ConsumeLoop implements PartitionConsumer {
   readonly commits: Commits
@@ -104,8 +100,8 @@ export class ConsumeLoop implements PartitionConsumer {
   assigned(partitions: readonly Partition[]): void {
     const { service, membership } = this.run
     for (const partition of partitions) {
-      // Discard any offset that `sendOffsets()` left when this member owned the partition earlier. Other members may have
-      // committed since then, so that offset must not be taken for the committed offset.
+      // A transactional producer's `sendOffsets()` may have left an offset from the last time that this member owned the
+      // partition. Discard it, because other members may have committed since then.
       service.takeTransactionOffset(partition)
       this.run.partitions.set(partition.name, new PartitionState(partition, service))
     }
@@ -142,10 +138,10 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   /**
-   * Whether stock kafkajs would deliver this service's uncommitted records again after a rebalance, so that the service may
-   * rely on that. Stock does so for a partition that has a committed offset, which is assumed until the offset has been
-   * looked up. A partition without one is read again only with `fromBeginning`. That case does not count if the service has
-   * called `seek()`: a service that seeks and has never committed keeps its offsets outside Kafka.
+   * Whether the application may count on getting its uncommitted records again after a rebalance, as it would with stock kafkajs.
+   * That is assumed if any partition:
+   * - has a committed offset, or may have one because the lookup is not done yet; or
+   * - is read with `fromBeginning`, unless the application has called `seek()` and so keeps its offsets outside Kafka.
    */
   get mayRelyOnRedelivery(): boolean {
     const { partitions, service } = this.run
@@ -155,7 +151,6 @@ export class ConsumeLoop implements PartitionConsumer {
     )
   }
 
-  /** When a handler last finished a record; 0 if none has. */
   get handledAt(): number {
     return this.run.handledAt
   }

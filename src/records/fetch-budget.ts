@@ -1,15 +1,15 @@
 import type { PartitionState, RunState } from './state'
 
 /**
- * A partition is not prefetched while its buffer holds this fraction of `maxBytesPerPartition` or more, not counting the
- * batch that is being handled. That much is nearly a full batch, so the handler's next call already has its records.
+ * Prefetching of a partition stops once this fraction of `maxBytesPerPartition` is waiting in its buffer, because that is nearly
+ * a full batch for the handler's next call.
  */
 const fullShare = 0.8
 
 /**
  * Limits the memory for prefetched records. Returns which partitions of one broker may be fetched now, the `maxBytes` of
  * that Fetch, and whether the buffers are full. Together, the buffers of a broker's partitions hold at most twice the
- * consumer's `maxBytes`, plus one batch for each worker.
+ * consumer's `maxBytes`, plus one batch for each handler that may run concurrently.
  *
  * @param states all partitions that are fetched from this broker
  * @param candidates the partitions among `states` that are ready to be fetched if the memory limit allows
@@ -31,15 +31,15 @@ export function fetchBudget(
     return { fetchable: candidates.filter(hasRoom), maxBytes: fetch.maxBytes, isFull: false }
   }
 
-  // Case 2: the buffers are full, but their records belong to so few partitions that some workers have nothing to do. Fetch
-  // the partitions whose buffer is empty, limited to one batch for each of those workers.
+  // Case 2: the buffers are full, but fewer partitions have records than handlers may run concurrently. Fetch the partitions
+  // whose buffer is empty, limited to one batch for each further handler that could run (`unfedWorkers`).
   const empty = candidates.filter(({ buffer }) => buffer.isEmpty)
   const unfedWorkers = Math.min(idleWorkers, concurrency - states.filter(({ buffer }) => !buffer.isEmpty).length)
   const maxBytes = Math.min(fetch.maxBytes, Math.max(1, unfedWorkers) * maxBytesPerPartition)
   if (unfedWorkers > 0) return { fetchable: empty, maxBytes, isFull: true }
 
-  // Case 3: the buffers are full and no worker lacks records. With `eachMessage`, a worker switches partitions in the middle of
-  // a batch, so a low-traffic partition need not wait for the backlog of the others. Keep fetching such partitions.
+  // Case 3: the buffers are full and no further handler could run. With `eachMessage`, keep fetching low-traffic partitions: the
+  // consumer can switch to them in the middle of another partition's batch, so they need not wait for its backlog.
   const mayOvertake = eachMessage && buffered < 2 * fetch.maxBytes
   return { fetchable: mayOvertake ? empty.filter(({ buffer }) => !buffer.mayHaveBacklog) : [], maxBytes, isFull: true }
 }

@@ -71,9 +71,7 @@ export class FetchBuffer {
     this.fetchOffset = fetched.nextOffset > this.fetchOffset ? fetched.nextOffset : this.fetchOffset + 1n
   }
 
-  /**
-   * Starts to decode the next records before a worker needs them. A decoding error is ignored here; `take()` throws it later.
-   */
+  /** Starts to decode the next records before a worker needs them. Ignores errors, which `take()` throws later. */
   decodeAhead(): void {
     if (this.waiting[0]) this.decode(this.waiting[0]).catch(() => {})
   }

@@ -31,8 +31,8 @@ export class FetchEvents {
     const batchesEnded = states.reduce((sum, state) => sum + state.batchesEnded, 0)
     const hasProgress = batchesEnded > this.batchesEnded
     this.batchesEnded = batchesEnded
-    // Skip this FETCH_START if no batch has ended since the previous one and records may remain. Services take two
-    // FETCH_START events in a row to mean that everything is read.
+    // Services read two FETCH_START events with no batch between them as "everything is consumed". So skip this event if no
+    // batch has ended since the previous one, but records may remain.
     if (!hasProgress && unpaused().some(({ buffer }) => buffer.mayHaveRecords)) return
     this.startedAt = now()
     run.service.events.fetchStarted(this.nodeId)

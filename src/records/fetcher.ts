@@ -8,8 +8,8 @@ import type { Retries } from './retries'
 import type { PartitionState, RunState } from './state'
 
 /**
- * While all workers are busy, partitions without a backlog are fetched only this long after the broker's previous response.
- * No handler could take their records sooner, and the delay makes the batches larger.
+ * While the consumer runs as many handlers as it may, partitions without a backlog are not fetched until this long after the
+ * broker's previous response. No handler is free for their records anyway, and the delay makes the batches larger.
  */
 const lingerMs = 100
 /**
@@ -17,10 +17,7 @@ const lingerMs = 100
  * starts at `minMs`, doubles with each empty response up to `maxMs`, and returns to `minMs` when records arrive.
  */
 const shortWait = { minMs: 10, maxMs: 200 }
-/**
- * When a Fetch response is this late, the metadata are refreshed, and again at this interval. The broker may be frozen, and
- * the metadata then name the new leaders of its partitions.
- */
+/** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
 const overdueMs = 500
 
 /** Fetches records into the partitions' buffers while the handlers run. Keeps one `BrokerFetcher` for each broker. */
@@ -54,10 +51,7 @@ export class Fetcher {
     for (const fetcher of this.brokers.values()) fetcher.close()
   }
 
-  /**
-   * The id of the broker to fetch the partition from: its preferred read replica (KIP-392) if it has one, otherwise its
-   * leader. Undefined if it has no leader either.
-   */
+  /** The id of the broker to fetch from: the partition's preferred read replica (KIP-392), or else its leader, if it has one. */
   brokerOf({ topic, partition, readReplica }: PartitionState): number | undefined {
     const { cluster } = this.run.membership.group
     const hasReplica = readReplica && readReplica.until > now() && cluster.brokers.has(readReplica.nodeId)
@@ -76,7 +70,7 @@ const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
 
 /** Which partitions of one broker can be fetched at this moment, and with which size limits. */
 interface Demand {
-  /** The active partitions whose fetch offset is known, and which are neither paused nor backing off after an error. */
+  /** The partitions to read: those with a known fetch offset that are not paused, revoked or backing off after an error. */
   readonly wanted: readonly PartitionState[]
   /** The partitions in `wanted` that the memory limit (`fetchBudget`) allows to be fetched now. */
   readonly fetchable: readonly PartitionState[]
@@ -98,8 +92,8 @@ class BrokerFetcher {
   private shortWaitMs = shortWait.minMs
   private respondedAt = 0
   /**
-   * Since when a fetchable partition has been waiting for the next long poll, because `shortPoll()` skipped it; else null.
-   * That long poll subtracts the time waited from its `maxWaitTime`, so the partition waits `maxWaitTimeInMs` in all.
+   * When `shortPoll()` first left a partition to the next long poll; null if it has left none. That long poll waits less by the
+   * time that has passed since, so that the partition's total wait stays within `maxWaitTimeInMs`.
    */
   private leftOutAt: number | null = null
   /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last request succeeded. */
@@ -160,15 +154,15 @@ class BrokerFetcher {
   private longPoll({ wanted, fetchable, isStarting, size }: Demand): void {
     const { main, second } = this
     const { maxWaitTime, minBytes } = this.run.service.fetch
-    // A partition that the second connection is fetching is left out only if it may have a backlog, which would be
-    // transferred twice. An idle partition is included, so that this long poll still covers it after the second
-    // connection's Fetch has returned. If both responses contain the same records, the later response is ignored.
+    // Leave out a partition that the second connection is fetching and that may have a backlog: its records would be sent twice.
+    // A partition without a backlog is fetched on both connections, so that this long poll still covers it after the short poll
+    // has returned. If both responses contain the same records, the later response is ignored.
     const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
     if (!this.isNeeded(due)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
-    // If the second connection is busy too, a partition that this Fetch leaves out cannot be fetched until one of the two
-    // requests returns. So this Fetch gets a short wait, as it does when more partitions are about to become fetchable.
+    // Use a short wait if this Fetch would keep other partitions waiting: those that it leaves out while the second connection
+    // is busy too, or those whose start offset is about to be known.
     if (second.inFlight && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
@@ -183,9 +177,9 @@ class BrokerFetcher {
     // that case partitions without a backlog are skipped here, and wait for the next Fetch on the main connection.
     const due = lacking.filter(({ buffer }) => minBytes <= 1 || buffer.mayHaveBacklog)
     if (due.length < lacking.length) this.leftOutAt ??= now()
-    // A Fetch of only idle partitions occupies this connection for its whole `maxWaitTime`. That would delay a partition
-    // with a backlog, which needs the connection as soon as its buffer has room. So the idle partitions wait until
-    // `shortWait.minMs` after the last response, in the hope of sharing a Fetch with that partition.
+    // A Fetch that finds no records blocks this connection for its whole `maxWaitTime`. That would delay a partition with a
+    // backlog, which needs the connection as soon as its buffer has room. So if `due` has no backlog but another partition does,
+    // wait until `shortWait.minMs` after the last response: by then that partition may be able to join this Fetch.
     const wouldDelayBacklog =
       !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
       wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
@@ -194,10 +188,7 @@ class BrokerFetcher {
       void this.fetch(this.second, due, { ...size, maxWaitTime: Math.min(this.shortWaitMs, maxWaitTime) })
   }
 
-  /**
-   * Whether a Fetch for these partitions should be sent now. A partition that may have a backlog is always prefetched.
-   * Without a backlog, a Fetch is sent only once one of the partitions has an empty buffer, much as in stock kafkajs.
-   */
+  /** Whether to fetch these partitions now: if one may have a backlog, or has run out of buffered records (see `lingerMs`). */
   private isNeeded(states: readonly PartitionState[]): boolean {
     if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
     if (!states.some(({ buffer }) => buffer.isEmpty)) return false

@@ -105,8 +105,8 @@ export class HandlerTurn implements Turn {
       commitOffsetsIfNecessary: (offsets?: Partial<Offsets>) => this.commitIfNecessary(offsets),
       uncommittedOffsets: () => commits.uncommitted(),
       isRunning: () => !this.tellToReturn(!run.isRunning),
-      // `isStale()` stays false for a partition that is revoked but still held. Some services skip the rest of a stale
-      // batch and still resolve its last offset. That offset would be committed, and the skipped records lost.
+      // A revoked partition is not reported as stale while the member can still commit it. Some services skip a stale batch
+      // but resolve its last offset anyway. Committing that offset would lose the skipped records.
       isStale: () => this.tellToReturn(this.seeks.has(state) || state.partition.phase === 'gone'),
     })
     if (run.service.eachBatchAutoResolve && !this.wasToldToReturn) commits.resolve(state, rest.nextOffset)
@@ -114,11 +114,11 @@ export class HandlerTurn implements Turn {
     state.buffer.closeBatch()
     state.stored = state.position === rest.nextOffset ? afterLast : state.position
     commits.handlerReturned(state)
-    // Unresolved records are fetched again and not taken from the buffer: the handler may have modified the message
-    // objects, or may have left them unresolved to get them again together with newer records.
+    // Fetch unresolved records again instead of reusing them. The handler may have modified the message objects, or may
+    // want to get these records again together with newer ones.
     state.resolvesInPart = state.position < rest.nextOffset
     if (state.position !== rest.nextOffset) state.refetchFrom(state.position)
-    // The unresolved records have already waited for `minBytes` once. Marked as a backlog, they are fetched without that wait.
+    // `hasBacklog` makes the next Fetch skip the wait for `minBytes`. These records have already been through that wait.
     if (state.resolvesInPart && state.position > rest.firstOffset) state.buffer.hasBacklog = true
     return rest
   }
@@ -157,9 +157,9 @@ export class HandlerTurn implements Turn {
     this.run.heartbeatCalledAt = this.progressAt = now()
     if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     if (this.run.turns.get(this.state.name) !== this || !this.shouldInterrupt()) return
-    // The handler may catch the rejection below and return normally. If it has resolved offsets itself, it probably stopped
-    // early, so the rest of its batch must not be auto-resolved. If it has resolved none, it is taken to have ignored the
-    // rejection (as with heartbeats sent from a timer) and finished the batch, which is then auto-resolved as usual.
+    // The handler may catch the error below and return normally. If it has resolved some offsets, assume that it stopped early,
+    // and do not auto-resolve the rest of its batch. If it has resolved none, assume that it ignored the error and finished
+    // the batch, as a handler does that calls `heartbeat()` from a timer.
     this.tellToReturn(this.hasResolved)
     this.wasInterrupted = true
     throw this.run.service.rebalanceError()
@@ -167,8 +167,8 @@ export class HandlerTurn implements Turn {
 
   /**
    * Whether the handler's `heartbeat()` should reject. For a lost partition it always does. For a revoked partition:
-   * - A handler that has resolved no offset would lose all its work. It is interrupted only `graceMs` into an eager
-   *   rebalance, because there the whole group waits for it.
+   * - A handler that has resolved no offset would lose all its work, so a cooperative rebalance lets it finish. An eager
+   *   rebalance makes the whole group wait, so it interrupts the handler after `graceMs`.
    * - Any other handler is interrupted at once if its resolved offsets are committed or will be auto-committed. Otherwise
    *   it gets `graceMs` to commit them.
    */

@@ -27,10 +27,7 @@ export class Positions {
     private readonly retries: Retries,
   ) {}
 
-  /**
-   * Sends the offset lookups that are due, grouped by broker, also for paused partitions. Resolves when these requests have
-   * succeeded or failed, and never rejects.
-   */
+  /** Sends the offset lookups that are due, grouped by broker. Resolves when all have succeeded or failed; never rejects. */
   async update(): Promise<void> {
     const { cluster } = this.run.membership.group
     const due = [...this.run.partitions.values()].filter(
@@ -129,9 +126,9 @@ export class Positions {
   }
 
   /**
-   * After a Fetch has failed with OFFSET_OUT_OF_RANGE, resets the position if the offset really is outside the log. The error
-   * alone does not prove that, because a lagging replica, such as a former leader, also returns it for offsets that it has yet
-   * to replicate. So the offset is compared with the bounds from ListOffsets, which only the current leader answers.
+   * Called after OFFSET_OUT_OF_RANGE. Resets the position if the offset really is outside the log. The error does not prove
+   * that: a lagging replica also returns it for offsets that it has not replicated yet. So the offset is compared with the
+   * bounds from ListOffsets, which only the partition's current leader answers.
    */
   private checkRange(state: PartitionState, start: bigint, end: bigint, highWatermark: bigint): void {
     const { buffer, partition } = state
@@ -146,8 +143,7 @@ export class Positions {
     // `fromBeginning: false`, because a jump to the end would also skip the records that still exist.
     const resetTo = offset < start || this.run.service.fromBeginning(state.topic) ? start : end
     this.begin(state, resetTo)
-    // There are records after the new position. Marking them as a backlog makes the fetcher get them without waiting for
-    // `minBytes`.
+    // Records follow the new position. `hasBacklog` makes the next Fetch get them without waiting for `minBytes`.
     if (resetTo < end) state.buffer.hasBacklog = true
     this.run.service.events.offsetOutOfRange(partition, offset, resetTo)
   }

@@ -15,12 +15,12 @@ export class Progress {
   /** Whether the member has to leave its group, because a handler has made no progress for `maxPollIntervalMs`. */
   isStuck(): boolean {
     const { options, config } = this.run.membership
-    // A handler that awaits `consumer.stop()` is deadlocked, because `stop()` waits for that handler. So after `stop()` the
-    // limit is shorter: one session timeout without progress.
+    // A handler that awaits `consumer.stop()` is deadlocked, because `stop()` waits for that handler. So once `stop()` has been
+    // called, one session timeout without progress already counts as stuck.
     if (Math.min(this.longestSilenceMs, now() - this.run.stoppedAt) > config.sessionTimeout) return true
-    // A long job looks the same as a hang. If the member left the group because of a long job, the partition's next owner
-    // would start the same job and leave too, for ever. So the default `maxPollIntervalMs` applies only where stock kafkajs
-    // would have lost its membership as well. A value that the service has set always applies.
+    // A slow handler looks the same as a hanging one. If the member left because of a slow record, each later owner of the
+    // partition would be as slow and leave too. So unless the user has set `maxPollIntervalMs`, the member leaves only if a stock
+    // kafkajs consumer would have been evicted from the group as well.
     return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
   }
 
@@ -31,20 +31,19 @@ export class Progress {
   private wouldEvictStock(): boolean {
     const { turns, membership, service } = this.run
     const silent = [...turns.values()].filter(turn => silenceOf(turn) > membership.config.sessionTimeout)
-    // Stock is evicted if the group rebalances while a handler hangs, because it cannot rejoin until its handlers have returned.
+    // Case 1: the group has rebalanced while a handler hangs. Stock kafkajs cannot rejoin until its handlers have returned.
     if (silent.some(({ state, progressAt }) => state.partition.phase !== 'active' || progressAt < membership.syncedAt))
       return true
-    // Stock is also evicted if it sends no heartbeats. It has one fetch loop for each broker, and each loop sends heartbeats
-    // unless its records wait for a handler. So heartbeats stop once a hanging handler blocks a partition of every broker.
+    // Case 2: the heartbeats have stopped. Stock kafkajs sends them from its fetch loops, one for each broker. A loop stalls
+    // while its records wait for a handler, so heartbeats stop once records from every broker are waiting.
     const waitingForWorker = silent.length === service.concurrency ? this.withRecords : []
     return this.coversAllBrokers([...silent.map(({ state }) => state), ...waitingForWorker])
   }
 
   /**
-   * Whether the handlers hang in a way that would stop the HEARTBEAT event of stock kafkajs, which liveness probes listen
-   * to. All of these must hold:
+   * Whether stock kafkajs would have stopped emitting HEARTBEAT events, which liveness probes rely on. All of these must hold:
    * - a handler is running, and no handler has made progress in the last `ms`;
-   * - records from every broker are waiting, because stock's fetch loop for a broker without records keeps sending heartbeats;
+   * - records from every broker wait for a handler, which would stall all the fetch loops that send stock kafkajs' heartbeats;
    * - all workers are busy, or a handler has made no progress for a whole session timeout.
    */
   hangsFor(ms: number): boolean {

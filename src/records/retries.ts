@@ -3,20 +3,16 @@ import { describeError } from '../errors'
 import { Condition, now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
-/** A series of consecutive errors of one partition's handler. One call of kafkajs' retrier counts them and sets the delays. */
+/** The consecutive errors of one partition's handler. kafkajs' retry helper, the retrier, counts them and sets the delays. */
 interface Streak {
   readonly since: number
   error: unknown
-  /**
-   * Settles the promise on which kafkajs' retrier waits for the outcome of the current retry. Null during the back-off
-   * between two retries, when the handler must not be called.
-   */
+  /** Reports the outcome of the current retry to the retrier. Null during a back-off, when the handler must not be called. */
   attempt: { resolve(): void; reject(error: unknown): void } | null
   /**
-   * The brokers that the next retry waits for, and since when. Before a retry, stock kafkajs waits until its pending Fetch
-   * requests to the other brokers have returned. Its retries therefore last longer than the `retry` option says, and a
-   * service may survive a database outage only thanks to that. To last as long, every retry but the first waits until each
-   * of these brokers has returned records, or `maxWaitTimeInMs` has passed.
+   * From the second retry on, a retry is delayed until each of `brokers` has returned records after the time `since`, but by at
+   * most `maxWaitTimeInMs`. This imitates stock kafkajs, which waits for its pending Fetch requests before a retry. Without the
+   * delay, the retries would be used up sooner, and a database outage that stock kafkajs survives could crash the consumer.
    */
   awaited: { readonly brokers: readonly number[]; readonly since: number }
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
@@ -35,16 +31,14 @@ export class Retries {
 
   constructor(private readonly run: RunState) {}
 
-  /**
-   * Backs the partition off after its offset lookup or Fetch has failed. If `Backoff` refuses to retry the error, an
-   * authentication or authorization error crashes the consumer, and any other error is treated like a handler's error.
-   */
+  /** Backs the partition off after its offset lookup or Fetch has failed. */
   requestFailed(state: PartitionState, error: unknown): void {
     if (!this.run.isRunning || state.partition.phase === 'gone') return
     try {
       state.retryAt = now() + state.backoff.failed(error)
       void this.run.membership.group.cluster.refresh()
     } catch {
+      // `backoff.failed()` has thrown, so the error is fatal, or authentication or authorization has failed for too long.
       if (kindOf(error) === 'denied') this.run.crash(error)
       else if (!this.isBackingOff(state)) this.failed(state, error)
     }
@@ -56,8 +50,8 @@ export class Retries {
    */
   failed(state: PartitionState, thrown: unknown): void {
     if (!this.run.isRunning) return
-    // A handler that calls a transaction's `sendOffsets()` during a rebalance can throw errors such as ILLEGAL_GENERATION.
-    // Stock kafkajs rejoins after them and does not crash, so they are made retriable here.
+    // A handler can throw a group error such as ILLEGAL_GENERATION if it calls `transaction.sendOffsets()` during a rebalance.
+    // Stock kafkajs then rejoins instead of crashing. To avoid a crash here too, the error is made retriable.
     const error = isRebalancing(thrown) || isMembershipLost(thrown) ? retriableError(describeError(thrown)) : thrown
     const streak = this.streaks.get(state)
     if (streak && !streak.isForgiven) {
@@ -104,9 +98,9 @@ export class Retries {
   }
 
   /**
-   * Crashes the consumer because one partition has used up its retries, but first lets the current back-offs of the other
-   * failing partitions end. Back-offs have random jitter, so among many failing partitions one is always early. Without
-   * this wait, a consumer with many partitions would crash sooner in an outage than a consumer with one partition.
+   * Crashes the consumer because the retrier has given up on one partition. If that took retries, the other failing partitions
+   * may finish their current back-off first. Back-offs vary at random, so the more partitions fail, the sooner the first one runs
+   * out of retries. Without the wait, a consumer with many partitions would crash sooner in an outage than one with few.
    */
   private async giveUp(streak: Streak, error: { retryCount?: number }): Promise<void> {
     streak.isOver = true
@@ -122,9 +116,8 @@ export class Retries {
   }
 
   /**
-   * Resets the retry counts of all partitions. It is called after each rebalance round, because stock kafkajs resets its
-   * count then too. When a database that all members use is down, the rebalance after one member's crash thus gives the
-   * other members new retries. Otherwise they would all crash, one after the other.
+   * Resets the retry counts of all partitions after each rebalance round, as stock kafkajs does. This matters when all members
+   * fail, say in a database outage: the first crash causes a rebalance, which gives the others new retries before they crash too.
    */
   forgiveAll(): void {
     for (const state of this.run.partitions.values()) {

@@ -4,30 +4,27 @@ import type { Commits } from './commits'
 import type { PartitionState, RunState } from './state'
 
 /**
- * For this long after a GROUP_JOIN event, a `seek()` is recognised as coming from a listener of that event. The time is
- * limited because the recognition needs an AsyncLocalStorage, which slows every promise on Node 20 while it is enabled.
+ * For this long after a GROUP_JOIN event, outdated seeks from its listeners are detected and ignored (see `duringGroupJoin`).
+ * The time is limited because the detection needs an AsyncLocalStorage, which slows every promise on Node 20 while enabled.
  */
 const listenerMs = 10_000
 /**
- * Has a value only in the async context of a GROUP_JOIN listener: each partition's `PartitionState.stored` offset at the
- * time of the event. All consumers of a process share this one instance, because each enabled AsyncLocalStorage adds to the
- * cost of every promise.
+ * Inside a GROUP_JOIN listener, holds the offset up to which each partition had been handled at the time of the event. All
+ * consumers of a process share this instance, because each enabled AsyncLocalStorage adds to the cost of every promise.
  */
 const atGroupJoin = new AsyncLocalStorage<ReadonlyMap<PartitionState, bigint>>()
 let disableTimer: NodeJS.Timeout | undefined
 
-/**
- * Implements `consumer.seek()`. A seek stays pending until this member holds the partition and no handler is running for it.
- */
+/** Implements `consumer.seek()`. A seek stays pending until this member has the partition and no handler is running for it. */
 export class Seeks {
   /** Whether the service has called `seek()` during this run. */
   wereUsed = false
   private readonly pending = new Map<string, bigint>()
   /** The offset of the last seek that each partition has carried out. */
   private readonly applied = new WeakMap<PartitionState, bigint>()
-  /** Seeks that a release since the last round has undone, by partition name: see `drop`. */
+  /** By partition name, the target of a backward seek that a rebalance has interrupted. `roundEnded()` repeats these seeks. */
   private readonly undone = new Map<string, bigint>()
-  /** By partition name, the time of the last GROUP_JOIN event at which the partition was draining (revoked but still held). */
+  /** By partition name, the time of the last GROUP_JOIN event at which the partition was revoked but not yet given up. */
   private readonly revokedAtJoin = new Map<string, number>()
 
   constructor(
@@ -35,12 +32,7 @@ export class Seeks {
     private readonly commits: Commits,
   ) {}
 
-  /**
-   * Registers a call of `consumer.seek()`, which `update()` carries out.
-   *
-   * @param name the partition, as `topic-partition`
-   * @param offset the target; for the special values -1 and -2 see `lookupFor`
-   */
+  /** Registers a `consumer.seek()` on the partition `name` (`topic-partition`). `update()` carries it out. */
   request(name: string, offset: bigint): void {
     this.wereUsed = true
     if (this.isOvertaken(name, offset) || this.isTooLate(name)) return
@@ -52,18 +44,16 @@ export class Seeks {
     return this.pending.size > 0 && this.pending.has(name)
   }
 
-  /**
-   * Called when the member has released or lost a partition. Its pending seek is dropped, because other members may read on.
-   * A seek to before the committed offset that has delivered no record yet is remembered until the round ends. Otherwise
-   * an eager rebalance, which restarts the partition at its committed offset, would cancel that replay.
-   */
+  /** Called when the member gives up or loses a partition. Drops its pending seek, because another member may now read on. */
   drop(state: PartitionState): void {
     const { name, position, committed } = state
     this.pending.delete(name)
+    // An eager rebalance restarts the partition at its committed offset. That would cancel a seek to an earlier offset, so such
+    // a seek is remembered if no record has been handled since.
     if (this.applied.get(state) === position && position < committed) this.undone.set(name, position)
   }
 
-  /** Repeats the remembered seeks of partitions that this member has got back, unless it lost its membership meanwhile. */
+  /** After a rebalance, repeats the interrupted seeks of partitions that this member has got back, unless it was evicted. */
   roundEnded(): void {
     const { partitions, membership } = this.run
     for (const [name, offset] of this.undone)
@@ -91,10 +81,9 @@ export class Seeks {
   }
 
   /**
-   * Which offset to look up for a seek to -1 or -2. In Kafka these mean "latest" and "earliest", but stock kafkajs does not
-   * treat them so. With `autoCommit` it goes to the default offset, which `fromBeginning` selects, and without `autoCommit`
-   * to offset 0. This method follows stock on purpose: services seek to -1 for "nothing stored yet", and would skip records
-   * if that always meant "latest".
+   * Which offset to look up for a seek to -1 or -2. In Kafka these mean "latest" and "earliest". Stock kafkajs instead lets
+   * `fromBeginning` and `autoCommit` decide, and this method follows stock: services seek to -1 for "nothing stored yet", and
+   * would skip records if that always meant "latest".
    */
   private lookupFor({ topic }: PartitionState, offset: bigint): PartitionState['lookup'] {
     const { service } = this.run
@@ -104,11 +93,10 @@ export class Seeks {
   }
 
   /**
-   * Calls `emit`, which emits GROUP_JOIN, in an async context that lets `request()` recognise the seeks of the event's
-   * listeners. A service that keeps offsets in its own database reads them in such a listener, and seeks to them. With
-   * stock kafkajs that is harmless, because all handlers have stopped for the rebalance. With this package, kept partitions
-   * are handled on: the listener may read offset 100, and seek when the handler is at 120. That seek would repeat 20
-   * records, so `request()` ignores it.
+   * Calls `emit`, which emits GROUP_JOIN, in an async context that lets `request()` recognise the seeks of the event's listeners.
+   * A service that keeps offsets in its own database reads them in such a listener, and seeks to them. With stock kafkajs that is
+   * harmless, because all handlers have stopped for the rebalance. Here, handlers keep running: the listener may read
+   * offset 100, and seek when the handler is at 120. That seek would repeat 20 records, so `request()` ignores it.
    */
   duringGroupJoin(emit: () => void): void {
     const kept = [...this.run.partitions.values()].filter(({ lookup }) => lookup !== 'committed')
@@ -123,17 +111,16 @@ export class Seeks {
   }
 
   /**
-   * Whether the member has released the partition since a recent GROUP_JOIN event that still listed it. A seek for it then
-   * probably comes from a slow listener of that event, and is ignored. Otherwise the seek would stay pending, and rewind
-   * the partition whenever it is assigned to this member again.
+   * Whether the member has given up the partition since a recent GROUP_JOIN event. A seek on that partition probably comes from
+   * a slow listener of the event. If it were not ignored, it would stay pending, and rewind the partition when it comes back.
    */
   private isTooLate(name: string): boolean {
     return !this.run.partitions.has(name) && now() - (this.revokedAtJoin.get(name) ?? -Infinity) < listenerMs
   }
 
   /**
-   * Whether this seek comes from a GROUP_JOIN listener, and its target lies between the partition's offset at that event
-   * and the offset that the handler has reached since. Such a seek is ignored, because it would only repeat records.
+   * Whether a GROUP_JOIN listener seeks to an offset that the handler has reached since that event. Such a seek is ignored,
+   * because it would only repeat records.
    */
   private isOvertaken(name: string, offset: bigint): boolean {
     const state = this.run.partitions.get(name)

@@ -54,10 +54,7 @@ export interface Batch {
   highWatermark: string
   /** The records for the handler. Control records (transaction markers) and records of aborted transactions are left out. */
   messages: { offset: string }[]
-  /**
-   * Unlike `messages`, `firstOffset()` and `lastOffset()` also count control records and aborted records. `firstOffset()`
-   * is null if log compaction has removed all records of the batch.
-   */
+  /** This and `lastOffset()` include control records and aborted records. Null if log compaction has emptied the batch. */
   firstOffset(): string | null
   lastOffset(): string
 }
@@ -67,9 +64,7 @@ export interface BatchSummary {
   readonly size: number
   readonly firstOffset: bigint
   readonly lastOffset: bigint
-  /**
-   * The offset at which the next batch begins. It exceeds `lastOffset + 1` if compaction has removed the batch's last records.
-   */
+  /** Where the next batch begins. It exceeds `lastOffset + 1` if compaction has removed this batch's last records. */
   readonly nextOffset: bigint
   readonly highWatermark: bigint
 }

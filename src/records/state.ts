@@ -12,9 +12,7 @@ import type { Service } from './service'
 export class PartitionState {
   readonly topic: string
   readonly name: string
-  /**
-   * The offset after the last record that the handler has resolved. An auto commit sends this offset. Negative while unknown.
-   */
+  /** The offset after the last record that the handler has resolved. Auto commits send it. Negative while unknown. */
   position = -1n
   /** The group's committed offset as far as this member knows; -1 if there is none. */
   committed = -1n
@@ -54,12 +52,9 @@ export class PartitionState {
    * whole buffer. The handler will probably do the same next time, so the partition is not prefetched while this is true.
    */
   resolvesInPart = false
-  /**
-   * The sequence number of the partition's last `Turn`; 0 if it had none. The partition with the lowest number gets the
-   * next free worker.
-   */
+  /** A counter value that tells when a worker last took this partition; 0 if never. The lowest gets the next free worker. */
   lastTurn = 0
-  /** How many END_BATCH_PROCESS events were emitted for this partition. */
+  /** Counts the END_BATCH_PROCESS events of this partition. The count helps decide when the next FETCH_START event is due. */
   batchesEnded = 0
 
   constructor(
@@ -85,9 +80,7 @@ export class PartitionState {
 /** The period in which one worker handles one partition: one call of `eachBatch`, or a series of calls of `eachMessage`. */
 export interface Turn {
   readonly state: PartitionState
-  /**
-   * When the handler last made progress: it started, finished or resolved a record, called `heartbeat()`, or ended a commit.
-   */
+  /** When the handler last made progress, such as finishing a record, calling `heartbeat()` or completing a commit. */
   progressAt: number
   /** How many manual commits of this partition are pending. A handler that waits for a commit does not count as stuck. */
   pendingCommits: number
@@ -104,9 +97,7 @@ export class RunState {
    * because a handler may still run after its partition was lost and assigned again with a new `PartitionState`.
    */
   readonly turns = new Map<string, Turn>()
-  /**
-   * When each broker last returned records in a Fetch response, keyed by broker id. `Fetcher` writes it, `Retries` reads it.
-   */
+  /** By broker id, when that broker last returned records in a Fetch response. `Fetcher` writes it, `Retries` reads it. */
   readonly receivedAt = new Map<number, number>()
   /** True from the consumer's first GROUP_JOIN event until `stop()`. */
   isRunning = false
@@ -137,7 +128,6 @@ export class RunState {
     return this.isRunning && partition.phase === 'active' && !this.service.isPaused(partition)
   }
 
-  /** Whether the partition's handler may get another record. */
   mayHandle(state: PartitionState): boolean {
     return this.isWanted(state) && this.membership.mayConsume
   }

@@ -39,11 +39,9 @@ export class Workers {
   }
 
   /**
-   * Whether a worker may take this partition without using too much memory. Decoded records take many times their encoded
-   * size, and they pile up because `eachMessage` switches partitions in the middle of a batch. So once the partly handled
-   * batches exceed `maxBytes`, a new batch is decoded only if it is small: so small that one such batch for every partition
-   * would add up to a quarter of `maxBytes` at most.
-   *
+   * Limits the memory that decoded records take, which is many times their encoded size. Decoded batches pile up because a worker
+   * for `eachMessage` may switch partitions in mid-batch. Once they exceed `maxBytes`, a worker may only continue a decoded batch
+   * or decode a small one. Small means a quarter of `maxBytes`, divided by the number of partitions.
    * @param decodedBytes the encoded size of the partly handled batches that wait for a worker
    */
   private mayDecode({ buffer }: PartitionState, decodedBytes: number): boolean {
@@ -104,8 +102,8 @@ export class Workers {
     const startedAt = now()
     service.events.batchStarted(open.rest)
     try {
-      // `eachBatch` must not be called for a batch that has only control records or aborted records. Such a batch goes to
-      // `turn.eachMessage()`, which finds no message to handle and only moves the position past the batch.
+      // Stock kafkajs does not call `eachBatch` for a batch that has only control records or aborted records. So such a batch
+      // goes to `turn.eachMessage()`, which finds no message to handle and only moves the position past the batch.
       const callsEachBatch = !service.eachMessage && open.rest.size > 0
       if (callsEachBatch) setImmediate(() => this.decodeAhead(state))
       const handled = await (callsEachBatch
@@ -115,8 +113,8 @@ export class Workers {
       state.batchesEnded++
       service.events.batchEnded(handled, now() - startedAt)
     } catch (thrown) {
-      // When `heartbeat()` rejects because of a rebalance, the handler may roll back the work that it has not committed. So
-      // the position is rewound: if this member keeps the partition after all, those records are delivered again.
+      // When a rebalance makes `heartbeat()` reject, the handler may roll back its uncommitted work. So rewind to the last
+      // commit: if this member keeps the partition after all, the rolled-back records are delivered again.
       if (turn.wasInterrupted && !service.autoCommit) this.commits.rewindToCommitted(state, startOffset)
       // The retry gets freshly fetched records, because the failed handler may have modified the message objects.
       state.refetchFrom(state.position)
@@ -128,20 +126,17 @@ export class Workers {
         service.eachMessage ? turn.callEndOffset - 1n : open.rest.firstOffset,
         error,
       )
-      // If the handler finished some records before it threw, its retry count starts again at zero. With `eachBatch`,
-      // resolved records are not always finished: a handler may resolve the whole batch and then fail to commit its
-      // transaction. Only a CRASH and restart deliver those records again, so such errors must keep adding up. Therefore
-      // `eachBatch` counts as progress only with `autoCommit`, and only if it failed in the middle of the batch.
+      // A handler that made progress before it threw gets its retry count reset. With `eachBatch`, a higher position does not
+      // prove progress: the handler may have resolved the batch and then failed to commit its transaction. Those records come
+      // again only after a CRASH, so the retries must run out. So `eachBatch` makes progress only if it fails in mid-batch, and
+      // only with `autoCommit`.
       const countsAsProgress = service.eachMessage || (service.autoCommit && state.position < open.rest.nextOffset)
       if (state.position > startOffset && countsAsProgress) this.retries.succeeded(state)
       this.retries.failed(state, error)
     }
   }
 
-  /**
-   * While the `eachBatch` handler of `current` waits for I/O, uses the idle CPU to decode the batch that is handled next:
-   * that of the first waiting partition, or else the next batch of `current`.
-   */
+  /** Decodes the batch that will be handled next, to use the CPU while the `eachBatch` handler of `current` waits for I/O. */
   private decodeAhead(current: PartitionState): void {
     const [next = current] = this.waiting
     if (this.run.turns.has(current.name)) next.buffer.decodeAhead()

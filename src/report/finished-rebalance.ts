@@ -4,16 +4,13 @@ import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './reba
 
 /** What the leader needs to estimate how long moved partitions had no reader (`FinishedRebalance.noReaderMs`). */
 export interface GroupTiming {
-  /**
-   * The last time at which this member knew that no rebalance was in progress, in ms on the clock of `now()` in timing.ts. It
-   * is 0 if the member knows of no such time, for example because it has just started.
-   */
+  /** When this member last knew that no rebalance was in progress, by `now()`; 0 if it knows of no such time. */
   readonly stableAt: number
   /** This member's session timeout in ms. The estimate assumes that a killed member had the same timeout. */
   readonly sessionMs: number
 }
 
-/** The running totals of a rebalance before its first round. `FinishedRebalance` describes most of the fields. */
+/** The initial values of the totals in `RebalanceTotals`. `FinishedRebalance` describes most of the fields. */
 const noRounds = {
   rounds: 0,
   reason: '',
@@ -27,34 +24,20 @@ const noRounds = {
   noReaderMsIfKilled: 0,
   rejectedClaims: [] as readonly RejectedClaims[],
   fallback: false,
-  /**
-   * `withheld` is the number of partitions that the previous round withheld, and `lastRoundAt` is when that round ended, in
-   * ms.
-   */
+  /** How many partitions the previous round assigned to nobody, because their old owners had to revoke them first. */
   withheld: 0,
   lastRoundAt: 0,
 }
 
-/**
- * A cooperative rebalance can take several rounds. On the leader, this class adds their reports up to one `FinishedRebalance`.
- */
+/** On the leader, adds up the rounds (JoinGroup and SyncGroup) of a cooperative rebalance to one `FinishedRebalance`. */
 export class RebalanceTotals {
   private sum = noRounds
-  /**
-   * True once this member has completed a round. If no member claims a partition in this member's very first round, the group
-   * is taken to be new, and no partition counts as moved. Otherwise only newly created partitions are exempt.
-   */
+  /** True once this member has completed a round. */
   private hasJoined = false
-  /**
-   * The time in ms since which a departed member's partitions have waited for a replacement (`rebalanceDelayMs`), or 0 if none
-   * wait.
-   */
+  /** When a departed member's partitions began to wait for a replacement member (`rebalanceDelayMs`); 0 if none wait. */
   private waitingSince = 0
 
-  /**
-   * Records a round. Returns the totals of the whole rebalance if this member led the round and the round was the last, which
-   * means that it withheld no partitions. Otherwise returns null.
-   */
+  /** Adds a round to the totals. Returns them if this member led the round and no further round has to follow, or else null. */
   add(
     { plan, reason }: Pick<RebalanceReport, 'plan' | 'reason'>,
     { stableAt, sessionMs }: GroupTiming,
@@ -64,15 +47,16 @@ export class RebalanceTotals {
     this.sum = noRounds
     this.hasJoined = true
     if (!plan) {
-      // Only the leader has a plan. This member did not lead the round, so it stops timing the partitions that wait for a
-      // replacement member.
+      // Only the leader has a plan. A follower cannot tell whether partitions are still waiting, so it resets `waitingSince`.
       this.waitingSince = 0
       return null
     }
+    // Partitions that get their first owner do not count as moved. Normally these are the newly created ones. But if no member
+    // owned a partition before this member's very first round, the group is taken to be new, and nothing counts as moved.
     const firstAssigned = hasJoined || plan.balanceBefore.max > 0 ? plan.newPartitions : plan.moved
     const moved = Math.max(0, plan.moved - firstAssigned)
-    // The moved partitions may have had no reader since the previous round, if that round withheld them; since the rebalance
-    // delay began, if they waited for a replacement member; and otherwise since the group was last stable.
+    // Since when may the moved partitions have had no reader? If the previous round withheld them: since that round. If they
+    // waited for a replacement member: since that wait began. Otherwise: since the group was last stable.
     const unreadSince =
       sum.withheld > 0
         ? sum.lastRoundAt
@@ -89,8 +73,8 @@ export class RebalanceTotals {
       left: [...without(sum.left, plan.joined), ...without(plan.left, sum.joined)],
       firstAssigned: sum.firstAssigned + firstAssigned,
       moved: sum.moved + moved,
-      // Partitions that the previous round withheld count in the `minimumMoves` of both that round and this one, so they are
-      // subtracted once. Partitions assigned for the first time are not moves, so they are subtracted too.
+      // The plan counts first assignments as moves. It also counts the partitions that the previous round withheld, which are in
+      // `sum.minimumMoves` already. So both are subtracted.
       minimumMoves: sum.minimumMoves + plan.minimumMoves - firstAssigned - sum.withheld,
       noReaderMs: Math.max(sum.noReaderMs, noReaderMs),
       noReaderMsIfKilled: Math.max(sum.noReaderMsIfKilled, noReaderMs + (mayFollowKill ? sessionMs : 0)),

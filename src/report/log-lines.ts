@@ -40,7 +40,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   }
 }
 
-/** Builds the log line `round`, which the leader writes after a round that withheld partitions and so needs another round. */
+/** Builds the log line `round`. The leader writes it when partitions must be revoked first, and move in a second rebalance. */
 export function roundLine(
   { groupId, generation }: RebalanceReport,
   { moved, kept, withheld }: GroupPlanReport,
@@ -52,8 +52,8 @@ export function roundLine(
 }
 
 /**
- * Builds the log line `assignment`, which names the partitions that this member gained and gave up in a round. Returns null if
- * there are none. Lost partitions are left out, because the line `partitions-lost` reports them.
+ * Builds the log line `assignment`: the partitions that this member gained and gave up in a rebalance, or null if there are none.
+ * Partitions that the member lost by dropping out of the group are left out, because the line `partitions-lost` reports them.
  */
 export function assignmentLine(report: RebalanceReport): LogLine | null {
   const { groupId, generation, assigned, gained, lostMembership, role, strategy } = report

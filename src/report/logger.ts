@@ -1,12 +1,9 @@
-/**
- * The structured fields of a log line. Values are limited to strings and numbers, because some loggers, such as NestJS', throw
- * on a BigInt.
- */
+/** The fields of a log line. Values are only strings and numbers, because some loggers, such as NestJS', throw on a BigInt. */
 export type LogFields = Record<string, string | number>
 
 /** A logger whose methods take the fields first and the message second. A pino logger can be passed as it is. */
 export interface FieldsFirstLogger {
-  /** A logger may lack this method. The package's debug lines are then dropped. */
+  /** If this method is missing, the package's debug lines are dropped. */
   debug?(fields: LogFields, message: string): void
   info(fields: LogFields, message: string): void
   warn(fields: LogFields, message: string): void
@@ -16,10 +13,7 @@ export interface FieldsFirstLogger {
 /** A logger whose methods take the message first and the fields second, as kafkajs' own logger does. */
 type MessageFirstLogger = Record<keyof Log, (message: string, fields?: object) => void>
 
-/**
- * The logger that the package calls. It wraps the user's logger and swallows its errors, so that logging cannot break a
- * rebalance.
- */
+/** Wraps the user's logger and swallows its errors, so that logging cannot break a rebalance. */
 export type Log = Required<FieldsFirstLogger>
 
 export function logTo(logger: FieldsFirstLogger): Log {

@@ -76,18 +76,14 @@ const checks: Record<keyof PrometheusOptions, Check> = {
 export function prometheusMetrics(options: PrometheusOptions): RebalanceMetrics {
   validateAgainst('prometheusMetrics', options, checks)
   const { client, registry = client?.register } = options
-  // `validateAgainst` accepts undefined for any option. So a second call passes null in its place, which makes a missing
-  // client or registry fail.
+  // `validateAgainst` accepts undefined for any option, so check again with null to reject a missing client or registry.
   validateAgainst('prometheusMetrics', { client: client ?? null, registry: registry ?? null }, checks)
   return new PrometheusMetrics(metricsOn(client, registry))
 }
 
 type Metrics = ReturnType<typeof metricsOn>
 
-/**
- * Creates all metrics in the registry. A metric that an earlier call has registered is reused, as a second one of the same
- * name would throw.
- */
+/** Creates all metrics in the registry. Reuses those of an earlier call, because registering a name twice would throw. */
 function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
   function metric<Metric>(Type: MetricType<Metric>, name: string, help: string, labels: string[], more = {}): Metric {
     const labelNames = ['group_id', 'client_id', ...labels]
@@ -231,18 +227,15 @@ class PrometheusMetrics implements RebalanceMetrics {
   }
 
   /**
-   * Sets this consumer's contribution to the gauge of partitions that wait for a replacement member (`rebalanceDelayMs`). Only
-   * a leader contributes more than 0. The gauge is changed by the difference, so that consumers with the same labels add up.
+   * Updates the gauge of partitions that wait for a replacement member (`rebalanceDelayMs`). `now` is their number, or 0 unless
+   * this consumer is the leader. The gauge is changed by the difference, so that consumers with the same labels add up.
    */
   private wait(consumer: object, labels: Labels, now: number): void {
     this.metrics.waiting.inc(labels, now - (this.waitingFor.get(consumer) ?? 0))
     this.waitingFor.set(consumer, now)
   }
 
-  /**
-   * Updates the gauge of assigned partitions. It subtracts this consumer's old counts and adds the new ones, instead of
-   * setting the gauge, so that several consumers with the same labels add up.
-   */
+  /** Updates the gauge of assigned partitions by the difference, so that several consumers with the same labels add up. */
   private assign(consumer: object, labels: Labels, now: PartitionsByTopic): void {
     const before = this.assignedTo.get(consumer) ?? {}
     for (const [topic, { length }] of Object.entries(before)) this.metrics.assigned.inc({ ...labels, topic }, -length)

@@ -16,10 +16,7 @@ export interface RebalanceReport {
   readonly groupId: string
   readonly memberId: string
   readonly generation: number
-  /**
-   * The name of the strategy that the broker chose for the group. It can be that of another assigner than this package's, such
-   * as `RoundRobinAssigner` while a stock kafkajs member is in the group.
-   */
+  /** The strategy that the broker chose for the group: `RoundRobinAssigner` as long as a stock kafkajs member is in it. */
   readonly strategy: string
   readonly protocol: 'eager' | 'cooperative'
   readonly role: Role
@@ -45,10 +42,7 @@ export interface RebalanceReport {
   readonly gained: PartitionsByTopic
   /** The partitions that this member no longer has. If `lostMembership` is true, these are all its previous partitions. */
   readonly gaveUp: PartitionsByTopic
-  /**
-   * True if the member dropped out of the group since the previous round, and so lost its partitions without a chance to
-   * commit.
-   */
+  /** True if the member dropped out of the group since the previous round, losing its partitions with no chance to commit. */
   readonly lostMembership: boolean
   /** The report on the plan for the whole group. It is null unless this member is the leader. */
   readonly plan: GroupPlanReport | null
@@ -75,14 +69,11 @@ export interface FinishedRebalance {
    */
   readonly noReaderMs: number | null
   /**
-   * The same bound as `noReaderMs`, but assuming that a departed member was killed, so that its partitions also waited for its
-   * session timeout. Both bounds are given because the leader cannot tell a clean shutdown from a kill.
+   * Like `noReaderMs`, but assuming that a departed member was killed, so that its partitions also waited for its session
+   * timeout. The report has both numbers because the leader cannot tell a clean shutdown from a kill.
    */
   readonly noReaderMsIfKilled: number | null
-  /**
-   * The rejected claims of all rounds together. The last round's alone would miss claims that members made only in an earlier
-   * round.
-   */
+  /** The partitions that members reported as theirs, but that the leader did not accept as theirs, over all rounds. */
   readonly rejectedClaims: readonly RejectedClaims[]
   readonly fallback: boolean
 }
@@ -96,9 +87,8 @@ export interface GroupPlanReport extends PlanReport {
   /** The members whose subscription bytes were malformed, wholly or in part. */
   readonly unreadableMembers: readonly UnreadableMember[]
   /**
-   * The members that were not in this leader's previous plan; `left` has those that were in it and are gone. A leader's first
-   * plan has nothing to compare with. Its lists of changed members and topics are empty, except that `left` may name the
-   * former leader.
+   * The members that joined since this leader's previous plan. `left` has those that left. In a leader's first plan, all lists of
+   * changed members and topics are empty, except that `left` may name the former leader.
    */
   readonly joined: readonly string[]
   readonly left: readonly string[]
@@ -110,10 +100,7 @@ export interface GroupPlanReport extends PlanReport {
   readonly topicsGrown: readonly string[]
   /** Topics of the previous plan that were deleted or have no subscriber any more. */
   readonly topicsVanished: readonly string[]
-  /**
-   * The number of partitions that are new since this leader's previous plan, because topics appeared or grew. 0 in its first
-   * plan.
-   */
+  /** How many partitions new or grown topics have added since this leader's previous plan. It is 0 in its first plan. */
   readonly newPartitions: number
 }
 
@@ -125,18 +112,14 @@ export interface UnreadableMember {
   readonly topicsKnown: boolean
 }
 
-/**
- * The labels that every metric has. The member id is not a label: it changes with each start of a consumer, so it would create
- * ever more time series.
- */
+/** The labels of every metric. The member id is left out, because each start of a consumer would then create new time series. */
 export interface ConsumerLabels {
   readonly group_id: string
   readonly client_id: string
 }
 
 /**
- * The interface of the assignors' `metrics` option. `prometheusMetrics` in the `./metrics` entry point implements it for
- * prom-client.
+ * The type of the assignors' `metrics` option. `prometheusMetrics` in the `./metrics` entry point implements it for prom-client.
  *
  * The parameter `consumer` is an opaque object that distinguishes consumers with the same labels. Use it only as a key of a
  * WeakMap, so that a stopped consumer can be garbage-collected.

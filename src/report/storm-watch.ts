@@ -8,10 +8,7 @@ export interface StormLimits {
    * they lost their membership.
    */
   readonly rebalances?: number | undefined
-  /**
-   * The warning is also logged if this member gains or gives up one partition more often than this within `windowMs`. Default
-   * 10.
-   */
+  /** The warning is also logged if this member gains or gives up one partition more often than this in `windowMs`. Default 10. */
   readonly moves?: number | undefined
   /** The length, in ms, of the sliding window in which rebalances and moves are counted. Default 600000 (ten minutes). */
   readonly windowMs?: number | undefined
@@ -32,10 +29,7 @@ interface Storm {
 
 interface RoundSummary {
   readonly at: number
-  /**
-   * Whether the round counts towards `StormLimits.rebalances`: this member finished a rebalance as leader, or lost its
-   * membership.
-   */
+  /** Whether it counts towards `StormLimits.rebalances`: the member ended a rebalance as leader, or lost its membership. */
   readonly isCounted: boolean
   readonly changed: readonly string[]
   readonly lostMembership: boolean
@@ -44,9 +38,7 @@ interface RoundSummary {
   readonly unreadable: readonly string[]
 }
 
-/**
- * Detects a group that rebalances too often. It needs no timer, because the caller passes the current time with each report.
- */
+/** Detects a group that rebalances too often. */
 export class StormWatch {
   private readonly limits: { rebalances: number; moves: number; windowMs: number }
   private seen: RoundSummary[] = []

@@ -1,14 +1,9 @@
 import type { TopicPartitions } from '../planner/types'
 
-/**
- * Ascending partition ids by topic. The object has no prototype, so that a topic may be called `constructor` or
- * `__proto__`.
- */
+/** Ascending partition ids by topic. The object has no prototype, so that a topic may be named `constructor` or `__proto__`. */
 export type PartitionsByTopic = Record<string, number[]>
 
-/**
- * Copies a list into a new `PartitionsByTopic`, with topics and partition ids sorted. Topics without partitions are left out.
- */
+/** Copies a list into a new `PartitionsByTopic`, with topics and partition ids sorted. Leaves out topics without partitions. */
 export function partitionsByTopic(list: readonly TopicPartitions[]): PartitionsByTopic {
   const byTopic = Object.create(null) as PartitionsByTopic
   for (const { topic, partitions } of [...list].sort((a, b) => compare(a.topic, b.topic)))
@@ -16,7 +11,6 @@ export function partitionsByTopic(list: readonly TopicPartitions[]): PartitionsB
   return byTopic
 }
 
-/** Counts the partitions of all topics together. */
 export function sizeOf(byTopic: Readonly<Record<string, readonly number[]>>): number {
   return Object.values(byTopic).reduce((sum, { length }) => sum + length, 0)
 }
@@ -28,7 +22,6 @@ export function countPartitions(list: readonly TopicPartitions[]): number {
   return list.reduce((sum, { partitions }) => sum + partitions.length, 0)
 }
 
-/** The partitions of `from` that are not in `without`. */
 export function subtract(from: readonly TopicPartitions[], without: readonly TopicPartitions[]): TopicPartitions[] {
   const removed = new Map(without.map(({ topic, partitions }) => [topic, new Set(partitions)]))
   return from

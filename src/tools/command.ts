@@ -8,9 +8,7 @@ export interface Io {
 export interface Command {
   /** A one-line description, which the program's `--help` prints next to the command's name. */
   readonly summary: string
-  /**
-   * The text that the command's `--help` prints. Its first paragraph must be the usage, which is also printed after a UsageError.
-   */
+  /** The command's `--help` text. Its first paragraph must be the usage, which is also printed after a UsageError. */
   readonly help: string
   /** Runs the command with the arguments after its name, and returns the exit status. Throws a UsageError for invalid arguments. */
   run(args: string[], io: Io): Promise<number>
@@ -34,22 +32,17 @@ export class CommandError extends Error {
 export const invalidFlag = (flag: string, expected: string, value: string): UsageError =>
   new UsageError(`${flag}: expected ${expected}, got ${JSON.stringify(value)}`)
 
-/** Returns a flag's value if it is allowed, and throws a UsageError otherwise. */
 export function oneOf<T extends string>(flag: string, allowed: readonly T[], value: string): T {
   if (!allowed.includes(value as T)) throw invalidFlag(flag, `one of ${allowed.join(', ')}`, value)
   return value as T
 }
 
-/** Returns a flag's value as an integer from `min` to `max`, and throws a UsageError otherwise. */
 export function integerFlag(flag: string, unit: string, value: string, min: number, max: number): number {
   if (/^\d+$/.test(value) && Number(value) >= min && Number(value) <= max) return Number(value)
   throw invalidFlag(flag, `${unit} from ${min} to ${max}`, value)
 }
 
-/**
- * Writes `text` and resolves when the stream has flushed it. If the write fails, rejects with a CommandError whose
- * `cause` is the stream's error.
- */
+/** Resolves once the stream has flushed `text`. If the write fails, rejects with a CommandError. */
 export function write(stream: NodeJS.WritableStream, text: string): Promise<void> {
   const failed = (cause: Error) =>
     new CommandError('STICKY_ERR_FILE', `cannot write the output: ${cause.message}`, { cause })

@@ -15,15 +15,12 @@ export function parseJson(json: string | Uint8Array, field: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    // The message of JSON.parse quotes part of the input, which may contain line feeds. They are replaced by spaces, so
-    // that the error stays on one line.
+    // JSON.parse quotes the input in its message. Line feeds are replaced, so that the error stays on one line.
     throw fieldError(field, `expected JSON (${(error as Error).message.replace(/\s+/g, ' ')})`)
   }
 }
 
-/**
- * Appends `name` to the field path `parent`, for an error message: `topics.orders`, or `topics["my topic"]` for an unusual name.
- */
+/** Builds a field path for an error message: `topics.orders`, or `topics["my topic"]` for an unusual name. */
 export function fieldOf(parent: string, name: string): string {
   return /^[A-Za-z_][A-Za-z0-9_]*$/.test(name) ? `${parent}.${name}` : `${parent}[${JSON.stringify(shorten(name))}]`
 }

@@ -10,8 +10,7 @@ export function printable(name: string): string {
 /** Formats a value as indented JSON, in which the characters that `printable` would escape are written as `\uXXXX`. */
 export function printableJson(value: unknown): string {
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
-  // Line feeds are not escaped. JSON.stringify has already escaped those inside strings, so the remaining ones are line
-  // breaks between the fields.
+  // Keep the line feeds between the fields. JSON.stringify has already escaped those inside strings.
   return JSON.stringify(value, null, 2).replace(unprintable, text =>
     text === '\n' ? text : text.split('').map(escaped).join(''),
   )

@@ -46,7 +46,7 @@ beforeAll(() => {
   for (const file of tracked)
     if (file !== '' && existsSync(join(root, file)))
       cpSync(join(root, file), join(clone, file), { preserveTimestamps: true })
-  // The copy gets a symlink for each package, not one for the whole folder, so that npm cannot change the real node_modules.
+  // Each package is symlinked separately. Through a symlink to the whole folder, npm could change the real node_modules.
   const packages = join(root, 'node_modules')
   mkdirSync(join(clone, 'node_modules'))
   for (const name of readdirSync(packages)) symlinkSync(join(packages, name), join(clone, 'node_modules', name))

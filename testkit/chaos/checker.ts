@@ -96,11 +96,11 @@ function replay(log: LogEntry[], partition: string): { ownerships: Ownership[]; 
 const endOf = (call: Handling): number => call.end ?? call.start
 const describe = (call: Handling): string => `${recordKey(call)} by ${call.member}`
 
-/** Returns the ownership under which a handler call was made: the last one that its member had received when the call started. */
+/** Finds the period of ownership that a handler call belongs to: its member's latest one that began before the call. */
 const ownershipOf = (call: Handling, ownerships: Ownership[]): Ownership | undefined =>
   ownerships.findLast(({ member, from }) => member === call.member && from - clockToleranceMs <= call.start)
 
-/** Whether the call ended after its member had dropped out of the group and the partition had moved. Such a call is excused. */
+/** Whether the call ended after its member was evicted and the partition moved. The member may not know, so it is not blamed. */
 function isPastLostSession(call: Handling, ownerships: Ownership[]): boolean {
   const ownership = ownershipOf(call, ownerships)
   return ownership?.sessionLost === true && endOf(call) > ownership.until - clockToleranceMs
@@ -157,10 +157,7 @@ export function groupBy<T>(items: T[], keyOf: (item: T) => string): Map<string, 
   return groups
 }
 
-/**
- * Checks that each partition is assigned once, and that the members' partition counts differ by at most one. Returns a
- * description of the problem, or undefined if there is none.
- */
+/** Describes what is wrong, unless each partition has one owner and the members' partition counts differ by at most one. */
 export function imbalance(partitions: string[], assignments: string[][]): string | undefined {
   for (const partition of partitions) {
     const owners = assignments.filter(assignment => assignment.includes(partition)).length

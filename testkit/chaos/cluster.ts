@@ -8,13 +8,9 @@ import { type Link, routesOf } from './link'
 
 const { routedSockets } = require('../routed-sockets.cjs')
 
-/**
- * The topic that both consumer groups of a chaos run (this package's and stock kafkajs') read. Faults add partitions to this
- * topic, but never delete it.
- */
+/** The topic that this package's group and the stock kafkajs group both read. Faults add partitions, but never delete it. */
 export const mainTopic = 'chaos'
 
-/** The options for `startKafka` that a chaos run needs. */
 export const clusterOptions = {
   nodes: 3,
   brokerSessionMs: 6000,

@@ -1,7 +1,4 @@
-/**
- * The faults of a chaos run. Each fault function breaks something (a member, a network link, a broker or a topic), and
- * resolves when the fault is over.
- */
+/** The faults of a chaos run. Each fault function breaks something, and resolves when the fault is over. */
 import { createHash } from 'node:crypto'
 import type { KafkaNode } from '../kafka'
 import { now, seconds, sleep } from '../wait'
@@ -38,7 +35,7 @@ export interface FaultContext {
   cluster: Cluster
   services: Service[]
   random: Random
-  /** When the current minute of faults ends, in ms of `now()`. `duration()` never lets a fault last beyond this time. */
+  /** Faults are injected for one minute at a time. This is when the current minute ends, in ms of `now()`. */
   end: number
   announce(fault: string): void
 }
@@ -53,10 +50,7 @@ const duration = ({ random, end }: FaultContext): number =>
  */
 const nodePods = podNames.filter(name => name !== 'java')
 
-/**
- * Applies `action` to the pod (one consumer process, see service.ts) called `name` in each group, so all
- * groups get the same fault.
- */
+/** Applies `action` to the pod (consumer process) called `name` in each group, so that all groups get the same fault. */
 async function inEachGroup({ services }: FaultContext, name: PodName, action: (pod: Pod) => Promise<unknown>) {
   await Promise.all(services.map(({ pods }) => action(pods.find(pod => pod.name === name)!)))
 }
@@ -133,8 +127,8 @@ async function broker(context: FaultContext): Promise<void> {
 }
 
 /**
- * Adds a partition to the main topic or deletes a temporary topic. Then sleeps until the current minute of faults is over:
- * with at most one such change a minute, a long run does not end up with hundreds of partitions.
+ * Adds a partition to the main topic or deletes a temporary topic. Then sleeps until `end`, so that topics change at most once a
+ * minute, and a long run does not end up with hundreds of partitions.
  */
 async function topic({ random, cluster, end, announce }: FaultContext): Promise<void> {
   await sleep(random.between(0, Math.max(0, end - now() - topicChangeMs)))
@@ -145,10 +139,7 @@ async function topic({ random, cluster, end, announce }: FaultContext): Promise<
   await sleep(Math.max(topicChangeMs, end - now()))
 }
 
-/**
- * The kinds of fault. run.ts calls each function in a loop of its own, so faults of different kinds overlap, while faults of
- * the same kind happen one after another.
- */
+/** run.ts calls each of these in a loop of its own, so faults overlap only if they are of different kinds. */
 export const faults = { member, link, broker, topic }
 
 export const longFreezeMs = 35_000

@@ -8,8 +8,8 @@ import { longFreezeMs } from './faults'
 import { type ChaosResult, type GroupResult, stableLimitMs } from './run'
 
 /**
- * Returns one message for each rule of checker.ts that the group has broken, and for each time that it did not recover.
- * @param limitMs how soon after each minute of faults the group had to be stable and balanced again.
+ * Returns one message for each violation that checker.ts found, and for each time that the group did not recover from faults.
+ * @param limitMs how soon the group had to be stable and balanced again, each time that the run paused its faults.
  */
 export function problems({ violations, recoveries }: GroupResult, limitMs = Infinity): string[] {
   const late = recoveries.flatMap(({ stableMs, stuck }, i) => {
@@ -42,7 +42,7 @@ export function figures({ longFreezes }: ChaosResult, group: GroupResult): Recor
     })
   const waits = records.map(({ waitMs }) => waitMs)
   const freezeWaits = longFreezes.map(({ from, to }) =>
-    // Leave out the records that the pod `java` handled, because the figure is not meant to measure Kafka's Java client.
+    // Leave out the records that the pod `java` handled: it runs Kafka's Java client, whose waits say nothing about this package.
     records.filter(({ at, calls }) => at >= from && at <= to && calls[0]?.member !== 'java').map(each => each.waitMs),
   )
   const lateRounds = (key: 'stableMs' | 'caughtUpMs') => recoveries.filter(each => each[key] > stableLimitMs).length

@@ -1,7 +1,4 @@
-/**
- * A `Link` is a TCP proxy between one client and one broker. A test uses it to simulate network faults: delays, low
- * bandwidth, stalls, resets and refused connections.
- */
+/** A `Link` is a TCP proxy between one client and one broker, with which tests simulate network faults. */
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { freePort } from '../kafka/ports'
@@ -54,8 +51,7 @@ class Connection {
     }
     from.on('data', chunk => enqueue(chunk.length, () => to.write(chunk)))
     from.on('close', () => enqueue(0, () => to.destroySoon()))
-    // Socket errors are ignored, because Node emits 'close' after each error, and the listener above
-    // then closes the other socket.
+    // Node emits 'close' after each error, so the listener above handles errors too.
     from.on('error', () => {})
   }
 }

@@ -20,10 +20,7 @@ export interface Commit extends RecordAt {
 interface Generation {
   type: 'generation'
   at: number
-  /**
-   * `member` is the client id, which unlike `memberId` stays the same after a restart. `partitions`
-   * are written like "orders-3".
-   */
+  /** `member` is the client id, which unlike `memberId` survives a restart. `partitions` are written like "orders-3". */
   members: { member: string; memberId: string; partitions: string[] }[]
 }
 
@@ -45,8 +42,7 @@ export async function readOffsetsLog({ brokers, credentials }: KafkaAddress, gro
     await consumer.run({
       autoCommit: false,
       eachBatch: async ({ batch }) => {
-        // This consumer commits nothing, so if kafkajs restarts it, it reads all records again. Indexing by
-        // offset avoids duplicates.
+        // If kafkajs restarts this consumer, it reads all records again. Indexing by offset avoids duplicates.
         for (const message of batch.messages) messages[Number(message.offset)] = message
         isAtEnd ||= batch.offsetLag() === '0'
       },

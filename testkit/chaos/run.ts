@@ -25,7 +25,6 @@ export interface ChaosOptions {
   rate?: number | undefined
   /** Whether to run a second consumer group, with stock kafkajs, that gets the same faults for comparison. */
   withStock: boolean
-  /** If set, the run injects only this kind of fault. */
   only?: keyof typeof faults | 'long-freeze' | undefined
   onEvent(text: string): void
 }

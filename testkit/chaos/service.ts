@@ -82,8 +82,8 @@ export class Service {
   }
 
   /**
-   * The topics that this group subscribes to. The stock kafkajs group leaves out the topics that a fault may delete, so that
-   * its trouble with deleted topics does not distort its figures for the other faults.
+   * The topics that this group subscribes to. The stock kafkajs group leaves out the topics that a fault may delete. It copes
+   * badly with a deleted topic, and that would distort its figures for all other faults.
    */
   get topics(): string[] {
     return this.groupId === 'stock' ? [mainTopic] : [...this.cluster.topics.keys()]
@@ -110,10 +110,7 @@ export class Service {
     await Promise.all(this.pods.map(pod => pod.restartIfDead()))
   }
 
-  /**
-   * Returns undefined if the group is stable and balanced, and its members are exactly the running
-   * pods. Otherwise says why not.
-   */
+  /** Says why the group is not yet stable, balanced and made up of exactly the running pods. Undefined if it is. */
   async whyUnstable(): Promise<string | undefined> {
     const { cluster, groupId, pods } = this
     const members = await cluster.withAdmin(admin => stableMembers(admin, groupId, pods.length)).catch(String)

@@ -1,4 +1,3 @@
-/** Runs Kafka in containers. */
 import { randomBytes } from 'node:crypto'
 import { GenericContainer, getContainerRuntimeClient, Wait } from 'testcontainers'
 import { removeOnExit } from '../watchdog'

@@ -20,8 +20,7 @@ export const needsZooKeeper = (version: string): boolean => version.localeCompar
 export async function startProcessKafka(options: KafkaOptions): Promise<RunningKafka> {
   const { version, nodes: count = 1 } = options
   await checkJava()
-  // Kafka before 4.0 cannot read log4j2.yaml, as it has no YAML parser. So a run with an explicit
-  // version only sets a log level.
+  // An explicit `version` may be older than Kafka 4.0, which is the first that can read log4j2.yaml. So it gets only a log level.
   const logging = version ? 'level=INFO' : `configurationFile=${join(root, 'scripts/kafka/log4j2.yaml')}`
   const jvm = ['-Xms64m', '-Xmx256m', ...shortLivedJvm, `-Dlog4j2.${logging}`, '-cp', `${await fetchJars(version)}/*`]
   const directory = temporaryDirectory('kafka')
@@ -93,8 +92,7 @@ function javaServer(args: string[], logFile: string, readyText: string): Omit<Ka
       await until(`"${readyText}" in ${logFile}`, async () => {
         const text = (await log()).slice(oldLength)
         if (child.exitCode === null && child.signalCode === null) return text.includes(readyText)
-        // The JVM has exited. A broker logs many lines while it shuts down, so the end of the log rarely shows the cause. The
-        // error message therefore also includes the first error lines.
+        // Include the first error lines: a broker logs so much while it shuts down that the log's end rarely shows the cause.
         const errors = text.split('\n').filter(line => /^\S*Exception|ERROR|FATAL/.test(line))
         throw new Unrecoverable(['java has exited:', ...errors.slice(0, 5), text.slice(-1000)].join('\n'))
       })

@@ -9,8 +9,7 @@ export function commonProperties(
   const rack = racks?.[id - 1]
   return {
     'broker.session.timeout.ms': String(brokerSessionMs),
-    // A starting broker serves clients only after the controller has processed one of its heartbeats. Frequent heartbeats
-    // therefore make the broker start sooner.
+    // Frequent heartbeats shorten the start: a broker serves clients only after the controller has processed one.
     'broker.heartbeat.interval.ms': '300',
     'offsets.topic.num.partitions': '5',
     'offsets.topic.replication.factor': replication,
@@ -21,7 +20,7 @@ export function commonProperties(
     'default.replication.factor': replication,
     'min.insync.replicas': '1',
     'auto.create.topics.enable': 'false',
-    // 8 MB instead of the default 128 MB, which does not always fit into a test broker's 256 MB heap and then fails the start.
+    // The default of 128 MB does not always fit into a test broker's 256 MB heap, and the broker then fails to start.
     'log.cleaner.dedupe.buffer.size': String(8 * 2 ** 20),
     'group.initial.rebalance.delay.ms': '0',
     'group.min.session.timeout.ms': '1000',

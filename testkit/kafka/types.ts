@@ -1,4 +1,4 @@
-/** The types of a Kafka cluster for tests and demos. They are the same whether the brokers are processes or containers. */
+/** The types of a Kafka cluster for tests and demos, whether its brokers are processes or containers. */
 import type { KafkaConfig } from 'kafkajs'
 
 export interface KafkaOptions {

@@ -14,13 +14,10 @@ export async function platformatic(): Promise<string[]> {
   return [join(await node22(), 'bin/node'), program('platformatic-member.mjs')]
 }
 
-/**
- * Installing @confluentinc/kafka-javascript downloads a native binary from GitHub or, if that fails, compiles one for
- * minutes. The environment variables below let the compilation work without further downloads: it then uses this machine's
- * libraries, and the headers in the npm package of Node 22.
- */
 export async function confluent(): Promise<string[]> {
   const node = await node22()
+  // The installation compiles a native binary if it cannot download one from GitHub. These environment variables let it compile
+  // offline, with this machine's libraries and the headers in the npm package of Node 22.
   const client = await installed('@confluentinc/kafka-javascript', '1.11.1', {
     PATH: [join(node, 'bin'), process.env.PATH].join(delimiter),
     CKJS_LINKING: 'dynamic',

@@ -30,8 +30,8 @@ serve(({ brokers, clientId, groupId, topics }) => {
     },
   })
   consumer.on('consumer:group:join', ({ memberId, isLeader, assignments }) => {
-    // Clear the stream's fetch positions. Otherwise a partition without a committed offset would resume at its old position,
-    // and skip the records that `run()` below has fetched but dropped during the rebalance.
+    // Clear the stream's fetch positions. Otherwise a partition without a committed offset would resume where fetching stopped,
+    // and the records that `run()` below dropped during the rebalance would never be handled.
     stream?.offsetsToFetch.clear()
     rebalancing = false
     report('join', {
@@ -55,8 +55,7 @@ serve(({ brokers, clientId, groupId, topics }) => {
     async run() {
       stream = await consumer.consume({ topics, mode: 'committed', fallbackMode: 'earliest' })
       for await (const message of stream) {
-        // Drop records during a rebalance, because their partition may move. A partition that stays is
-        // fetched again after the join.
+        // Drop records during a rebalance, because their partition may move. If it stays, they are fetched again after the join.
         if (rebalancing) continue
         handling = handleAndCommit(message)
         await handling

@@ -17,8 +17,7 @@ async function deploy(group: Group, version: number, client?: string[]): Promise
 }
 
 async function overAndBack(name: string, client: string[]): Promise<void> {
-  // The group reads two topics, because a librdkafka leader then lists a topic twice in one assignment,
-  // which our members must handle.
+  // With two topics, a librdkafka leader lists a topic twice in one assignment, which our members must handle.
   const topics = { [`${name}-orders`]: 6, [`${name}-audit`]: 5 }
   const load = { traffic: 150, handlerDelayMs: 2 }
   const group = await startGroup({ topics, ...load })
@@ -33,7 +32,7 @@ test('to @platformatic/kafka and back', async () => {
   await overAndBack('to-platformatic', await platformatic())
 })
 
-// This test has a timeout of 30 minutes, because Confluent's client is compiled from source if its binary cannot be downloaded.
+// The timeout is long, because Confluent's client is compiled from source if its binary cannot be downloaded.
 test(
   'to @confluentinc/kafka-javascript and back',
   async () => overAndBack('to-confluent', await confluent()),

@@ -5,9 +5,9 @@ import { below, longestWait, quick, range, sleep } from '../helpers.mjs'
 const invalidRequest = 42
 
 /**
- * Builds a test of the package's protocol probe, a JoinGroup with unknown ids (src/group/protocol-probe.ts). `unknownJoin` sets how
- * the broker reacts to the probe; undefined means as Apache Kafka does. Two members start, a stock member joins, and the first
- * member leaves. No record may be lost or repeated, and with an unusual broker the first member must warn `not-cooperative` once.
+ * Builds a test of the probe: the JoinGroup with an unknown member id by which the package learns whether all members are
+ * cooperative. `unknownJoin` sets how the broker reacts to it; undefined means as Apache Kafka does. Two members start, a stock
+ * member joins, and the first leaves. No record may be lost or repeated. With `unknownJoin`, the first must warn once.
  */
 const treatsProbe = unknownJoin => ({
   cluster: { partitions: 6 },

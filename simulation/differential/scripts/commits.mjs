@@ -17,9 +17,9 @@ const commitsWith = argument => ({
 })
 
 /**
- * Builds a test that commits reach the coordinator in order. The broker delays a Heartbeat response for 5 s, so a commit on the
- * same connection waits behind it. If the member sent its next commit on a new connection, the older commit would be applied last
- * and lower the offset. The optional `meanwhile(sim, service)` adds a further disturbance before the delay.
+ * Builds a test for the order of commits. The broker delays a Heartbeat response for 5 s, so a commit on the same connection
+ * waits behind it. If the member sent its next commit on a new connection, the older commit would be applied last and lower the
+ * offset. The optional `meanwhile(sim, service)` adds a further disturbance before the delay.
  */
 const commitsInOrder = meanwhile => ({
   async run(sim) {
@@ -39,9 +39,9 @@ const commitsInOrder = meanwhile => ({
 })
 
 /**
- * Builds a test in which a handler runs for 20 s. During that time its member is evicted, offset 8 is committed, and the member
- * gets the partition back. The handler then commits offset 1, which must not overwrite the 8. The optional `meanwhile(sim)` runs
- * shortly before that late commit.
+ * Builds a test in which a handler runs for 20 s. In that time its member is evicted, the test commits offset 8 as another member
+ * would, and the member gets the partition back. The handler then commits offset 1, which must not overwrite the 8. The optional
+ * `meanwhile(sim)` runs shortly before that late commit.
  */
 const commitsLate = meanwhile => ({
   cluster: { partitions: 2 },
@@ -51,7 +51,6 @@ const commitsLate = meanwhile => ({
     const { consumer, name } = await sim.start({ eachMessage, autoCommit: false }, quick)
     await sleep(1000)
     sim.network.cuts.set(name, 10_000)
-    // Commit offset 8 of partition 1, as if another member had consumed the partition while this one was evicted.
     sim.commit(1, 8)
     await sleep(15_000)
     meanwhile?.(sim)
@@ -63,7 +62,7 @@ const commitsLate = meanwhile => ({
 
 /**
  * Builds a test in which eachBatch resolves its offsets first, and then hangs as if in a database write. `disturb(service, sim)`
- * runs during that write, and then the process is killed. Nothing may have been committed, because the write never finished.
+ * runs during that write, and then the process is killed. The write never finished, so nothing should be committed.
  */
 const isKilledInWrite = disturb => ({
   cluster: { partitions: 2 },

@@ -43,9 +43,8 @@ async function startAndRefuse(sim, what, error) {
 }
 
 /**
- * Builds two tests in which the brokers reject one kind of request (`what`, a key of `cluster.refusals`) with the code `error`.
- * If that is permanent, the consumer must emit CRASH with a message that matches `reason`. If it lasts 3 s, the consumer must
- * recover. `subject` is the start of both test names.
+ * Builds two tests in which the brokers reject requests of the kind `what` with the code `error`. If they never stop, the
+ * consumer must emit CRASH with a message that matches `reason`. If they stop after 3 s, the consumer must recover.
  */
 const refuses = (subject, what, error, reason) => ({
   [`${subject} that stays refused ends in a CRASH with the reason`]: {
@@ -128,8 +127,7 @@ export default {
       const first = await sim.start({}, quick)
       await sleep(5000)
       const { generation } = sim.group
-      // Drop the packets of the JoinGroup's connection from the moment the generation advances. So the coordinator receives the
-      // request and completes the join, but its response never reaches the member.
+      // Lose the JoinGroup response: the connection drops all packets once the coordinator has started the next generation.
       const isComplete = () => sim.group.generation > generation
       first.onRequest = (api, link) => {
         if (api === 'JoinGroup' && !isComplete()) Object.defineProperty(link, 'isBlackholed', { get: isComplete })
@@ -218,8 +216,7 @@ export default {
       const service = await sim.start({}, quick)
       // Each describeGroup() call sends a request to a random broker, so after 20 calls there are connections to all three brokers.
       for (const _ of range(20)) await service.consumer.describeGroup()
-      // kafkajs emits STOP just before it closes its connections, so a describeGroup() from this listener is
-      // pending when they close.
+      // kafkajs emits STOP just before it closes its connections, so this describeGroup() is pending when they close.
       service.on('STOP', () => outcome(service.consumer.describeGroup()))
       await service.consumer.disconnect()
       await sleep(10_000)
@@ -259,8 +256,8 @@ export default {
       await sleep(1000)
       sim.network.cuts.set('m0', sim.now + 2000)
       outcome(service.consumer.describeGroup())
-      // The connection attempt times out during the 2 s outage, but its socket still opens one round trip (200 ms) after the
-      // outage, and is closed one round trip later. Waiting 2300 ms puts the next call between those two moments.
+      // The connection attempt times out during the 2 s outage. Its abandoned socket still opens at 2200 ms, and closes at 2400
+      // ms. The next call must come while that socket is open.
       await sleep(2300)
       return { next: await outcome(service.consumer.describeGroup()) }
     },

@@ -2,9 +2,9 @@
 import { atMost, below, longestWait, quick, range, sleep, topic } from '../helpers.mjs'
 
 /**
- * Builds a test of a hand-over under load. One member works on two partitions, each with a batch that takes 20 s, when a second
- * member joins. The measurement `ms` is the time until the second member has its partition. `handler(work)` returns the handler
- * options for `consumer.run()`, where `work(batch, message)` processes one record in 200 ms.
+ * Builds a test in which a second member joins while the first is busy with a 20 s batch on each of two partitions. The result
+ * `ms` is the time until the second member gets its partition. `handler(work)` returns the handler options for `consumer.run()`;
+ * `work(batch, message)` processes one record in 200 ms.
  */
 const handsOver = (handler, expect) => ({
   cluster: { partitions: 2 },
@@ -191,8 +191,8 @@ export default {
     cluster: { partitions: 4, brokers: 2 },
     async run(sim) {
       let [ms, stillActive] = [0, 0]
-      // Each attempt calls disconnect() one ms later after run() than the previous one (0 to 39 ms), to hit every stage of the
-      // start, such as the opening of the Fetch connection. The last 20 attempts repeat 0 to 19 ms with another member in the group.
+      // Call disconnect() 0, 1, ... 39 ms after run(), to hit every stage of the start, such as the opening of the Fetch
+      // connection. Then repeat the delays of 0 to 19 ms with another member in the group.
       for (const i of range(60)) {
         if (i === 40) await sim.start({}, quick)
         const service = sim.service()

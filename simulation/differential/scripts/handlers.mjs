@@ -1,5 +1,4 @@
-// Tests of what handlers and event listeners rely on: retries and crashes, long jobs, the async context, and
-// events for liveness probes.
+// Tests of what handlers and listeners rely on: retries, crashes, long jobs, the async context, and events for liveness probes.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { at, below, forever, longestWait, quick, range, sleep, topic } from '../helpers.mjs'
 
@@ -47,9 +46,8 @@ const crashes = (error, times, retry) => ({
 })
 
 /**
- * Builds a test in which the handler of partition 0 fails for 18 s. The default retries must last that long
- * without a CRASH, as they do in stock kafkajs, where each retry also waits for the long polls of the other two
- * brokers. Each partition gets a record every 4 s.
+ * Builds a test in which the handler of partition 0 fails for 18 s, and the default retries must last that long without a CRASH.
+ * Stock kafkajs' retries do, because each one also waits for the long polls of the other two brokers.
  */
 const outlastsOutage = partitions => ({
   cluster: { brokers: 3, partitions },
@@ -211,8 +209,7 @@ export default {
   'the options of a service are not mutated': {
     async run(sim) {
       const written = new Set()
-      // Note each property that is written to an options object, except `authenticationProvider`, which kafkajs
-      // itself adds to `sasl`.
+      // Record each property written to an options object, except `authenticationProvider`, which kafkajs itself adds to `sasl`.
       const defineProperty = (target, key, value) => {
         if (key !== 'authenticationProvider') written.add(key)
         return Reflect.defineProperty(target, key, value)

@@ -57,9 +57,9 @@ const discardsBufferAt = event => service => {
 }
 
 /**
- * Builds a test of a service that buffers records and discards the buffer at REBALANCING, before it has ever committed. Every
- * record must still end up in a buffer, so discarded records must be delivered again. `disturb(sim, start)` produces the records
- * and calls `start()` for each member. The partitions have committed offsets from an earlier run, unless `isNewGroup`.
+ * Builds a test of a service that buffers records, never commits, and discards its buffer at REBALANCING. The discarded records
+ * must be delivered again. `disturb(sim, start)` produces the records, and calls `start()` for each member. Unless `isNewGroup`
+ * is set, the partitions begin with committed offsets.
  */
 const discardsEarly = (disturb, { isNewGroup = false } = {}) => ({
   cluster: { partitions: 4 },
@@ -144,8 +144,8 @@ export default {
       first.onRequest = api => api === 'JoinGroup' && sim.sent === 0 && sim.fill(1)
       await start()
     }),
-    // The package's first JoinGroup is its protocol probe, which it sends while it still consumes. So unlike stock it may
-    // handle each of the four records both before and after the rebalance.
+    // Before it rejoins, this package sends a test JoinGroup (see `ProtocolProbe`) while it still consumes. That JoinGroup
+    // triggers the four records here, so unlike stock it may handle each of them both before and after the rebalance.
     expect: { lost: 0, duplicates: atMost(1, 4) },
   },
   'a sink repeats few more records than with stock when pods join in quick succession': discardsEarly(
@@ -197,8 +197,8 @@ export default {
           await sleep(400)
           for (const id of memberAssignment[topic] ?? []) service.consumer.seek(at(stored[id], id))
         })
-        // Partitions 2 and 3 will move to the second member. Only partition 3 gets a slow handler, so that one of the two is
-        // still being handled when it is revoked, while the other is idle.
+        // Partitions 2 and 3 will move to the second member. The handler of partition 3 is slow, so that the test covers both
+        // cases: revoking a busy partition and revoking an idle one.
         const eachMessage = ({ partition, message }) =>
           sleep(partition === 3 && sim.now < 15_000 ? 399 : 0).then(
             () => (stored[partition] = Number(message.offset) + 1),

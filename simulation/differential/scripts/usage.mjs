@@ -1,5 +1,4 @@
-// Tests of usage patterns from real services that work with stock kafkajs, and that the package's own consume
-// loop could easily break.
+// Tests of how real services use kafkajs. Each pattern works with stock, and the package's consume loop could easily break it.
 import { errors } from '../../kafka/protocol.mjs'
 import { at, atLeast, atMost, below, forever, quick, sleep, topic } from '../helpers.mjs'
 
@@ -44,8 +43,8 @@ const silentJob = (brokers, options) => ({
 })
 
 /**
- * Builds a test in which the handler of partition 0 never returns. After 320 s it checks that the consumer reports itself unhealthy,
- * and whether it is still in the group (`expect.isMember`). If `secondJoinsMs` is set, a second member joins after that time.
+ * Builds a test in which the handler of partition 0 never returns. After 320 s the consumer must report itself unhealthy.
+ * `expect.isMember` says whether it must still be in the group. A second member joins after `secondJoinsMs`, if that is set.
  */
 const hangs = ({ brokers, partitions, concurrency = 1, secondJoinsMs, assignor }, expect) => ({
   cluster: { brokers, partitions },

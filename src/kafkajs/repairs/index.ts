@@ -8,8 +8,8 @@ import { closeSilentConnections } from './silent-connections'
 import { retryTokenProviders } from './token-providers'
 
 /**
- * Applies the workarounds for bugs of kafkajs, one from each file of this folder, to one consumer's cluster object and to
- * every connection that the cluster object builds from now on. Other consumers and producers are not affected.
+ * Applies this folder's workarounds for bugs of kafkajs to one consumer's cluster object, and to every connection that it builds
+ * from now on. Other consumers and producers are not affected.
  *
  * @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown
  */

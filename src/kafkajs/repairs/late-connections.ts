@@ -4,22 +4,17 @@ import type { KafkaJSBroker, KafkaJSCluster } from '../internals'
 const connecting = ['connect', 'refreshMetadataIfNecessary', 'findGroupCoordinator'] as const
 
 /**
- * Works around a bug of kafkajs: a cluster call that is in progress when the consumer disconnects keeps retrying, and opens
- * a connection again, which keeps the process from exiting. With this repair such a call is not retried, and the
- * connections that it has opened are closed when it ends, unless the service has called `connect()` again meanwhile.
+ * Works around a bug of kafkajs. If the consumer disconnects during a call to the cluster, that call retries and opens a new
+ * connection, so the process cannot exit. This function stops the retries, and closes the call's connections when the call
+ * ends. It does neither if the service has called `connect()` again meanwhile.
  */
 export function closeLateConnections(cluster: KafkaJSCluster): void {
-  /**
-   * Counts the calls of `disconnect()`. A cluster call compares the count before and after, to notice a disconnect in between.
-   */
+  /** Counts the calls of `disconnect()`, so that a cluster call can tell whether one happened while it ran. */
   let disconnects = 0
   let isDisconnected = false
   let callsInProgress = 0
   const { brokerPool } = cluster
-  /**
-   * The brokers that kafkajs knew at a `disconnect()`. kafkajs drops its references to them then, so if a call in progress
-   * connects one of them again, only this set still allows closing that connection.
-   */
+  /** kafkajs forgets its brokers at `disconnect()`. They are kept here, to close any that a running call reconnects. */
   const forgotten = new Set<KafkaJSBroker>()
   const disconnect = cluster.disconnect.bind(cluster)
   cluster.disconnect = () => {

@@ -16,9 +16,7 @@ export function resetOnReconnect(connection: KafkaJSConnection): void {
   const connect = connection.connect.bind(connection)
   const disconnect = connection.disconnect.bind(connection)
   let opening: Promise<unknown> | null = null
-  /**
-   * Replaces a destroyed socket, so that kafkajs' `end()` calls add no listeners. A request that is written to it is rejected.
-   */
+  /** A stand-in for a destroyed socket. Unlike a real one, it collects no listener each time kafkajs calls `end()` on it. */
   const closed = {
     destroyed: true,
     destroy() {},
@@ -37,7 +35,7 @@ export function resetOnReconnect(connection: KafkaJSConnection): void {
     const opened = connect()
     const { socket } = connection
     return opened.catch(error => {
-      // A socket whose connect has timed out could still connect later, and kafkajs would mark the connection as open.
+      // Destroy the socket, or it could still connect after a timeout, and kafkajs would then mark the connection as open.
       socket?.destroy()
       throw error
     })

@@ -58,9 +58,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
 
   return connection => {
     const send = connection.send.bind(connection)
-    /**
-     * The requests in flight, oldest first. A broker responds in the order of the requests, so only the oldest one is timed.
-     */
+    /** Oldest first. A broker responds in the order of the requests, so only the oldest request is timed. */
     const inFlight: ProtocolRequest[] = []
     let timer: NodeJS.Timeout | undefined
     let oldestSince = 0
@@ -91,8 +89,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
           Object.assign(new Error(`no response for ${Math.round(limitMs / 1000)} s`), { code: 'ETIMEDOUT' }),
         )
       }
-      // Node runs timers before it reads sockets. `setImmediate` delays the check until bytes that have already arrived are
-      // read.
+      // Node runs timers before it reads sockets. `setImmediate` lets it read any waiting bytes before the check.
       const thisTimer = setTimeout(() => setImmediate(check), Math.min(Math.max(0, dueAt - now()), maxDelayMs)).unref()
       timer = thisTimer
     }

@@ -20,8 +20,8 @@ export function retryTokenProviders(connection: KafkaJSConnection): void {
       },
     }),
   }
-  // A proxy is used and not a copy, because the service may later change the password in its own `sasl` object. Properties that
-  // `overrides` lacks are read from that object. What kafkajs writes goes to `overrides`, as that object may be frozen.
+  // The service may change the password in its `sasl` object later, so a proxy reads from that object instead of copying it.
+  // kafkajs also writes to `connection.sasl`. Those writes go to `overrides`, because the service's object may be frozen.
   connection.sasl = new Proxy(overrides, { get: (_, key) => Reflect.get(key in overrides ? overrides : sasl, key) })
 }
 
@@ -29,8 +29,7 @@ async function asRetriable<Result>(call: () => Promise<Result>): Promise<Result>
   try {
     return await call()
   } catch (error) {
-    // An error of kafkajs itself, such as a broker's refusal of the credentials, is no failure to fetch a token: rethrow it
-    // as is.
+    // kafkajs' own errors, such as refused credentials, do not mean that fetching a token failed, so they pass unchanged.
     if ((error as { name?: string } | null)?.name?.startsWith('KafkaJS')) throw error
     throw connectionClosed(`No token: ${describeError(error)}`)
   }

@@ -18,9 +18,7 @@ export function group(
   }
 }
 
-/**
- * Formats partitions for comparison in tests: `t-0,1 u-2` stands for partitions 0 and 1 of topic t and partition 2 of topic u.
- */
+/** Formats partitions for tests: `t-0,1 u-2` means partitions 0 and 1 of topic t, and partition 2 of topic u. */
 export const text = (lists: readonly TopicPartitions[]): string =>
   lists.map(({ topic, partitions }) => `${topic}-${partitions.join()}`).join(' ')
 
@@ -68,7 +66,7 @@ function readMember(text: string, all: readonly string[]): PlanMember {
   }
 }
 
-/** Parses a claim: `t-3` is partition 3 of topic t, and `t-3..5` is partitions 3 to 5. The id may be negative. */
+/** Parses a claim: `t-3` is partition 3 of topic t, `t-3..5` is partitions 3 to 5, and `t--1` is the invalid partition -1. */
 export function readClaim(text: string): TopicPartitions {
   const [, topic = '', first = '', last = first] = /^(.*?)-(-?\d+)(?:\.\.(\d+))?$/.exec(text) ?? []
   const count = Number(last) - Number(first) + 1

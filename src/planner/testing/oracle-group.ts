@@ -7,15 +7,14 @@ import type { PlanMember, PlanRequest, TopicSpec } from '../types'
 export interface Partition {
   readonly topic: string
   readonly id: number
-  /** The members that subscribe to this partition's topic. */
   readonly subscribers: readonly Member[]
-  /** The member whose claim on this partition is accepted, or null if there is none. */
+  /** The subscriber that claims this partition with the highest generation. Null if none claims it, or if several tie. */
   readonly owner: Member | null
-  /** The members that may still be consuming this partition. */
+  /** The members that list this partition as `owned`, and so may still be consuming it. */
   readonly holders: readonly Member[]
   /**
-   * Whether the partition is withheld even from its owner. That happens if the owner has released the partition while
-   * another member holds it, or if a holder that no longer subscribes to the topic has a newer generation than the owner.
+   * Whether even the owner must wait a round for the partition, because another member may still be consuming it. Either only
+   * other members list it as `owned`, or a member that has unsubscribed does so with a higher generation than the owner's.
    */
   readonly ownerMustWait: boolean
   /** The racks of this partition's replicas. An empty string stands for a replica whose rack is unknown. */
@@ -74,7 +73,7 @@ export function readOracleGroup(request: PlanRequest): OracleGroup {
 }
 
 interface MemberClaims {
-  /** Both maps give partition ids by topic. `held` has the member's `owned` claims, and `all` adds its `released` claims. */
+  /** Partition ids by topic. `held` has those from `PlanMember.owned`; `all` also has those from `PlanMember.released`. */
   readonly held: ReadonlyMap<string, ReadonlySet<unknown>>
   readonly all: ReadonlyMap<string, ReadonlySet<unknown>>
   readonly generation: number

@@ -1,10 +1,9 @@
 /**
  * The test oracle: it checks that a plan is optimal, without sharing code with the planner.
  *
- * The oracle models the plan as a flow of partitions through four layers of nodes: *rows* (a topic's partitions with the same
- * replica racks), *cells* (one member's part of one topic), members, and a sink. The edge costs penalise imbalance, rack
- * mismatches, moves and an uneven spread of topics. These costs are convex, so the plan is optimal if the residual graph has
- * no negative cycle (Klein, 1967).
+ * A plan is treated as a minimum-cost flow. Partitions flow from *rows* (a topic's partitions with the same replica racks)
+ * through *cells* (one member's part of one topic) and members to a sink. Imbalance, rack mismatches, moves and unevenly spread
+ * topics have a cost. The plan is optimal if no cycle of partition transfers lowers the total cost (Klein, 1967).
  */
 import { isMismatch, type Member, type OracleGroup, type Partition } from './oracle-group'
 
@@ -17,9 +16,7 @@ interface Edge {
   readonly cost: number
 }
 
-/**
- * Returns a description of each possible improvement that the oracle finds in the plan. The list is empty for an optimal plan.
- */
+/** Describes the improvements that the oracle finds for the plan. The list is empty for an optimal plan. */
 export function findFlaws(group: OracleGroup, solution: Solution): string[] {
   const nodes = new Map<string, number>()
   const nodeOf = (name: string) => {
@@ -31,9 +28,8 @@ export function findFlaws(group: OracleGroup, solution: Solution): string[] {
   const rowOf = ({ topic, racks }: Partition) => JSON.stringify([topic, ...[...racks].sort()])
   const load = new Map<Member, number>(members.map(member => [member, 0]))
   for (const member of solution) load.set(member, load.get(member)! + 1)
-  // The weights `balance`, `offRack` and `move` enforce that order of priorities: each is larger than all that a cycle of
-  // transfers can save in the lower priorities. That saving is bounded, because a cycle visits each member and each row of
-  // partitions at most once, so it has at most `longest` of them.
+  // Balance matters most, then racks, then moves, then the spread of topics. So each weight exceeds all that one cycle of
+  // transfers can save in the lesser goals. A cycle visits each member and row at most once, so `longest` bounds its length.
   const longest = members.length + new Set(group.partitions.map(rowOf)).size
   const move = 4 * (group.partitions.length + longest)
   const offRack = 2 * move * longest
@@ -65,8 +61,8 @@ export function findFlaws(group: OracleGroup, solution: Solution): string[] {
   const flaws: string[] = []
   const edges: Edge[] = []
   /**
-   * Adds the residual edges for a connection that carries `count` partitions, where `price(x)` is the cost of the x-th. The
-   * forward edge costs as much as one more partition. The backward edge refunds the last partition, if there is one.
+   * Adds two edges for a connection that carries `count` partitions, where `price(x)` is the cost of the x-th. The forward edge
+   * stands for sending one more partition. The backward edge stands for taking the last one back, which refunds its cost.
    */
   const link = (from: number, to: number, count: number, price: (x: number) => number) => {
     edges.push({ from, to, cost: price(count + 1) })
@@ -93,9 +89,7 @@ interface Cell {
   readonly rows: Map<number, { count: number; own: number; kept: number; readonly offRack: number }>
 }
 
-/**
- * Detects a negative cycle with Bellman-Ford: if distances still shrink after as many passes as there are nodes, there is one.
- */
+/** Bellman-Ford: there is a negative cycle if distances still shrink after as many passes as there are nodes. */
 function hasNegativeCycle(edges: readonly Edge[], nodes: number): boolean {
   const distance = new Float64Array(nodes)
   for (let round = 0; round <= nodes; round++) {

@@ -1,4 +1,3 @@
-/** Random plan requests for property tests. */
 import fc from 'fast-check'
 import { plan } from '../index'
 import type { PlanMember, PlanRequest, TopicSpec } from '../types'
@@ -16,10 +15,7 @@ const strayClaim = fc.record({
   partitions: fc.tuple(fc.oneof({ weight: 6, arbitrary: fc.nat(9) }, fc.constantFrom(-1, 1.5, null, '0', 1e9))),
 }) as fc.Arbitrary<{ topic: string; partitions: number[] }>
 
-/**
- * Generates random requests for the `sticky` strategy within the given limits (`maxPartitions` is per topic). When a test
- * fails, fast-check shrinks the request to fewer topics, members and claims.
- */
+/** Generates random requests for the `sticky` strategy. `maxPartitions` is the limit for each topic. */
 export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartitions: number): fc.Arbitrary<PlanRequest> {
   const topic = fc.record({
     partitions: fc.array(replicaRacks, { maxLength: maxPartitions, size: 'max' }),
@@ -43,8 +39,8 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
     density: fc.constantFrom(4, 4, 1, 2, 3),
     hasRacks: fc.boolean(),
     hasStrays: fc.boolean(),
-    // `owners` has a random number for each partition, which selects its previous owner. If `owners` is null, members instead
-    // claim what the planner assigned to them before members joined, left or resubscribed and topics grew.
+    // `owners` has a random number for each partition, which selects the member that claims it. If `owners` is null, the members
+    // claim what the planner assigned to them in an earlier state of the group, `requestAt('before')`.
     owners: fc.option(listOf(fc.nat(maxMembers), maxTopics * maxPartitions), { freq: 2 }),
   })
 
@@ -76,10 +72,7 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
   })
 }
 
-/**
- * Returns the partitions that `member` claims. Each partition's number in `owners` selects one subscriber, or none, to claim
- * it.
- */
+/** Returns the claims of `member`. `owners` has a random number for each partition, which picks its claimant or nobody. */
 function randomClaims({ topics, members }: PlanRequest, member: PlanMember, owners: readonly number[]) {
   let next = 0
   return Object.entries(topics).map(([topic, spec]) => {
@@ -91,10 +84,7 @@ function randomClaims({ topics, members }: PlanRequest, member: PlanMember, owne
 
 const anyRequest = fc.oneof(requestsUpTo(4, 5, 6), requestsUpTo(10, 16, 14))
 
-/**
- * Checks a property on random requests. The seed is fixed so that failures can be reproduced; the environment variable
- * ORACLE_SEED selects another seed.
- */
+/** Checks a property on random requests. The seed is fixed, so that failures can be reproduced. ORACLE_SEED overrides it. */
 export function forAllRequests(numRuns: number, property: (request: PlanRequest) => void, requests = anyRequest): void {
   fc.assert(fc.property(requests, property), { numRuns, seed: Number(process.env.ORACLE_SEED ?? 20_261_130) })
 }

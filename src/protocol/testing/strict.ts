@@ -1,6 +1,4 @@
-/**
- * Simple decoders whose results the tests compare with those of the real ones. Unlike those, these throw on malformed bytes.
- */
+/** Simple reference decoders that throw on malformed bytes. Tests compare the package's lenient decoders with them. */
 
 export function strictSubscription(bytes: Uint8Array) {
   const input = new Input(bytes)

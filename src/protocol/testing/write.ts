@@ -1,7 +1,4 @@
-/**
- * Encoders that let tests imitate other clients. Unlike the real encoders, they can write older versions and other layouts,
- * and they neither sort nor deduplicate lists.
- */
+/** Encoders that let tests imitate other clients, with older versions, other layouts, unsorted lists and duplicates. */
 import type { SubscriptionFields, TopicPartitions } from '..'
 
 const int16 = (value: number) => Buffer.from(Int16Array.of(value).buffer).swap16()

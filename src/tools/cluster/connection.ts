@@ -40,9 +40,8 @@ export class GroupConnection {
     groupId: string,
   ) {
     const kafkajs = clusterOf(settings, groupId)
-    // Among other things, `repair` closes a connection whose broker sends no response for a third of the session
-    // timeout (at most 5 s). A tool has no session, so it passes half of `--timeout` instead. A hung broker then takes
-    // at most a sixth of `--timeout`, which leaves time to try other brokers.
+    // `repair` closes a connection whose broker is silent for a third of the session timeout. A tool has no session, so it passes
+    // half of `--timeout`. A hung broker is then given up early enough to try the other brokers.
     repair(kafkajs, () => settings.timeoutMs / 2)
     this.cluster = new Cluster(connectionsOf(kafkajs), settings.timeoutMs)
     this.cluster.open([offsetsTopic])

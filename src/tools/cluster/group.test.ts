@@ -78,8 +78,8 @@ describe('readGroup', () => {
   test('retries while a new coordinator reports the group as Dead', async () => {
     expect(await readGroup(connection([dead, dead, stable]))).toMatchObject({ state: 'Stable' })
 
-    // A replica of the offsets topic is out of sync at the first two checks, so readGroup keeps retrying. At the third check all
-    // replicas are in sync, so readGroup accepts the state Dead and fails before it gets the `stable` response.
+    // readGroup distrusts the state Dead while a replica of __consumer_offsets is out of sync. Here the replicas are in sync the
+    // third time that readGroup checks, so it then accepts Dead, and fails before it gets the `stable` response.
     const late = connection([...Array(7).fill(dead), stable], {}, 20_000)
     let checks = 0
     late.cluster.partitions = () => [{ ...partitions(2)[0]!, isr: ++checks < 3 ? [2] : [1, 2] }]

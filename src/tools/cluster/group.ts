@@ -31,12 +31,9 @@ export interface LiveGroup {
    * broker returns the members without their subscriptions and assignments.
    */
   readonly state: string
-  /**
-   * The name of the assignor that the group uses, such as `sticky`. It need not be an assignor of this package. The
-   * name is empty while the group has not chosen one.
-   */
+  /** The name of the group's assignor, such as `sticky`; possibly one of another client. Empty until the group has chosen one. */
   readonly protocol: string
-  /** The members of the group, sorted by member id. */
+  /** Sorted by member id. */
   readonly members: readonly LiveMember[]
   /**
    * The topics that the members subscribe to or are assigned, sorted by name. For a group without members, the topics
@@ -60,7 +57,6 @@ export interface LiveMember {
   readonly metadata: Uint8Array
   readonly subscription: Subscription
   readonly claims: MemberClaims
-  /** The member's assignment from its last SyncGroup. */
   readonly assignment: Assignment
 }
 
@@ -109,8 +105,8 @@ async function describeWhenStable({ cluster, coordinator }: GroupConnection, end
   for (let attempts = 1; ; attempts++) {
     const { groups } = await coordinator.sendWithRetries(broker => broker.describeGroups({ groupIds }))
     const { state } = groups[0]!
-    // After a failover, the new coordinator reports an existing group as Dead until the remaining replicas of __consumer_offsets
-    // agree on what was committed. So the request is repeated while any replica of that topic is out of sync.
+    // After a failover, the new coordinator reports an existing group as Dead until the replicas of __consumer_offsets have
+    // caught up. So Dead is not believed while any replica of that topic is out of sync.
     const mayBeWrong = () =>
       attempts < minAttemptsIfDead ||
       cluster.partitions(offsetsTopic).some(({ isr, replicas }) => isr.length < replicas.length)
@@ -260,10 +256,7 @@ const topicsOf = ({ subscription, assignment }: LiveMember): string[] => [
   ...assignment.partitions.map(({ topic }) => topic),
 ]
 
-/**
- * The upper limit for a partition count that is inferred from assignments. A faulty group leader can assign any
- * partition id, such as two billion, and arrays of that length would exhaust the memory.
- */
+/** Caps an inferred partition count. A faulty leader can assign partition two billion, which would exhaust the memory. */
 const maxPartitionCount = 200_000
 
 /**

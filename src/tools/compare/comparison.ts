@@ -8,7 +8,7 @@ export interface Comparison {
   readonly steps: readonly ComparedStep[]
   /** For each strategy, the numbers of moved and stopped partitions, summed over all steps. */
   readonly totals: readonly (Cost & { readonly strategy: Strategy })[]
-  /** A legend that explains the columns. It is printed below the tables. */
+  /** A legend of the columns, printed below the tables. */
   readonly note: string
 }
 

@@ -28,7 +28,6 @@ function titleOf({ step, what, consumers, partitions }: ComparedStep): string {
   return `${step === 0 ? 'Start' : `Step ${step}`}: ${what === '' ? '' : `${what}; `}${size}`
 }
 
-/** Builds the rows of a table: a header with the column names, then one row of values for each record. */
 function rowsOf<Column extends string>(columns: Column[], records: readonly Record<Column, unknown>[]): Rows {
   return [columns, ...records.map(record => columns.map(column => String(record[column])))]
 }
@@ -44,10 +43,7 @@ function assignmentRows({ results }: ComparedStep): Rows {
   return [['consumer', ...results.map(({ strategy }) => strategy)], ...rows]
 }
 
-/**
- * Formats the consumers' partition counts as `3/3/2`. For more than eight consumers, equal counts are grouped: `3×40
- * 2×5` means that 40 consumers have 3 partitions each, and 5 consumers have 2.
- */
+/** Formats partition counts as `3/3/2`. Above eight consumers, equal counts are grouped: `3×40` is 40 consumers with 3 each. */
 function formatCounts(counts: readonly number[]): string {
   if (counts.length <= 8) return counts.join('/') || '–'
   return [...new Set(counts)].map(count => `${count}×${counts.filter(other => other === count).length}`).join(' ')

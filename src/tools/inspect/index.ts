@@ -139,10 +139,7 @@ function parseAdd(text: string): NewMembers {
   return { count: Number(count), topics: topics === undefined ? null : topics.split(',') }
 }
 
-/**
- * Checks the value of `--remove`. An empty value, as from an unset shell variable, is rejected because it is a prefix
- * of every member id.
- */
+/** Rejects an empty `--remove`, as from an unset shell variable, because it would be a prefix of every member id. */
 function parseRemove(text: string): string {
   if (text === '') throw invalidFlag('--remove', 'a member id or its prefix', text)
   return text

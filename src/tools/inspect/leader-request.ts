@@ -2,11 +2,7 @@ import { partitionsByTopic } from '../../report/topics'
 import type { LiveGroup, LiveMember } from '../cluster/group'
 import type { PlanRequest, Strategy } from '../kafka-sticky'
 
-/**
- * Builds the planner's input for the group's next rebalance, in which each member claims its current assignment. The
- * exception is a member whose claims could not be decoded at its last join: its next claims will probably be unreadable
- * too, so it is planned without claims.
- */
+/** Builds the planner's input for the group's next rebalance. Each member is taken to own its current assignment. */
 export function currentRequest(group: LiveGroup, strategy: Strategy): PlanRequest {
   const generation = nextGeneration(group.members)
   return {
@@ -16,6 +12,7 @@ export function currentRequest(group: LiveGroup, strategy: Strategy): PlanReques
       memberId,
       instanceId,
       topics: subscription.topics,
+      // If the owned partitions in a member's last JoinGroup were unreadable, those in its next one will probably be too.
       owned: claims.problem ? {} : partitionsByTopic(assignment.partitions),
       generation: claims.problem ? null : generation,
       rackId: subscription.rackId || null,

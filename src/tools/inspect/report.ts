@@ -19,9 +19,7 @@ export interface GroupReport extends Pick<LiveGroup, 'groupId' | 'state' | 'prot
   /** The partition count of each topic of the group, by topic name. It is 0 for a topic that does not exist. */
   readonly topics: Readonly<Record<string, number>>
   readonly members: readonly MemberReport[]
-  /**
-   * Whether the assignment is complete and balanced. Null if there is none to judge: the group is rebalancing or has no members.
-   */
+  /** Whether the assignment is complete and balanced. Null if the group is rebalancing or has no members. */
   readonly verdict: Verdict | null
   /** The total lag over all topics, or null if offsets could not be read. */
   readonly lag: Lag | null
@@ -104,8 +102,7 @@ function notesOn({ state, protocol, members }: LiveGroup, isStable: boolean): st
   const notes: string[] = []
   for (const { memberId, assignment } of members) {
     const { problem } = assignment
-    // An assignment of zero bytes gets no note, because a stock kafkajs leader normally sends that to a member without
-    // partitions.
+    // An assignment of zero bytes is normal: a stock kafkajs leader sends it to a member without partitions.
     if (problem && problem.reason !== 'empty')
       notes.push(`the assignment of ${memberId} cannot be read: ${describeProblem(problem)}`)
   }
@@ -119,10 +116,7 @@ function notesOn({ state, protocol, members }: LiveGroup, isStable: boolean): st
   return notes
 }
 
-/**
- * Adds up the lag of all partitions. The argument has one list of partition lags per topic. Returns null if any list is
- * null, which means that the offsets of that topic could not be read.
- */
+/** Adds up the lag of all partitions. Returns null if the offsets of any topic could not be read. */
 function sumOfLags(lagsByTopic: readonly LiveTopic['lag'][]): Lag | null {
   if (lagsByTopic.includes(null)) return null
   const lags = lagsByTopic.flat()

@@ -43,7 +43,7 @@ function memberLines(member: MemberReport, isStable: boolean): string[] {
   lines.push(line('Subscribes', `${topics.join(', ') || 'nothing'}${rack}`))
   if (unreadable !== null) lines.push(line('Unreadable', `${unreadable}; the member is treated as owning nothing`))
   lines.push(line('Assigned', countAndList(assigned)))
-  // The line "Before" shows what the member claimed at its last join. It is left out if the member got the same partitions again.
+  // "Before" shows the partitions that the member reported as its own in its last JoinGroup, if they differ from "Assigned".
   if (sizeOf(claimed.partitions) > 0 && countAndList(claimed.partitions) !== countAndList(assigned)) {
     const generation = claimed.generation === null ? 'no generation' : `generation ${claimed.generation}`
     lines.push(

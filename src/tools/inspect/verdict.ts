@@ -16,7 +16,6 @@ export interface Verdict {
   readonly optimum: boolean
   /** Partitions of subscribed topics that are not assigned to any subscriber. */
   readonly unassigned: PartitionsByTopic
-  /** Partitions assigned to more than one member. */
   readonly assignedTwice: PartitionsByTopic
   /** For each affected member, its assigned partitions that do not exist or belong to a topic that it does not subscribe to. */
   readonly stray: readonly { readonly memberId: string; readonly partitions: PartitionsByTopic }[]

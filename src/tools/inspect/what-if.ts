@@ -13,7 +13,7 @@ export interface NewMembers {
   readonly topics: readonly string[] | null
 }
 
-/** The hypothetical changes to a group whose rebalance `inspect` predicts. */
+/** Hypothetical changes to a group. `inspect` predicts the rebalance that they would cause. */
 export interface Changes {
   readonly add: readonly NewMembers[]
   /** Ids, or unique id prefixes, of the members to remove. */
@@ -44,9 +44,7 @@ export interface MemberMove {
 }
 
 /**
- * Applies the changes to a copy of the plan request, and plans the resulting group. New members get the placeholder ids
- * new-1, new-2, and so on.
- *
+ * Applies the changes to a copy of the plan request, and plans the resulting group.
  * @throws CommandError if a change is impossible for this group, such as removing an unknown member.
  */
 export function whatIf({ request, reasons, metadataProblems }: DryRunRequest, changes: Changes): WhatIf {
@@ -79,7 +77,6 @@ export function whatIf({ request, reasons, metadataProblems }: DryRunRequest, ch
   return { changes: descriptions, answer, members: moves }
 }
 
-/** Generates the ids new-1, new-2, … for added members, skipping any id that an existing member has. */
 function* newIds({ members }: PlanRequest): Generator<string, never> {
   const taken = new Set(members.map(({ memberId }) => memberId))
   for (let n = 1; ; n++) if (!taken.has(`new-${n}`)) yield `new-${n}`
@@ -99,10 +96,7 @@ function moveOf(member: PlanMember, isNew: boolean, { assignment, withheld }: Pl
   }
 }
 
-/**
- * Finds the member whose id is `wanted`, or else the only member whose id starts with `wanted`. Throws if there is no
- * such member.
- */
+/** Finds the member whose id is `wanted`, or else the only one whose id starts with `wanted`. Otherwise it throws. */
 function findMember(members: readonly PlanMember[], wanted: string): PlanMember {
   const exact = members.find(({ memberId }) => memberId === wanted)
   if (exact) return exact
@@ -124,8 +118,7 @@ function resize(topics: Map<string, TopicSpec>, topic: string, count: number): s
   if (count < before) {
     throw impossible(`topic "${topic}" has ${before} partitions and cannot shrink to ${count}`)
   }
-  // A topic can be given as one list of replica racks per partition. The racks of added partitions are unknown, so each
-  // of these partitions gets an empty list.
+  // An array `spec` lists each partition's replica racks. Added partitions get an empty list, as their racks are unknown.
   const grown = typeof spec === 'object' ? [...spec, ...Array.from({ length: count - before }, () => [])] : count
   topics.set(topic, grown)
   const how = before === 0 ? 'appears with' : count === before ? 'keeps its' : `grows from ${before} to`

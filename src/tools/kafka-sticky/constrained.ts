@@ -24,7 +24,6 @@ class ConstrainedRound {
   private readonly higherQuota: number
   /** How many members end with the higher quota: 1 if 7 partitions go to 3 members as 3, 2 and 2. */
   private readonly maxAtHigher: number
-  /** How many members have reached the higher quota so far. */
   private countAtHigher = 0
   /** Indexes of the members that have fewer partitions than the lower quota. */
   private belowQuota: number[] = []

@@ -38,11 +38,11 @@ class GeneralState {
   private readonly subscribers: readonly ReadonlySet<number>[]
   /** For each member index, the most partitions that the member could get: all partitions of its subscribed topics. */
   private readonly maxSizes: readonly number[]
-  /** Indexes of the members that can still receive partitions, ascending. `setFixedMembersAside` removes the others. */
+  /** Indexes of the members that take part in balancing, ascending: all members, until `setFixedMembersAside` removes some. */
   private participants: readonly number[]
   /**
-   * For each partition index, the member that claims the partition with a generation older than the group's newest, or
-   * NOBODY. If the partition has to move, `improve` tries this member first.
+   * For each partition index, the member that reports having owned it in a generation before the newest, or NOBODY. If the
+   * partition has to move, `improve` tries this member first.
    */
   private readonly previousOwner: Int32Array
   private readonly movements: PartitionMovements
@@ -102,10 +102,7 @@ class GeneralState {
     return this.subscribersOf(partition).size >= 2
   }
 
-  /**
-   * Removes from `participants` the members whose assignment cannot change: such a member already has every partition
-   * of its topics, and nobody else subscribes to those topics.
-   */
+  /** Removes from `participants` each member that has all partitions of its topics and is their only subscriber. */
   setFixedMembersAside(): void {
     const withMovable = new Set(this.holder.filter((_, partition) => this.isMovable(partition)))
     this.participants = this.participants.filter(
@@ -113,15 +110,12 @@ class GeneralState {
     )
   }
 
-  /**
-   * Moves the given partitions to less loaded members until the group is balanced or no move helps. Returns true if any
-   * partition moved.
-   */
+  /** Moves `partitions` to less loaded members until the group is balanced or no move helps. Returns whether any moved. */
   balance(partitions: readonly number[]): boolean {
     let modifiedEver = false
     let modified: boolean
-    // The loop could run in a cycle, because `movements.substitute` may take a partition from a member other than the
-    // overloaded one. So every assignment is remembered in `seen`, and the loop ends when an assignment repeats.
+    // `move()` sometimes undoes an earlier move instead of making the requested one, so this loop could cycle for ever. It
+    // therefore ends when an assignment repeats.
     const seen = new Set<string>()
     do {
       seen.add(this.holder.join())
@@ -162,10 +156,7 @@ class GeneralState {
     this.balanced = undefined
   }
 
-  /**
-   * Finds the least loaded member that subscribes to the partition's topic and passes `test`. In a tie, the member with
-   * the smaller id is chosen.
-   */
+  /** Finds the least loaded subscriber of the partition's topic that passes `test`. In a tie, the smaller member id wins. */
   private leastLoaded(partition: number, test: (member: number) => boolean = () => true): number | undefined {
     const subscribers = this.subscribersOf(partition)
     let least: number | undefined
@@ -193,10 +184,7 @@ class GeneralState {
     )
   }
 
-  /**
-   * Measures how uneven the assignment is, as the sum of the differences in partition count over all pairs of
-   * participants. Members with 1, 2 and 4 partitions give 1 + 3 + 2 = 6.
-   */
+  /** Sums the differences in partition count over all pairs of participants: counts of 1, 2 and 4 give 1 + 3 + 2 = 6. */
   imbalance(): number {
     const loads = this.participants.map(member => this.sizes[member]!).sort((a, b) => a - b)
     return loads.reduce((sum, load, i) => sum + load * (2 * i - loads.length + 1), 0)

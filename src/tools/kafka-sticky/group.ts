@@ -8,9 +8,9 @@ interface KafkaMember {
   readonly rack: string
   /** Indexes of the existing topics that the member subscribes to. */
   readonly topics: readonly number[]
-  /** Indexes of the existing partitions that the member claims, without duplicates, in the order in which it listed them. */
+  /** Indexes of the existing partitions that the member says it owned, without duplicates, in the order it listed them. */
   readonly claims: readonly number[]
-  /** The generation of the member's claims, or -1 if the member reported no generation. */
+  /** The generation in which the member was assigned its `claims`, or -1 if it reported none. */
   readonly generation: number
 }
 
@@ -29,7 +29,7 @@ export interface KafkaGroup extends Pick<Group, 'topics' | 'start'> {
   readonly racks: readonly (readonly string[])[] | null
   /** True if Java considers all subscriptions equal. Then the algorithm of constrained.ts is used, otherwise that of general.ts. */
   readonly isUniform: boolean
-  /** For each partition index, the index of the member whose claim on the partition was accepted, or NOBODY. */
+  /** For each partition index, the index of its previous owner as `resolveClaims` determines it, or NOBODY. */
   readonly owned: Int32Array
   /**
    * Indexes of the partitions that two members claim with the same generation. Java's algorithm for equal subscriptions
@@ -69,7 +69,7 @@ export function readKafkaGroup(group: Group, request: Pick<PlanRequest, 'topics'
   }
 }
 
-/** Returns all partitions that a member claims, both `owned` and `released`, as one list of topics with their partitions. */
+/** The partitions that a member had: those that it still consumes (`owned`) and those that it gave up to join (`released`). */
 export const claimedBy = ({ owned, released }: Pick<PlanMember, 'owned' | 'released'>): TopicPartitions[] =>
   [owned, released].flatMap(claims =>
     Array.isArray(claims)
@@ -108,8 +108,8 @@ function looksUniform(subscriptions: readonly (readonly string[])[]): boolean {
 }
 
 /**
- * Finds the owner of each partition, as Java does. The claim with the highest generation wins. Two claims with the same
- * generation cancel each other, and the partition is added to `contested`.
+ * Finds the previous owner of each partition, as Java does. The member that claims it with the highest generation wins. In a tie
+ * neither member wins, and the partition is added to `contested`.
  */
 function resolveClaims(members: readonly KafkaMember[], order: readonly number[], partitions: number) {
   const owned = new Int32Array(partitions).fill(NOBODY)

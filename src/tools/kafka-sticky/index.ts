@@ -37,27 +37,25 @@ export function plan(request: PlanRequest): Plan {
 }
 
 /**
- * Returns the fewest partition moves that bring the group to the best balance. A plan that is proven optimal reports this number
- * itself. For any other plan the request is planned again with `sticky`, which makes exactly that many moves.
+ * Returns the fewest partition moves that bring the group to the best balance. If the given plan is proven optimal, its report
+ * has that number. Otherwise the moves of a new `sticky` plan are counted, as that strategy never moves more than necessary.
  */
 export function fewestMoves(request: PlanRequest, { report }: Plan): number {
   return report.spread.proven ? report.minimumMoves : plan({ ...request, strategy: 'sticky' }).report.moved
 }
 
 /**
- * Reproduces the assignments of Java's StickyAssignor (Kafka 3.9 and 4.3), including their dependence on hash codes and
- * these bugs:
- * - A member can get a partition of a topic that it does not subscribe to. This happens if the member has an empty
- *   subscription and is first in Java's HashMap order, or if it claimed the partition in an older generation.
- * - If two members claim a partition with the same generation, a third member with a newer claim cannot keep it
- *   either.
+ * Reproduces the assignments of Java's StickyAssignor (Kafka 3.9 and 4.3), including their dependence on hash codes and these
+ * bugs:
+ * - A member can get a partition of a topic that it does not subscribe to. This happens if the member has an empty subscription
+ *   and is first in Java's HashMap order, or if it claimed the partition in an older generation.
+ * - If two members claim a partition with the same generation, nobody keeps it, not even a third member with a newer claim.
  *
- * Every subscription is assumed to carry a generation, as those of Java clients do since 3.4. (For older clients, Java
- * accepts the last of several claims on a partition.)
+ * Every subscription is assumed to carry a generation, as those of Java clients do since 3.4.
  *
  * In three cases in which Java can fail, this code deliberately differs:
  * - A claim on a partition that does not exist is dropped.
- * - A partition is not moved back to a previous owner that takes no part in balancing.
+ * - A partition is not moved back to a previous owner that the balancing step has excluded (see `participants` in general.ts).
  * - Balancing stops when an assignment repeats, so that it cannot loop for ever.
  */
 function* kafkaSticky(planned: Group, request: PlanRequest): Work<Int32Array> {

@@ -21,8 +21,8 @@ export class PartitionMovements {
   ) {}
 
   /**
-   * Chooses which partition to move when `partition` is meant to move from `holder` to `to`. If a partition of the same topic has
-   * moved in the opposite direction before, that one is returned, which undoes its move. Otherwise `partition` is returned.
+   * Call this before moving `partition` from `holder` to `to`, and move the returned partition instead. That is a partition of
+   * the same topic that earlier moved the opposite way, if there is one, and otherwise `partition` itself.
    */
   substitute(partition: number, holder: number, to: number): number {
     const back = this.byPair.get(this.pairKey(partition, to, this.origins.get(partition) ?? holder))

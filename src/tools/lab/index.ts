@@ -25,10 +25,7 @@ Options:
 
 ${connectionHelp}`
 
-/**
- * The folder with the HTML files that `npm run build:lab` writes. The relative path is right both for the source
- * (src/tools/lab) and for the compiled file (dist/tools/lab).
- */
+/** The folder of HTML files that `npm run build:lab` writes. The path works from both src/tools/lab and dist/tools/lab. */
 const builtPages = join(__dirname, '../../../lab/dist')
 
 export const labCommand: Command = {
@@ -41,8 +38,7 @@ export const labCommand: Command = {
       ['/lab', await readPage('index.html')],
     ])
     try {
-      // The group is read once before the server starts, so that a wrong broker address or group id ends the command
-      // with an error.
+      // Read the group once before serving, so that a wrong broker address or group id ends the command with an error.
       await poller?.poll()
       const server = await serve({ pages, poller }, host, port)
       await write(io.stdout, `The lab is at ${urlOf(server)} (Ctrl-C ends it)\n`)

@@ -40,12 +40,7 @@ export class GroupPoller {
     private readonly intervalMs: number,
   ) {}
 
-  /**
-   * Returns a recent snapshot. If reading fails after an earlier success, returns the previous snapshot with the reason
-   * in `problem`.
-   *
-   * @throws CommandError if reading fails and there is no previous snapshot.
-   */
+  /** Returns a recent snapshot. If reading fails, returns the previous snapshot, or throws a CommandError if there is none. */
   poll(): Promise<PollResponse> {
     const forget = () => {
       this.current = undefined

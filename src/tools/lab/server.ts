@@ -13,10 +13,7 @@ interface Site {
   readonly poller?: GroupPoller | undefined
 }
 
-/**
- * The Content-Security-Policy header. Scripts and styles are inlined in the pages, so a page may load nothing else, and
- * may send requests only to this server.
- */
+/** The Content-Security-Policy: a page may use only its inline scripts, styles and images, and contact only this server. */
 const policy = [
   "default-src 'none'",
   "script-src 'unsafe-inline'",

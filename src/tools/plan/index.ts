@@ -67,10 +67,7 @@ async function* linesOf(input: Io['stdin']): AsyncGenerator<Uint8Array> {
 /** Whether a line contains nothing but spaces (byte 32), tabs (9) and carriage returns (13). */
 const isBlank = (line: Uint8Array): boolean => line.every(byte => byte === 32 || byte === 9 || byte === 13)
 
-/**
- * Plans one JSON request and returns the response as a line of JSON. If that fails, the line describes the error, and
- * `failed` is true.
- */
+/** Plans one JSON request. Returns the response as a line of JSON, which describes the error if `failed` is true. */
 function respond(bytes: Uint8Array): { text: string; failed: boolean } {
   try {
     const request = readRequest(parseJson(bytes, 'request'))
@@ -82,7 +79,6 @@ function respond(bytes: Uint8Array): { text: string; failed: boolean } {
 
 function errorFields(error: unknown): { code: string; field?: string; message: string } {
   if (error instanceof StickyAssignorError) return { code: error.code, field: error.field, message: error.message }
-  // Any other error comes from a bug in the planner or a request that is too large. It becomes an error response
-  // instead of an exception, so that `--jsonl` can continue with the next line.
+  // A bug in the planner, or a request that is too large. The error is not thrown, so that `--jsonl` goes on with the next line.
   return { code: 'STICKY_ERR_INTERNAL', message: describeError(error) }
 }

@@ -66,10 +66,7 @@ export function responseTo({ request, reasons, metadataProblems }: DryRunRequest
   }
 }
 
-/**
- * Builds an object of the shape `{ memberId: { topic: partitions } }`. It uses `Object.fromEntries`, because assigning
- * to a key would fail for a member or topic named `__proto__`.
- */
+/** Builds `{ memberId: { topic: partitions } }` with `Object.fromEntries`, as assigning to the key `__proto__` would fail. */
 const byMember = (
   memberIds: readonly string[],
   listsOf: (memberId: string) => readonly TopicPartitions[],

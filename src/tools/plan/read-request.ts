@@ -12,7 +12,7 @@ export interface MetadataProblem {
   readonly message: string
 }
 
-/** A request of the `plan` command after validation, with the members' base64 metadata decoded into topics and claims. */
+/** The validated input of the `plan` command, which computes an assignment without touching a cluster (a dry run). */
 export interface DryRunRequest {
   readonly request: PlanRequest
   /** True if the response should explain why each partition moved. */
@@ -20,10 +20,7 @@ export interface DryRunRequest {
   readonly metadataProblems: readonly MetadataProblem[]
 }
 
-/**
- * The most partitions that a request or scenario may have in total. No real cluster has as many, so the limit only
- * keeps a mistyped count from exhausting the memory.
- */
+/** The most partitions in a request or scenario. The limit only keeps a mistyped count from exhausting the memory. */
 export const maxPartitions = 10_000_000
 
 /**
@@ -128,10 +125,7 @@ function checkClaims(claims: unknown, field: string): void {
   })
 }
 
-/**
- * Decodes base64 or base64url, and returns null for invalid text. It uses `atob` instead of Buffer, so that it also
- * runs in browsers.
- */
+/** Decodes base64 or base64url; returns null for invalid text. Avoids Buffer, so that it also runs in browsers. */
 function decodeBase64(text: unknown): Uint8Array | null {
   if (typeof text !== 'string' || /\s/.test(text)) return null
   try {

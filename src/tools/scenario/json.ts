@@ -1,7 +1,4 @@
-/**
- * Reads and writes scenarios (scenario.ts) as JSON, for `compare --scenario` and for the URL of the lab's page.
- * docs/compare.md describes the format.
- */
+/** Reads and writes scenarios as JSON (format: docs/compare.md), for `compare --scenario` and for the URL of the lab's page. */
 
 import { fieldOf, invalid, isObject, readNames } from '../fields'
 import { maxPartitions } from '../plan/read-request'

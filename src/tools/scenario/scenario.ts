@@ -28,7 +28,6 @@ export interface Consumer {
 
 export type Action =
   | { readonly do: 'join'; readonly consumer: Consumer }
-  /** The consumer shuts down and leaves the group. */
   | { readonly do: 'leave'; readonly id: string }
   /** The consumer dies and its session times out. It stays in `Group.consumers` with `down: true`, so that it can be restarted. */
   | { readonly do: 'crash'; readonly id: string }
@@ -79,9 +78,7 @@ export const partitionsOf = (topics: readonly Topic[]) =>
     Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
   )
 
-/**
- * Returns the group as it is after `action`. Throws an Error with the reason if the action is impossible, such as a second crash.
- */
+/** Returns the group as it is after `action`. Throws if the action is impossible, such as a second crash. */
 export function apply({ topics, consumers }: Group, action: Action): Group {
   const find = (id: string) => {
     const found = consumers.find(consumer => consumer.id === id)

@@ -11,7 +11,6 @@ import { type Group, groupsOf, type Member, type Ownership, type Scenario, type 
 /** An assignment, as a map from each topic to a list with the owner's id for each partition. Null marks an unassigned partition. */
 export type Owners = ReadonlyMap<string, readonly (string | null)[]>
 
-/** One rebalance round: the plan request, the plan, and the resulting owners. */
 export interface Round {
   readonly generation: number
   readonly request: PlanRequest
@@ -30,13 +29,10 @@ export interface Cost {
   readonly stopped: number
 }
 
-/** The result of one step of a scenario under one strategy: the assignment before and after the rebalance, and its cost. */
+/** The result of one step of a scenario under one strategy. */
 export interface Outcome extends Cost {
   readonly strategy: Strategy
-  /**
-   * The rounds of the rebalance. There is usually one, and there are two if cooperative-sticky withholds partitions.
-   * The list is empty at the start of a scenario that specifies its initial assignment.
-   */
+  /** Usually one round; two if cooperative-sticky withholds partitions; none for a start whose assignment is given. */
   readonly rounds: readonly Round[]
   readonly before: Owners
   readonly owners: Owners
@@ -61,10 +57,7 @@ export function simulate(scenario: Scenario, strategies: readonly Strategy[]): S
   return { scenario, groups, outcomes: new Map(strategies.map(strategy => [strategy, run(strategy)])) }
 }
 
-/**
- * Computes the outcome of the scenario's start. The assignment is `owned` if the scenario specifies it, and is planned
- * otherwise. Its cost is zero, because no partition had an owner before.
- */
+/** Returns the scenario's first assignment: `owned` if given, or else a planned one. The start counts as zero cost. */
 function begin(strategy: Strategy, group: Group, owned: Ownership | undefined): Outcome {
   const nothing = { strategy, before: new Map(), moved: 0, minimum: 0, stopped: 0 }
   if (!owned) {
@@ -77,14 +70,12 @@ function begin(strategy: Strategy, group: Group, owned: Ownership | undefined): 
 
 function rebalance(strategy: Strategy, group: Group, last: Outcome, step: Step): Outcome {
   const before = last.owners
-  // A consumer that leaves or crashes in this step loses its claims, even if it rejoins under the same id in the same
-  // step, because a new process does not know the old assignment.
+  // A consumer that leaves or crashes loses its claims even if it rejoins in the same step, because a new process forgets them.
   const away = new Set(step.map(action => (action.do === 'leave' || action.do === 'crash' ? action.id : null)))
   const claims = new Map([...before].map(([topic, list]) => [topic, list.map(id => (away.has(id) ? null : id))]))
   const first = planRound(strategy, group, claims, last.rounds.at(-1)?.generation ?? 1)
   const rounds = [first]
-  // If the first round withheld partitions, a second round assigns them. No third round is needed, because their old
-  // owners have revoked them all by then.
+  // A second round assigns the withheld partitions. Their old owners have revoked them all by then, so no third is needed.
   if (first.plan.report.withheld > 0) rounds.push(planRound(strategy, group, first.owners, first.generation))
   const { owners } = rounds.at(-1)!
   return {
@@ -105,7 +96,6 @@ function planRound(strategy: Strategy, group: Group, claims: Owners, generation:
     topics: Object.fromEntries(group.topics.map(topic => [topic.topic, topicSpec(topic)])),
     members: running(group).map(member => {
       const topics = subscription(group, member)
-      // A member claims its last assignment, limited to the topics that it still subscribes to.
       const subscribed = new Set(topics)
       const share = Object.entries(shares.get(member.id)!).filter(([topic]) => subscribed.has(topic))
       return {
@@ -152,10 +142,7 @@ function ownersOf(group: Group, ids: readonly string[], of: (id: string) => Topi
   return owners
 }
 
-/**
- * Counts the partitions whose consumption pauses during a rebalance. With an eager strategy all assigned partitions
- * pause. With cooperative-sticky only the partitions that change their owner pause.
- */
+/** Counts the partitions that pause in a rebalance: all assigned ones if it is eager, and otherwise those that change owner. */
 function countStopped(strategy: Strategy, before: Owners, after: Owners): number {
   let stopped = 0
   for (const [topic, owners] of after) {

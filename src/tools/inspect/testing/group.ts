@@ -17,10 +17,7 @@ interface TestMember {
   assignment?: string
 }
 
-/**
- * Builds the result of `readGroup` for a test, without a broker. The members' subscriptions and assignments are encoded
- * to bytes and decoded again by the real code.
- */
+/** Builds a result of `readGroup` without a broker. Subscriptions and assignments go through the real encoders and decoders. */
 export function liveGroup(
   topics: Record<string, number | LiveTopic>,
   members: Record<string, TestMember>,
