@@ -8,10 +8,7 @@ const stock = 'kafkajs-roundrobin'
 const stockProtocol = 'RoundRobinAssigner'
 const ours = 'cooperative-sticky'
 
-/**
- * Does a rolling deploy: replaces the members one by one (a1 by a2 if `version` is 2, and so on). Returns the name of the
- * assignment protocol that the group uses after each replacement.
- */
+/** Replaces the members one by one (a1 by a2 if `version` is 2). Returns the group's protocol after each replacement. */
 async function deploy(group: Group, version: number, assigner: (name: string) => AssignerChoice): Promise<string[]> {
   const protocols: string[] = []
   for (const name of ['a', 'b', 'c']) {
@@ -27,8 +24,8 @@ test('a group changes from stock to cooperative, to static members, and back to 
   await group.add('a1', 'b1', 'c1')
   await group.settled()
   expect(await deploy(group, 2, () => ours)).toEqual([stockProtocol, stockProtocol, ours])
-  // Without `onStop: 'leave'`, each static member that the rollback to stock kafkajs stops would stay in the group until its
-  // session expires.
+  // The rollback to stock kafkajs stops these static members. Without `onStop: 'leave'`, they would stay in the group until their
+  // sessions expire.
   const staticMember = (groupInstanceId: string) => ({ name: ours, options: { groupInstanceId, onStop: 'leave' } })
   expect(await deploy(group, 3, staticMember)).toEqual([ours, ours, ours])
   expect(await deploy(group, 4, () => stock)).toEqual([stockProtocol, stockProtocol, stockProtocol])

@@ -65,7 +65,7 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
   expectPredicted(group, leaving, joined, left)
 
   const growing = (await inspect(group, '--partitions', `${orders}=15`)).whatIf!
-  // Stop the producer and wait until all records are handled, so that `expectLag` below counts only its own records.
+  // Stop the producer and wait until all records are handled, so that the lag is 0 before `expectLag` below produces more.
   await group.nothingLost()
   await group.grow(orders, 15)
   expectPredicted(group, growing, left, await group.settled())
@@ -94,8 +94,8 @@ const sorted = (assignment: Record<string, number[]>) =>
 const withoutPlanMs = ({ answer: { planMs, ...answer }, ...rest }: WhatIf) => ({ answer, ...rest })
 
 /**
- * Checks that the group has changed from `before` to `after` exactly as `inspect` had predicted. A predicted member with an
- * unknown member id stands for the member `newcomer`, which had no id yet when the prediction was made.
+ * Checks that the group has changed from `before` to `after` exactly as `inspect` had predicted. `inspect --add` cannot know the
+ * id of the added member, so a predicted id that no running member has is taken to mean the member `newcomer`.
  */
 function expectPredicted(group: Group, { members, answer }: WhatIf, before: Settled, after: Settled): void {
   for (const predicted of members) {
@@ -121,7 +121,7 @@ test('an unreachable broker or unknown group gives one error line and exit statu
   expect(await inspected('127.0.0.1:1')).toEqual(
     failed(/^inspect: broker 127\.0\.0\.1:1 cannot be reached: connection refused\n$/),
   )
-  // The first bootstrap broker is unreachable, so `inspect` has to use the second, and gets as far as looking for the group.
+  // The first bootstrap broker is unreachable. The error "no group" shows that `inspect` went on to the second.
   expect(await inspected(`127.0.0.1:1,${sharedKafka.brokers}`)).toEqual(
     failed(/^inspect: no group "nobody\\u001b\[31m"; the cluster shows .*\n$/),
   )

@@ -86,9 +86,8 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     const newcomer = await add(group, 'java', 'java', { properties: { 'group.protocol': 'consumer' } })
     await group.balanced()
     expect(ours.leader).toBeFalsy()
-    // Our member must have revoked exactly three of the six partitions. It also sends an extra JoinGroup request to find out
-    // the group's protocols (src/group/protocol-probe.ts). Had the broker counted that request as a third member, more than
-    // three partitions would have been revoked.
+    // With two members, ours revokes three of the six partitions. More would mean that the broker has mistaken the JoinGroup of
+    // `ProtocolProbe` (src/group/protocol-probe.ts) for a third member.
     const taken = ours.callbacks.flatMap(({ callback, partitions }) => partitionKeys(partitions).map(() => callback))
     expect(taken).toEqual(Array(3).fill('onPartitionsRevoked'))
     expect(await runCommand(['inspect', ...groupFlags(group)])).toMatchObject({

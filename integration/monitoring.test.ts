@@ -1,7 +1,4 @@
-/**
- * A real Prometheus scrapes a live consumer group. The scraped metrics must match the consumers' log lines, and every query
- * of the example Grafana dashboard must return data.
- */
+/** A real Prometheus scrapes a live group. Its metrics must match the log, and every query of the dashboard must return data. */
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
@@ -57,8 +54,7 @@ function metricsFromLog(lines: readonly LogRecord[]): Record<string, number> {
   const assignments = lines.filter(({ event }) => event === 'assignment')
   const sum = (records: readonly LogRecord[], field: string) =>
     records.reduce((total, record) => total + Number(record[field] ?? 0), 0)
-  // The metrics count the partitions of a group's first assignment as moved, while the log line says `moved: 0, kept: 0`. So
-  // `first` counts those partitions, to be added to the moves in the log.
+  // For a group's first assignment, the log says `moved: 0, kept: 0`, but the metrics count all partitions as moved.
   const first = sum(
     rebalances.filter(({ moved, kept }) => moved === 0 && kept === 0),
     'partitions',

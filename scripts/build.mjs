@@ -1,4 +1,3 @@
-// Compiles src to dist with `tsc`.
 import { chmodSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'

@@ -21,8 +21,8 @@ if (isMainThread) {
 } else fuzz(validSamples())
 
 function fuzz(samples) {
-  // Keep the results of 1,000 inputs and their shared `NameTable` (a cache of topic names) in memory at a time, as the leader
-  // of a group of 1,000 members would. The heap limit then also catches decoded results that are too large.
+  // Keep 1,000 decoded results in memory at a time, as the leader of a group of 1,000 members would. The heap limit then also
+  // catches results that are too large.
   let round
   for (let i = 0; i < Number(options.count); i++) {
     if (i % 1000 === 0) round = { names: new protocol.NameTable(), members: [] }
@@ -48,10 +48,7 @@ function decodeInEveryWay(bytes, names) {
   ]
 }
 
-/**
- * Returns up to 256 random bytes. Half of the inputs consist mostly of the values 0 to 2, so that their count and length
- * fields are often plausible and a decoder gets past the first field.
- */
+/** Returns up to 256 random bytes. Half of the results are mostly 0 to 2, which decoders accept as counts and lengths. */
 function randomBytes() {
   const prefersSmall = chance(0.5)
   return new Uint8Array(int(0, 256)).map(() => (prefersSmall && chance(0.75) ? int(0, 2) : int(0, 255)))

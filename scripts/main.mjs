@@ -1,6 +1,5 @@
-// `node scripts/main.mjs PROGRAM.ts ARGS…` installs missing npm packages, builds the package, and calls the program's
-// exported `main(args)`, which returns the exit status. No SIGINT handler is needed, because testkit/watchdog.ts removes the
-// brokers and processes that the program has started.
+// `node scripts/main.mjs PROGRAM.ts ARGS…` installs missing npm packages, builds the package, and calls the program's exported
+// `main(args)`, which returns the exit status.
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { ensureBuild, ensurePackages, root } from './lib/run.mjs'

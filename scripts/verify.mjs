@@ -71,10 +71,7 @@ async function step(name, args, { essential = false, ...options } = {}) {
   if (status !== 0 && essential) finish()
 }
 
-/**
- * Runs the named projects of jest.config.js, and adds their test counts to `totals`. Test files whose path matches `without`
- * are left out, unless `--full` was given.
- */
+/** Runs projects of jest.config.js, and adds their counts to `totals`. Skips files that match `without`, except with `--full`. */
 async function jest(projects, { workers = 2, without } = {}) {
   const project = projects.join(' and ')
   const start = begin(project)

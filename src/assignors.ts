@@ -7,10 +7,7 @@ import type { Strategy } from './planner/types'
 /** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
 export interface PartitionAssigner {
   (config: AssignerConfig): Assigner
-  /**
-   * Returns the status of the consumer that uses this assigner, for health probes (docs/health.md). If several consumers
-   * use the same assigner, it is the status of the consumer that was created last.
-   */
+  /** The status of the newest consumer that uses this assigner, for health probes (docs/health.md). */
   status(): ConsumerStatus
 }
 
@@ -27,7 +24,8 @@ export interface AssignorFactory {
  * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`. Partitions that do
  * not move are consumed throughout a rebalance. Other clients with this protocol can share the group.
  *
- * If `partitionAssigners` lists another assigner too, the consumer rebalances eagerly, as Java's does.
+ * If `partitionAssigners` lists another assigner too, the consumer rebalances eagerly: like the Java consumer, it then gives up
+ * all its partitions at each rebalance.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */

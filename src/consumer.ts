@@ -25,10 +25,7 @@ import { stockName } from './report/rebalance-report'
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 
-/**
- * Creates and connects the objects that this package needs for one kafkajs consumer. If the consumer lists several of this
- * package's assigners in `partitionAssigners`, they share one instance.
- */
+/** Creates and connects this package's objects for one kafkajs consumer. All assigners of that consumer share one instance. */
 export class Consumer {
   private options: AssignorOptions = {}
   private readonly group: Group
@@ -37,8 +34,8 @@ export class Consumer {
   /** The latest `consumer.run()` whose consume loop this package has taken over; null if there was none. */
   private run: Run | null = null
   /**
-   * Why this package could not take over the consume loop, usually the name of a kafkajs internal that was not found. Null if
-   * `warnOfFallback` has nothing to warn of. The initial value stays if kafkajs never calls this package's hook on that method.
+   * Why this package could not take over the consume loop, usually the name of a missing kafkajs internal; null if no warning is
+   * due. The initial value covers the case that kafkajs never calls the hook on `Runner.prototype.start`.
    */
   private missing: string | null = 'Runner.prototype.start'
 
@@ -118,9 +115,8 @@ export class Consumer {
   }
 
   /**
-   * Returns a stand-in for the coordinator that sends `consumer.describeGroup()` over this package's connection, or null if this
-   * package is not running the consumer. kafkajs' own broker list may be stale, because kafkajs stops refreshing it after the
-   * takeover.
+   * Lets `consumer.describeGroup()` use this package's connection to the coordinator, because kafkajs stops refreshing its own
+   * broker list after the takeover. Returns null if this package is not running the consumer.
    */
   private ownCoordinator(): Pick<Broker, 'describeGroups'> | null {
     if (!this.run?.membership.isAlive) return null
@@ -144,10 +140,7 @@ export class Consumer {
 
 const consumers = new WeakMap<object, Consumer>()
 
-/**
- * Returns the `Consumer` for the kafkajs consumer that passed `config`, and creates it on first use. `config.cluster`
- * serves as the key, because kafkajs gives each consumer its own cluster object.
- */
+/** Returns the `Consumer` for a kafkajs consumer, creating it on first use. Each kafkajs consumer has its own `cluster`. */
 export function consumerOf(config: AssignerConfig): Consumer {
   const cluster = config.cluster as KafkaJSCluster
   if (typeof cluster?.findGroupCoordinator !== 'function')

@@ -21,8 +21,8 @@ export interface ConsumerStatus {
   /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
   readonly lastHandledAt: Date | null
   /**
-   * The longest time, in ms, for which one of the consumer's partitions has currently been stalled, for example by a
-   * hanging handler or a missing leader. It is 0 if no partition is stalled. Partitions are checked once a second.
+   * How long, in ms, a partition has been stalled so far, for example by a hanging handler or a missing leader. If several are
+   * stalled, this is the longest of their times; if none is, 0. Partitions are checked once a second.
    */
   readonly standstillMs: number
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
@@ -64,10 +64,7 @@ export class Health {
   private failure: unknown = null
   private standstills = new Map<Partition, Standstill>()
   private timer: NodeJS.Timeout | undefined
-  /**
-   * When a warning was last logged for each reason of a stall. The key is the reason up to its first colon, so that varying
-   * error messages after the colon count as one reason.
-   */
+  /** When each reason for a stall was last logged. The key omits the text after a colon, which is a varying error message. */
   private readonly warnedAt = new Map<string, number>()
 
   constructor(private readonly reporter: Reporter) {}

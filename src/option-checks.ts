@@ -1,4 +1,3 @@
-/** Validation of user options. Errors name the option and the expected value. */
 import { StickyAssignorError } from './errors'
 
 /** Checks the value of one option. Returns undefined if it is valid, else what was expected, such as "a non-empty string". */

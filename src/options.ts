@@ -24,10 +24,7 @@ export interface AssignorOptions {
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
   /** Called instead of `onPartitionsRevoked` when the membership was lost: others may already own the partitions. */
   readonly onPartitionsLost?: PartitionsCallback | undefined
-  /**
-   * The rack of this consumer, like `client.rack` in Java (KIP-881). The leader prefers to assign the consumer partitions
-   * that have a replica in this rack.
-   */
+  /** This consumer's rack, like Java's `client.rack` (KIP-881). The leader prefers to give it partitions with a replica there. */
   readonly rackId?: string | undefined
   /** Records rebalance metrics: `prometheusMetrics({ client })` from `kafkajs-sticky-assignor/metrics`, or your own object. */
   readonly metrics?: RebalanceMetrics | undefined
@@ -42,8 +39,8 @@ export interface AssignorOptions {
    * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A handler
    * makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns.
    *
-   * Default: 300000, or `sessionTimeout` if that is longer. The default is more lenient than a value that you set: the member
-   * leaves only if stock kafkajs would have been evicted as well. Otherwise it stays, and `status()` reports it as unhealthy.
+   * Default: 300000, or `sessionTimeout` if that is longer. Unless you set the option, the member leaves only where stock kafkajs
+   * would lose its membership too, as when the group rebalances meanwhile. Otherwise `status()` just reports it as unhealthy.
    */
   readonly maxPollIntervalMs?: number | undefined
   /**

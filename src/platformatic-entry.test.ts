@@ -12,10 +12,7 @@ type Members = Record<
 // The type comes from @platformatic/kafka, so the compiler checks our assigner and this test's arguments against that library.
 const assigner: GroupPartitionsAssigner = cooperativeStickyAssigner()
 
-/**
- * Calls the assigner as @platformatic/kafka does on the group's leader. The simulated cluster has one broker in each of
- * `racks`, and the brokers take turns to hold a partition's only replica.
- */
+/** Calls the assigner as a group leader does. Each rack has one broker, and partitions are placed on the brokers round robin. */
 function assign(members: Members, topics: Record<string, number>, racks = ['r0'], assigner_ = assigner) {
   const brokers = new Map(racks.map((rack, id) => [id, { host: 'kafka', port: 9092, rack }]))
   const partition = (id: number) => ({ leader: id, leaderEpoch: 0, replicas: [id], isr: [id], offlineReplicas: [] })

@@ -1,4 +1,4 @@
-/** Entry point `kafkajs-sticky-assignor/platformatic`: the planner in consumer groups of @platformatic/kafka. */
+/** Entry point `kafkajs-sticky-assignor/platformatic`: the cooperative sticky assigner for consumers of @platformatic/kafka. */
 import { plan } from './planner'
 import type { Plan } from './planner/types'
 

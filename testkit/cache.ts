@@ -36,10 +36,7 @@ export function contentHash(files: string[]): string {
   return hash.digest('hex').slice(0, 12)
 }
 
-/**
- * Installs an npm package into the cache and returns the package's folder. This also provides other versions of Node: the npm
- * package `node` contains the executable as `bin/node`.
- */
+/** Installs an npm package into the cache, and returns the package's folder. */
 export async function installed(name: string, version: string, env: NodeJS.ProcessEnv = {}): Promise<string> {
   const folder = await cached(`packages/${name.replace('/', '-')}-${version}`, staging => {
     const quiet = ['--no-save', '--no-audit', '--no-fund', '--loglevel=error']

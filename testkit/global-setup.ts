@@ -2,10 +2,7 @@ import { startKafka } from './kafka'
 import { chooseKafka, containers, describeChoice } from './kafka/choose'
 import { say } from './wait'
 
-/**
- * Groups that use Kafka's new consumer protocol (KIP-848) take their timeouts from these broker properties. They are
- * shortened, because with the defaults a test would wait 45 seconds for a killed member's session to expire.
- */
+/** KIP-848 groups take their timeouts from the broker. With the defaults, a test would wait 45 s for a killed member's expiry. */
 const properties = {
   'group.consumer.session.timeout.ms': '6000',
   'group.consumer.min.session.timeout.ms': '6000',
@@ -13,10 +10,7 @@ const properties = {
   'group.consumer.min.heartbeat.interval.ms': '500',
 }
 
-/**
- * Runs once before all integration tests: chooses between containers and processes for Kafka, and starts the broker that the
- * test files share. No teardown is needed, because watchdog.ts removes the broker when jest exits.
- */
+/** Starts the broker that all integration tests share. It needs no teardown: watchdog.ts removes it when jest exits. */
 export default async function globalSetup(): Promise<void> {
   const choice = await chooseKafka()
   say(`Kafka in ${describeChoice(choice)}`)

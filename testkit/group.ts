@@ -127,8 +127,7 @@ export class Group {
     const { owners, leader } = await until('a stable group', () => this.assertStable(), { everyMs, explain })
     const moved = movedBetween(this.lastOwners, owners).length
     say(`${this.running.map(({ name }) => name)} stable after ${seconds(now() - start)}, moved ${moved}`)
-    // Print the members' log lines about lost partitions. An expired session is the usual reason why more partitions have
-    // moved than a test expects, so these lines help to explain such a failure.
+    // Print the members' log lines about lost partitions: an expired session usually explains why more moved than a test expects.
     for (const { name, logs } of this.members.values())
       for (const { at, fields, message } of logs)
         if (fields.event === 'partitions-lost' && at > this.settledAt) say(`${name}: ${message}`)
@@ -159,10 +158,7 @@ export class Group {
     deepEqual(this.ledger.overlaps().slice(0, 3), [])
   }
 
-  /**
-   * Does the checks of `nothingLost()`, and also fails if a member has handled a record again although the record's offset
-   * was committed before that member's latest join.
-   */
+  /** Like `nothingLost()`, but also fails if a member repeated a record that was committed before that member's latest join. */
   async everyRecordOnce(): Promise<void> {
     await this.nothingLost()
     deepEqual(this.ledger.needlessDuplicates().slice(0, 3), [])

@@ -67,7 +67,7 @@ serve(config => {
     clientId,
     brokers,
     requestTimeout: 5000,
-    // Retries are few and short, so that stock kafkajs soon gives up on a dead broker, restarts and finds the live brokers.
+    // With few and short retries, a stock kafkajs consumer soon gives up on a dead broker, restarts, and finds the live brokers.
     retry: { retries: 5, initialRetryTime: 100, maxRetryTime: 1000 },
     logCreator: () => reportLog,
     ...(routes && { socketFactory: routedSockets(routes) }),

@@ -1,7 +1,4 @@
-/**
- * Integration tests rely on `Ledger` to find lost, duplicated and concurrently handled records. These tests check that it
- * does find them, because otherwise every integration test would pass whatever the consumers did.
- */
+/** Checks that `Ledger` finds lost, duplicated and concurrently handled records. Every integration test relies on that. */
 import { beforeEach, expect, test } from '@jest/globals'
 import { Ledger } from './ledger'
 

@@ -46,10 +46,7 @@ export class Ledger {
   private readonly resumes: { member: string; at: number }[] = []
   private readonly commits: { at: number; key: string; offset: number }[] = []
 
-  /**
-   * @param acked the records that the broker has acknowledged to the producer, each with the time of the acknowledgement,
-   * keyed by `recordKey`. The ledgers of several groups that read the same topics can share one such map.
-   */
+  /** @param acked the records that the broker has acknowledged, by `recordKey`. Ledgers of several groups can share it. */
   constructor(readonly acked = new Map<string, RecordAt & { at: number }>()) {}
 
   acknowledged(record: RecordAt, at = now()): void {
@@ -112,10 +109,7 @@ export class Ledger {
     return again.map(handlings => [...handlings].sort((a, b) => a.start - b.start))
   }
 
-  /**
-   * Returns the duplicates that should not happen even with at-least-once delivery. In these, a member handled a record again
-   * although the record had been committed before that member last joined.
-   */
+  /** Returns the records that a member handled again, although they had been committed before that member last joined. */
   needlessDuplicates(): { record: string; by: string }[] {
     return this.duplicates().flatMap(([, ...later]) =>
       later.flatMap(handling => {

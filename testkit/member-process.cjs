@@ -4,10 +4,7 @@
 const { createInterface } = require('node:readline')
 const { setTimeout: sleep } = require('node:timers/promises')
 
-/**
- * Sends an event with a timestamp to the test process. Resolves once the line is written to stdout, so that a caller who
- * awaits the promise knows that the event survives a SIGKILL.
- */
+/** Sends a timestamped event to the test process. Once the promise has resolved, the event is written and survives a SIGKILL. */
 function report(type, fields) {
   const at = Number(process.hrtime.bigint() / 1000n) / 1000
   const line = JSON.stringify({ type, at, ...fields }, (_, value) =>
@@ -28,10 +25,7 @@ async function handle({ topic, partition, offset }) {
   await report('handled', record)
 }
 
-/**
- * Executes the commands that the test sends on stdin, and responds to each. `createConsumer(config)` has to return an object
- * with the methods `run()`, `disconnect()` and, optionally, `stop()`.
- */
+/** Executes the test's commands from stdin. `createConsumer(config)` must return `{ run, disconnect }`, and may add `stop`. */
 function serve(createConsumer) {
   let consumer
   const commands = {

@@ -1,7 +1,4 @@
-/**
- * `Member` controls one consumer of a test group. The consumer runs in a child process, so that a test can kill or freeze it.
- * The child reports its joins, commits and log lines, and `Member` collects them in lists.
- */
+/** `Member` runs one consumer in a child process that a test can kill or freeze, and collects its joins, commits and logs. */
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Assignment, type CommitEvent, type Handling, type Ledger, recordKey } from './ledger'
@@ -16,10 +13,7 @@ import { spawnWatched, type WatchedProcess } from './watchdog'
  */
 export type AssignerChoice = string | { name: string; options?: Record<string, unknown>; observe?: string[] }
 
-/**
- * The configuration that is sent to a member's child process as JSON. The fields `kafka`, `consumer` and `run` are extra
- * options for kafkajs' `new Kafka()`, `kafka.consumer()` and `consumer.run()`.
- */
+/** Sent to the child as JSON. `kafka`, `consumer` and `run` are extra options for `new Kafka()`, `consumer()` and `run()`. */
 export interface MemberConfig {
   brokers: string[]
   groupId: string

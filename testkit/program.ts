@@ -12,10 +12,7 @@ export const positionOf = ({ topic, partition, offset }: LogRecord) => ({ topic,
 
 export type Program = ReturnType<typeof startProgram>
 
-/**
- * Starts a Node program; `file` is absolute or relative to `examples/`. The returned `output` collects the lines of the
- * program's stdout and stderr, and `onLog` is called with each line that contains JSON.
- */
+/** Starts a Node program; `file` is absolute or relative to `examples/`. `onLog` gets each output line that contains JSON. */
 export function startProgram(file: string, env: Record<string, string>, onLog?: (record: LogRecord) => void) {
   const program = spawnWatched(process.execPath, [resolve(root, 'examples', file)], { env: { ...process.env, ...env } })
   const output: string[] = []
@@ -34,10 +31,7 @@ export async function createExampleTopic(env: Record<string, string>): Promise<v
   if ((await exited) !== 0) throw new Error(`the topic was not created:\n${output.join('\n')}`)
 }
 
-/**
- * Parses the JSON object in a log line, or returns undefined if the line has none. Text before the object is skipped, such as
- * the container name that `docker compose logs` prints.
- */
+/** Parses the JSON object in a log line, if any. Skips a prefix, such as the container name from `docker compose logs`. */
 export function parseRecord(line: string): LogRecord | undefined {
   try {
     return JSON.parse(line.replace(/^[^{]*/, ''))

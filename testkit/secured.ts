@@ -10,10 +10,7 @@ export const keytoolMissing = spawnSync('keytool', ['-help']).error !== undefine
 
 export const passwords = { admin: 'admin-pw', operator: 'operator-pw', half: 'half-pw', nobody: 'nobody-pw' }
 
-/**
- * How long a SASL session lasts. After that, the broker closes a connection that has not authenticated again. By default kafkajs
- * renews a session 10 s early, so a short-lived client such as `inspect` has 6 s to finish without renewing.
- */
+/** How long a SASL session lasts. kafkajs renews it 10 s early, so a client such as `inspect` has 6 s without a renewal. */
 export const saslSessionMs = 16_000
 
 /** Starts the brokers. The result's `credentials` are those of the user `admin`, and `ca` is the path of the certificate. */

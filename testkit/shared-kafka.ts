@@ -1,7 +1,4 @@
-/**
- * The broker, admin client and groups that integration tests use. Importing this file registers jest hooks that close the
- * groups after each test and the admin client after each test file.
- */
+/** What integration tests share. Importing this file registers the jest hooks that close the groups and the admin client. */
 import { afterAll, afterEach, beforeAll } from '@jest/globals'
 import { adminOf } from './broker-view'
 import { Group, type GroupOptions } from './group'

@@ -19,9 +19,8 @@ export function say(text: string): void {
 export class Unrecoverable extends Error {}
 
 /**
- * Polls `probe` until it returns something other than undefined or false, and returns that value. An error from `probe` does not
- * end the polling, unless it is `Unrecoverable`. After `timeoutMs` this throws "Expected <what>, but gave up", followed by the
- * text from `explain`. The default timeout is long, so that a slow machine fails no test.
+ * Polls `probe` until it returns something other than undefined or false, and returns that. Only an `Unrecoverable` error ends
+ * the polling early. A timeout throws an error with `what` and `explain()`. The default is long, for slow machines.
  */
 export async function until<T>(
   what: string,

@@ -30,10 +30,7 @@ function encodeAddress(port: number): Buffer {
   return bytes
 }
 
-/**
- * Forwards Kafka requests or responses (frames with a 4-byte length prefix) from one socket to the other. Each frame is
- * passed to `onFrame`, which may modify it, and is written after `delayMs`.
- */
+/** Forwards each Kafka request or response (a length-prefixed frame) after `delayMs`. `onFrame` may modify the frame first. */
 function forward(from: Socket, to: Socket, delayMs: number, onFrame: (frame: Buffer) => void): void {
   let pending = Buffer.alloc(0)
   from.on('data', chunk => {

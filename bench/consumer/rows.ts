@@ -1,7 +1,4 @@
-/**
- * The scenarios of `npm run bench:consumer`, called rows. Each row has goals for this package's figures relative to those of
- * stock kafkajs. docs/bench-consumer.md describes the rows.
- */
+/** The scenarios ("rows") of `npm run bench:consumer`, with goals relative to stock kafkajs. See docs/bench-consumer.md. */
 import type { Backlog } from '../live/broker'
 import type { Goal } from '../live/page'
 
@@ -31,10 +28,7 @@ export interface Row {
 }
 
 export const steady = { partitions: 12, perSecond: 300, warmUpSeconds: 3, seconds: 8 }
-/**
- * How long the requests of an idle consumer are counted. `seconds` is a multiple of the 5 s for which kafkajs' fetches wait
- * by default, so the count includes the same number of fetches whenever it starts.
- */
+/** `seconds` is a multiple of a fetch's default wait (5 s), so an idle consumer's request count does not depend on timing. */
 export const idle = { warmUpSeconds: 2, seconds: 10 }
 
 const deep: Backlog = { topic: 'deep', partitions: 12, records: 900_000, recordsPerBatch: 500, recordBytes: 100 }

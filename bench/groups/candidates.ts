@@ -1,4 +1,4 @@
-/** The assignors and rolling deploys to compare. The options `--candidates` and `--deploys` select them by key. */
+/** An assignor that the benchmark compares. The option `--candidates` selects it by its key in `candidates`. */
 export interface Candidate {
   title: string
   assigner: string

@@ -12,7 +12,7 @@ import { longestPause } from './pause'
 const partitions = 72
 const pods = ['m1', 'm2', 'm3', 'm4', 'm5', 'm6', 'm7', 'm8']
 const quietMs = 2000
-/** The benchmark polls the group's state every 200 ms instead of the default 50 ms, to put less load on the measured broker. */
+/** Polls less often than the default 50 ms, to put less load on the measured broker. */
 const polling = { everyMs: 200 }
 
 export function startGroup(kafka: KafkaAddress, groupId: string): Promise<Group> {

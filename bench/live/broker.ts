@@ -6,14 +6,13 @@ import { createTopics } from '../../testkit/topics'
 import { now, sleep } from '../../testkit/wait'
 
 export interface Broker {
-  /** The broker's address, as host:port. */
   address: string
   admin: Admin
   producer: Producer
 }
 
 export async function withBroker<T>(measure: (broker: Broker) => Promise<T>): Promise<T> {
-  // Give the broker a heap of 1 GB. The 256 MB that testkit/ sets are not enough for thousands of partitions.
+  // The test broker's default heap of 256 MB is too small for thousands of partitions.
   process.env._JAVA_OPTIONS ??= '-Xms1g -Xmx1g'
   const kafka = await startKafka({}, { kind: 'process', why: 'a container would be measured too' })
   const client = new Kafka({ brokers: kafka.brokers, logLevel: logLevel.NOTHING, retry: { retries: 10 } })

@@ -1,4 +1,3 @@
-/** Shared helpers for the result pages that the benchmarks and `npm run versions` write. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
@@ -7,7 +6,6 @@ import { root } from '../../testkit/root'
 
 export type Cell = string | number
 
-/** Returns a Markdown table. The first column is aligned left, and the others are aligned right. */
 export const table = (heads: string[], rows: Cell[][]): string =>
   markdownTable([heads, ...rows.map(row => row.map(String))], { align: heads.map((_, i) => (i === 0 ? 'l' : 'r')) })
 
@@ -23,7 +21,7 @@ export type Goal = ['<' | '≤' | '≥', number]
 
 export const comparisonHeads = ['stock kafkajs', 'this package', 'ratio', 'goal', 'result']
 
-/** Returns the table cells for the columns `comparisonHeads`: both figures, their ratio, the goal, and whether the goal is met. */
+/** Returns one table cell for each of the columns `comparisonHeads`. */
 export function comparison(stock: number, ours: number, [relation, bound]: Goal): Cell[] {
   const ratio = ours / stock
   const met = { '<': ratio < bound, '≤': ratio <= bound, '≥': ratio >= bound }[relation]

@@ -31,7 +31,7 @@ function balance(members, subscribers) {
     const receiver = open.reduce((least, member) => (member.load < least.load ? member : least))
     const { donor, stepFrom } = findDonor(receiver, subscribers)
     if (!donor) {
-      // Without a donor for `receiver`, the other members that the search has reached have none either, so drop them all.
+      // Nobody can give `receiver` a partition. The same then holds for all members that the search reached, so skip them too.
       open = open.filter(member => !stepFrom.has(member))
       continue
     }

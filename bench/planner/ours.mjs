@@ -22,7 +22,7 @@ async function assignment() {
 async function time() {
   for (;;) {
     const request = { ...JSON.parse(text), strategy: 'cooperative-sticky' }
-    // Collect garbage now, so that it is not timed with the plan. A full collection would make V8 discard its compiled code.
+    // Collect garbage before the clock starts. Use a minor collection, because a full one makes V8 discard compiled code.
     if (process.env.COLLECT_GARBAGE) global.gc({ type: 'minor' })
     const start = performance.now()
     plan(request)

@@ -9,10 +9,7 @@ export interface Size {
   topics: string[]
   /** The partition count of all topics together. */
   partitions: number
-  /**
-   * The minimum time between two changes of the group, even if it is stable sooner. The runs with stock kafkajs and with this
-   * package then last equally long, so their CPU times can be compared.
-   */
+  /** The minimum time between group changes. It makes all runs equally long, so that their CPU times can be compared. */
   stepSeconds: number
 }
 

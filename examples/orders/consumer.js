@@ -26,7 +26,7 @@ const consumer = kafka.consumer({
   partitionAssigners: [assigner()],
   sessionTimeout: Number(process.env.SESSION_MS ?? 6000),
   heartbeatInterval: 500,
-  // The default is 5 s, but an idle stock kafkajs consumer notices a rebalance or stop() only between fetches.
+  // Less than the default of 5 s, because an idle stock kafkajs consumer notices a rebalance or stop() only when a fetch returns.
   maxWaitTimeInMs: 500,
 })
 

@@ -62,7 +62,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   await group.admin.createTopics({ waitForLeaders: false, topics: [{ topic: alone, replicaAssignment }] })
   await topicsReady(group.admin, { [alone]: 2 })
   const flags = (nodes: KafkaNode[]) => ['--brokers', nodes.map(({ address }) => address).join(',')]
-  // First case: the first broker in `--brokers` is frozen. It is not the coordinator, and the cluster has not noticed yet.
+  // Freeze a broker that is not the coordinator, and list it first in `--brokers`. The cluster does not know of the freeze yet.
   await others[0]!.pause()
   try {
     const { group: shown } = await inspect(group, ...flags([others[0]!, frozen, others[1]!]))
@@ -72,8 +72,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   }
   await frozen.pause()
   try {
-    // Second case: the coordinator is frozen. FindCoordinator keeps naming that broker until the controller's session with it
-    // expires, so `inspect` gets a longer timeout.
+    // Now the coordinator is frozen. It is replaced only when its broker session expires, so `inspect` gets a longer timeout.
     const first = await inspect(group, ...flags([...others, frozen]), '--timeout', '30000')
     expect(first.group).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
     const shown = await inspect(group, ...flags([frozen, ...others]), '--add', `1=${alone}`)

@@ -45,8 +45,8 @@ export const screenshot = (name: string) =>
 export const board = (name: string) => page.getByLabel(name, { exact: true })
 
 /**
- * Reads the assignment that a board shows, as a map from `topic-partition` to consumer id. `chips` is a CSS selector
- * for the partition buttons to read. By default it excludes withheld partitions.
+ * Reads the assignment that a board shows, as a map from `topic-partition` to consumer id. `chips` is a CSS selector for the
+ * partition buttons to read. The default leaves out partitions that still wait for their old owner to revoke them.
  */
 export const ownersOn = (name: string, chips = '.chip:not(.waiting)'): Promise<Record<string, string>> =>
   board(name)
@@ -57,8 +57,5 @@ export const ownersOn = (name: string, chips = '.chip:not(.waiting)'): Promise<R
       ),
     )
 
-/**
- * Reads the numbers at the top of a board: moved partitions, stopped partitions, partitions per consumer, idle
- * consumers and, if the scenario has racks, partitions fetched from another rack.
- */
+/** Reads a board's counts: moved, stopped and per-consumer partitions, idle consumers and, with racks, cross-rack partitions. */
 export const figuresOn = (name: string) => board(name).locator('dd').allTextContents()

@@ -105,8 +105,8 @@ browserTest('editing the start keeps the steps that remain possible', async () =
   for (const label of ['every topic', 'orders', 'payments']) await field(label).uncheck()
   await click('Apply')
   expect(await steps()).toHaveLength(2)
-  // The figures are partitions per consumer, idle consumers, and partitions read from another rack. The last is 2, because api-1
-  // in rack r2 reads all three partitions of audit, two of which are in r1 and r3.
+  // The figures are: partitions per consumer, idle consumers, and partitions read from another rack. The last is 2, because api-1
+  // is in rack r2 and reads all of audit, which has one partition in each of r1, r2 and r3.
   expect((await figuresOn('sticky')).slice(2)).toEqual(['3–6', '0', '2'])
   await click('api-3', 'Remove')
   expect(await steps()).toEqual([])

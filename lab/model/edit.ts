@@ -20,10 +20,7 @@ export function editStart({ start: before, steps }: Scenario, actions: readonly 
   return { start, steps: possible.filter(({ length }) => length > 0) }
 }
 
-/**
- * Applies one action to the initial topics and consumers. Adding a topic or consumer whose name already exists replaces
- * the existing one, which is how the page's forms edit them.
- */
+/** Applies one action to the initial topics and consumers. Adding an existing name replaces it: that is how the forms edit. */
 function applyToStart(start: Start, action: Action): Start {
   if (action.do === 'topic') return { ...start, topics: upsert(start.topics, action.topic, 'topic') }
   if (action.do === 'join') return { ...start, consumers: upsert(start.consumers, action.consumer, 'id') }

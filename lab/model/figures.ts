@@ -11,10 +11,7 @@ export function idleOf(group: Group, owners: Owners): string[] {
   )
 }
 
-/**
- * Whether `owner` kept the partition through this step's rebalance. A consumer that restarted in this step claims
- * nothing (its generation is null), so a partition that it gets back counts as moved.
- */
+/** Whether `owner` kept the partition in this step. A consumer that has just restarted (generation null) kept nothing. */
 export function hasStayed(
   { before, rounds }: Outcome,
   topic: string,

@@ -1,21 +1,15 @@
-/**
- * The presets are the built-in scenarios of the page's menu, chosen to show how the strategies differ. Assignments depend on the
- * order of member ids, so presets.test.ts checks that the ids used here move about as many partitions as random ids do.
- */
+/** The presets are the built-in scenarios of the page's menu, chosen to show how the strategies differ. */
 
 import { readScenario } from '../../src/tools/scenario/json'
 
 /**
- * The member ids before and after the rolling deploy. They start with random characters, so that old and new members
- * interleave when the strategies sort them by id, as they do in a real group.
+ * The member ids before and after the rolling deploy. Assignments depend on the order of the ids, so these start with random
+ * characters, as in a real group. presets.test.ts checks that they cause about as many moves as other random ids do.
  */
 const oldIds = ['088-v1', '110-v1', 'cd3-v1', 'f62-v1']
 const newIds = ['b3f-v2', '93f-v2', 'a83-v2', '9c9-v2']
 
-/**
- * Each preset is a scenario in the JSON format of docs/compare.md, plus a `key` for the URL and texts for the page. The
- * page first shows the step `initialStep`, or the last step if that is missing.
- */
+/** Scenarios in the format of docs/compare.md. `key` goes into the URL. The page opens at `initialStep`, or at the last step. */
 export const presets = [
   {
     key: 'deploy',

@@ -1,7 +1,4 @@
-/**
- * Stores the page's scenario in the URL fragment, so that a link shares it. A built-in scenario (presets.ts) is stored
- * as `#preset=KEY&step=N`, and any other as `#group=BASE64&step=N`, with the base64 of its JSON.
- */
+/** Stores the scenario in the URL for sharing: `#preset=KEY&step=N` if it is built in, else `#group=BASE64_JSON&step=N`. */
 
 import { readScenario, writeScenario } from '../../src/tools/scenario/json'
 import { groupsOf, partitionCount, type Scenario } from '../../src/tools/scenario/scenario'

@@ -72,10 +72,7 @@ function Board({ strategy }: { strategy: Strategy }) {
   )
 }
 
-/**
- * Returns how a partition's chip (its small button, see rows.tsx) looks after `round`. The chip is drawn in the row of the
- * consumer `to`. That is the owner, or the next owner while the partition waits for the previous one to revoke it.
- */
+/** Describes a partition's button ("chip") after `round`. `to` is its owner or, while it is being revoked, its next owner. */
 function chipOf(outcome: Outcome, round: Round | undefined, topic: string, partition: number) {
   const from = outcome.before.get(topic)?.[partition] ?? null
   const owner = (round ?? outcome).owners.get(topic)![partition] ?? null

@@ -23,7 +23,6 @@ export function CopyButton({ label, text }: { label: string; text: (() => string
 interface SwitchProps {
   readonly name: string
   readonly options: readonly string[]
-  /** The index in `options` of the button that is currently selected. */
   readonly value: number
   readonly onChange: (index: number) => void
 }

@@ -1,7 +1,4 @@
-/**
- * A panel that opens at the bottom of the page when the user clicks a partition. For each strategy it says whether the
- * partition moved in the current step, between which consumers, and why.
- */
+/** The panel that opens at a click on a partition. For each strategy it says whether, where and why the partition moved. */
 
 import { strategies } from '../../src/tools/kafka-sticky'
 import { type Outcome, running } from '../../src/tools/scenario/simulate'

@@ -8,7 +8,7 @@ import { edit, state, update } from './state'
 
 /** A form that edits `topic`, or creates a new topic if `topic` is undefined. */
 export function TopicEditor({ topic }: { topic: Topic | undefined }) {
-  // Kafka cannot remove partitions, so an existing topic can only grow, unless the user is editing the scenario's start.
+  // As in Kafka, a topic can only gain partitions. But in the scenario's initial state the user may choose any count.
   const min = topic && !state.editsStart ? topic.partitions + 1 : 1
   const initial = Math.max(min, topic?.partitions ?? 6)
   const read = (form: FormData): Topic => ({

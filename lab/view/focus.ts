@@ -1,4 +1,4 @@
-/** Keeps each assignment reachable by the Tab key after a redraw: if none of its buttons is a tab stop, the first becomes one. */
+/** After a redraw, ensures that Tab can reach each grid of partition buttons. Where none is a tab stop, the first becomes one. */
 export function keepTabStops(): void {
   for (const rows of document.querySelectorAll('.rows')) {
     const chips = rows.querySelectorAll<HTMLElement>('.chip')
@@ -6,13 +6,13 @@ export function keepTabStops(): void {
   }
 }
 
-/** Makes the partition button that has just got the focus the only one in its assignment at which the Tab key stops. */
+/** Makes the focused partition button the only tab stop of its grid, so that one more Tab leaves the grid. */
 export function moveTabStop(event: FocusEvent & { currentTarget: HTMLElement }): void {
   for (const chip of event.currentTarget.querySelectorAll<HTMLElement>('.chip'))
     chip.tabIndex = chip === event.target ? 0 : -1
 }
 
-/** Handles the arrow keys, Home and End on a partition button, by moving the focus to another partition of the same assignment. */
+/** Moves the focus within a grid of partition buttons on the arrow keys, Home and End. */
 export function moveFocus(event: KeyboardEvent & { currentTarget: HTMLElement }): void {
   const chips = [...event.currentTarget.querySelectorAll<HTMLElement>('.chip')]
   const current = event.target as HTMLElement

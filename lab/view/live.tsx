@@ -10,10 +10,7 @@ import { type Chip, hueOf, Rows, topicLabel } from './rows'
 const MAX_CHANGES = 200
 
 let latest: Snapshot | undefined
-/**
- * The latest snapshot that was not taken during a rebalance. The page draws the assignment from this one, because
- * brokers return no assignments while a group is rebalancing.
- */
+/** The latest snapshot outside a rebalance. The page draws this one, because brokers return no assignments during a rebalance. */
 let stable: Snapshot | undefined
 /** The changes of members and assignment that the page has seen since it was opened, the newest first. */
 let changes: Change[] = []
@@ -84,10 +81,7 @@ function describeState({ at, state, protocol, members, topics }: Snapshot): stri
 
 const timeOf = (at: number): string => new Date(at).toLocaleTimeString()
 
-/**
- * A link to the page that compares strategies. Its scenario starts with the live group's current assignment, and has
- * one step in which a further consumer joins.
- */
+/** A link to the page that compares strategies, with a scenario in which one more consumer joins the live group. */
 function LabLink({ snapshot }: { snapshot: Snapshot }) {
   const steps = [[{ do: 'join' as const, consumer: { id: 'one-more', topics: null } }]]
   const scenario = { ...scenarioOf(snapshot), steps }

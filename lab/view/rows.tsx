@@ -1,7 +1,4 @@
-/**
- * Draws an assignment, for the page that compares strategies and for the live page. Each consumer has a row, and each
- * of its partitions is a small button in that row, called a chip.
- */
+/** Draws an assignment. Each consumer has a row, and each of its partitions is a small button in that row, called a chip. */
 
 import type { ComponentChildren } from 'preact'
 import type { Topic } from '../../src/tools/scenario/scenario'
@@ -11,10 +8,7 @@ export interface Chip {
   readonly key: string
   readonly topic: string
   readonly partition: number
-  /**
-   * What happened to the partition in the last rebalance. `waiting` means that it is withheld: it is drawn in the row
-   * of its future owner, but the previous owner has not revoked it yet.
-   */
+  /** `waiting`: the partition is drawn in the row of its future owner, but its previous owner has not revoked it yet. */
   readonly status: 'kept' | 'moved' | 'waiting'
   readonly description: string
   readonly isSelected?: boolean

@@ -5,7 +5,10 @@ import { sumOf } from '../../src/tools/scenario/simulate'
 import { lastStep, simulation, state } from './state'
 
 const isCooperative = (strategy: Strategy): boolean => strategy === 'cooperative-sticky'
-/** The longest pause of a partition in a rebalance: one default heartbeat interval, since heartbeats announce a rebalance. */
+/**
+ * A partition pauses until all members have noticed the rebalance, which takes up to one heartbeat interval. That interval
+ * defaults to 1 s with `cooperativeStickyAssignor()`, and to 3 s in kafkajs.
+ */
 const maxStopSeconds = (strategy: Strategy): number => (isCooperative(strategy) ? 1 : 3)
 
 export function Scores() {

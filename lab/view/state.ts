@@ -13,7 +13,7 @@ interface State extends Position {
   /** True if the page shows the assignment after the first of the two rounds of a cooperative rebalance, not the final one. */
   showsFirstRound?: boolean
   isPlaying?: boolean
-  /** True if the user's edits change the scenario's initial group, false if they add a step after the current one. */
+  /** True if the user's edits change the scenario's initial group. False if they add a step after the step on screen. */
   editsStart: boolean
   /** A message at the top of the page, such as why an edit was impossible. Stays until dismissed or the scenario changes. */
   note?: string | undefined
@@ -74,10 +74,7 @@ export function togglePlayback(): void {
   if (state.isPlaying) stepTimer = window.setTimeout(advance, STEP_MS / 3)
 }
 
-/**
- * Applies a user's edit to the scenario, or shows a message if the edit is impossible. Each edit adds an entry to the
- * browser's history, so that the Back button undoes it.
- */
+/** Applies an edit to the scenario, or shows why it is impossible. The browser's Back button undoes the edit. */
 export function edit(actions: readonly Action[], sameRebalance = false): void {
   try {
     const { dropped, ...position } = state.editsStart ? withStart(actions) : withStep(actions, sameRebalance)

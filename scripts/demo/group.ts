@@ -12,7 +12,7 @@ const downtimeMs = 2000
 /** What one step of the demo did to one group. */
 export interface StepResult {
   group: string
-  /** The name of the consumer that reads each partition after the step. The index is the partition id. */
+  /** By partition id, the name of the consumer that reads the partition after the step. */
   readers: string[]
   /** How many times during the step any partition passed from one consumer to another. */
   moved: number
@@ -75,10 +75,7 @@ export class DemoGroup {
     this.ledger.acknowledged(positionOf(record))
   }
 
-  /**
-   * Runs one step of the demo: calls `change`, waits until the group reads all partitions again, and returns what has moved.
-   * The group's very first assignment counts as zero moves.
-   */
+  /** Calls `change`, waits until all partitions are read again, and returns what moved. The first assignment counts as 0. */
   async measure(change: (group: DemoGroup) => unknown): Promise<StepResult> {
     const before = this.owners
     const movesBefore = this.countMoves()
@@ -120,10 +117,7 @@ export class DemoGroup {
     )
   }
 
-  /**
-   * Returns the handler calls of each partition, indexed by partition id. The calls are sorted by the timestamps that the
-   * consumers have logged, because the output of different processes can arrive out of order.
-   */
+  /** Returns each partition's handler calls, sorted by time, as the output of different processes can arrive out of order. */
   private readsByPartition() {
     const reads = this.ledger.handlings.toSorted((a, b) => a.start - b.start)
     return Array.from({ length: Number(this.env.PARTITIONS) }, (_, id) => reads.filter(read => read.partition === id))
@@ -135,10 +129,7 @@ export class DemoGroup {
     ).length
   }
 
-  /**
-   * Returns the leader's `rebalance` log lines of the current step. If the step caused no rebalance, as when a static member
-   * restarts, returns the members' `assignment` log lines instead.
-   */
+  /** Returns the step's `rebalance` log lines. A static member restarts without a rebalance, so `assignment` lines stand in. */
   private logLines(): string[] {
     const wanted = this.log.some(({ event }) => event === 'rebalance') ? 'rebalance' : 'assignment'
     return this.log.filter(({ event }) => event === wanted).map(({ instance, msg }) => `${instance} logs "${msg}"`)

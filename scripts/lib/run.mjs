@@ -1,4 +1,3 @@
-// Helpers for the scripts in this folder: they run other programs, install the npm packages and build the package.
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'

@@ -25,7 +25,6 @@ export async function main(args: string[]): Promise<number> {
   return rows.flat().includes('failed') ? 1 : 0
 }
 
-/** Runs all scenarios in parallel on one Kafka release, and returns "passed" or "failed" for each. */
 async function runOn(version: string): Promise<string[]> {
   console.log(`Kafka ${version}`)
   const kafka = await startKafka({ version }, { kind: 'process', why: 'old releases have no official image' })

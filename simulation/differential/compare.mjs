@@ -3,8 +3,8 @@ import { isDeepStrictEqual as same } from 'node:util'
 import { durations } from './durations.mjs'
 
 /**
- * Returns the differences between `stock` and `ours`, both results of `runPhases`, each as `{ kind, text, row? }`. A difference
- * fails the test unless its `row` names the row of the table in docs/differences.md that allows it.
+ * Returns the differences between two results of `runPhases`, each as `{ kind, text, row? }`. `row` is set if the table in
+ * docs/differences.md allows the difference, and names the entry of that table. Any other difference fails the test.
  */
 export function compare(spec, stock, ours) {
   const checks = [records, contents, batches]
@@ -17,10 +17,7 @@ const both = (what, stock, ours) => `${what}: stock ${JSON.stringify(stock)}, ou
 const mistakes = ({ ledger }) => ledger.mistakes
 const seeks = ({ rewind, incidents }) => rewind || incidents.some(({ action }) => action === 'seek')
 
-/**
- * Compares the records that each run handled with those in the partition logs. A record that the package skips or repeats always
- * fails the test. One that stock kafkajs skips or repeats is accepted if a `row` of docs/differences.md explains it.
- */
+/** Checks for skipped and repeated records. They are allowed only in the stock run, and only as docs/differences.md lists. */
 function* records({ spec, stock, ours }) {
   for (const { kind, text } of mistakes(ours)) yield { kind: `records ${kind}`, text }
   const [first] = mistakes(stock)
@@ -97,7 +94,7 @@ function* payloads({ spec, stock, ours }) {
       yield { kind: `payload of ${type}`, text: both('types', shape, mine.get(type)) }
 }
 
-/** The type of a payload field. Null and undefined count as 'string', because an offset may be set in only one of the runs. */
+/** An offset is a string, but may be unset in one of the runs. So null and undefined count as 'string' too. */
 const typeOf = (key, value) => (key === 'batch' ? shapeOf(value) : typeof (value ?? ''))
 const shapeOf = payload => Object.fromEntries(Object.entries(payload ?? {}).map(([k, v]) => [k, typeOf(k, v)]))
 

@@ -1,8 +1,8 @@
 // Compares how long each phase of a generated service (see phases.mjs) takes with stock kafkajs and with the package.
 
 /**
- * Yields `{ kind, text, row? }` for each phase in which the package (`ours`) is slower than stock kafkajs. The test fails unless
- * `row` is set, to the name of the row of docs/differences.md that explains the delay.
+ * Yields `{ kind, text, row? }` for each phase in which the package (`ours`) is slower than stock kafkajs. `row` names the row
+ * of docs/differences.md that explains the delay. Without a `row`, the test fails.
  */
 export function* durations({ spec, stock, ours }) {
   // If stock kafkajs has skipped or repeated records, the two runs did different amounts of work, so durations are not compared.
@@ -57,7 +57,7 @@ function rowOf(spec, phase, stock, ours) {
   // offset. Stock usually waits longer, but not at all if the seek falls between two fetches. So 200 ms more are tolerated.
   if (phase === 'rewind' && isIdleAtMost(200)) return 'seek'
   // With the cooperative assignor (no `spec.assigner`), a moving partition is paused until a second round. Members learn of that
-  // round from their next heartbeat. Its interval is a quarter of the time since the first round, and at most one second.
+  // round from a heartbeat. The heartbeat interval is a quarter of the time since the first round, and at most one second.
   const heartbeatMs = spec.assigner ? 0 : Math.min(1000, ours.ms / 4)
   // A moved partition may have less than minBytes of records left. Its new owner's Fetch then waits for the whole maxWaitTimeInMs.
   const fetchMs = minBytes ? maxWaitTimeInMs : 0

@@ -22,8 +22,8 @@ export function generate(seed) {
   )
   const second = commits !== 'never' &&
     random.chance(0.25) && { afterMs: random.int(1, 2000), replaces: random.chance(0.4) }
-  // What the handler can do at a chosen record. Seeks are left out if a `second` member joins, because a rebalance undoes a seek
-  // that has not been committed, and the records to expect would then depend on timing.
+  // What the handler can do at a chosen record. It never seeks if another consumer joins later (`second`): the rebalance would
+  // undo an uncommitted seek, so the expected records would depend on timing.
   const actions = ['throw', 'pause', 'pause and throw', 'slow', ...(second ? [] : ['seek', 'seek'])]
   return {
     assigner: sometimes(0.25, ['stickyAssignor', 'rangeAssignor', 'roundRobinAssignor']),
@@ -62,7 +62,7 @@ export function generate(seed) {
         back: random.int(0, 12),
       }
     }),
-    /** If set, the test seeks from outside a handler once all records are read, to `back` offsets before the log's end. */
+    /** If set, the test waits until all records are read, and then seeks to `back` offsets before the end of the partition. */
     rewind: !second &&
       random.chance(0.2) && { partition: random.int(0, partitions.length - 1), back: random.int(1, 10) },
     /** Records that are sent one at a time, to measure how long a new record waits until it is handled. */

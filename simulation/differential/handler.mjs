@@ -1,5 +1,5 @@
-// The eachMessage or eachBatch handler of a randomly generated application. Its runs with stock kafkajs and with the package are
-// compared, and their batches differ. So the records that it processes must not depend on where a batch ends.
+// The eachMessage or eachBatch handler of a randomly generated application. It must process the same records wherever a batch
+// ends, because the test compares runs with stock kafkajs and with the package, which form different batches.
 import { sleep } from '../runtime/clock.mjs'
 
 export class Handler {

@@ -33,8 +33,8 @@ export class Ledger {
   }
 
   /**
-   * Adds the time since the last update to `idleMs` if a worker was free while records waited, and then calls `change()`. Whatever
-   * can start or end such a wait (new records, a handler call, a pause) must be done through `change`, to keep `idleMs` exact.
+   * Adds the time since the last update to `idleMs` if a worker was free while records waited, and then calls `change()`. To keep
+   * `idleMs` exact, wrap in `update(() => ...)` everything that can start or end such a wait: new records, handler calls, pauses.
    */
   update(change) {
     const { working, paused, clock } = this

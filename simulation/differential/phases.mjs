@@ -4,10 +4,7 @@ import { sleep } from '../runtime/clock.mjs'
 import { Handler } from './handler.mjs'
 import { Ledger } from './ledger.mjs'
 
-/**
- * Runs the service that `spec` describes on the testbed `sim`. Returns what compare.mjs needs: the handled records (`ledger`),
- * the durations of the `phases`, the `services` with their events and log lines, and the committed offsets.
- */
+/** Runs the service that `spec` describes in the simulation `sim`. Returns the observations that compare.mjs compares. */
 export async function runPhases(sim, spec) {
   prepare(sim, spec)
   const ledger = new Ledger(sim, spec)
@@ -23,8 +20,7 @@ export async function runPhases(sim, spec) {
   phases.backlog = await measure()
   if (ledger.unread.length > 0) return { ledger, phases, services: sim.services, isStuck: true }
   await rebalanced
-  // The handler may have paused a partition near the end of the backlog. Wait for the resume, so that the pause does not count
-  // towards the duration of the next phase.
+  // Wait until the handler has resumed its paused partitions, so that no pause counts towards the next phase.
   await sim.until(() => ledger.paused.size === 0)
   // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the partition's end
   // offset. Give it 500 ms for that lookup before the live traffic starts.
@@ -68,8 +64,8 @@ async function measureReading(sim, ledger, begin) {
   await begin?.()
   for (let before; ledger.unread.length > 0 && before !== JSON.stringify(ledger.positions); ) {
     before = JSON.stringify(ledger.positions)
-    // At a batch that compaction has emptied, stock kafkajs repeats the same Fetch forever, which is slow to simulate. So the
-    // wait also ends after 2000 simulated events, and the loop then gives up unless a partition has advanced.
+    // Check every 2000 simulated events that some partition still advances. Stock kafkajs repeats the same Fetch forever at a
+    // batch that compaction has emptied, and waiting for a timeout would be slow to simulate.
     const busyAt = sim.clock.events + 2000
     await sim.until(() => ledger.unread.length === 0 || sim.clock.events > busyAt)
   }

@@ -12,8 +12,8 @@ import { Testbed } from './testbed.mjs'
 const table = readFileSync(new URL('../../docs/differences.md', import.meta.url), 'utf8')
 
 /**
- * Runs the test of scripts/ that is named `script`, or without a name a service generated from `seed`. In the result, `rows` names
- * the rows of docs/differences.md whose differences occurred, and `violations` lists all other differences from stock kafkajs.
+ * Runs the test named `script` (see scripts/). Without `script`, it runs a random service generated from `seed`. The result lists
+ * the differences from stock kafkajs: `rows` names those that docs/differences.md documents, and `violations` has the others.
  */
 export async function runDifferential({ seed, script }, modules, trace) {
   const {

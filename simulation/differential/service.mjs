@@ -52,7 +52,6 @@ export class Service {
   sent(api) {
     return this.requests.filter(request => request.api === api)
   }
-  /** The numbers of the partitions that are assigned to this consumer, according to its latest GROUP_JOIN event. */
   get assigned() {
     return Object.values(this.emitted('GROUP_JOIN').at(-1)?.memberAssignment ?? {}).flat()
   }
@@ -78,10 +77,7 @@ export class Service {
     return this
   }
 
-  /**
-   * Commits offsets in a transaction, using a producer of the consumer's Kafka client.
-   * A producer runs one transaction at a time, so each `id` gets its own producer.
-   */
+  /** Commits offsets in a transaction. A producer runs one transaction at a time, so each `id` gets its own producer. */
   async transact({ topics }, { id = 0, outcome = 'commit' } = {}) {
     const createPartitioner = this.sim.modules.kafkajs.Partitioners.DefaultPartitioner
     this.producers ??= {}

@@ -7,10 +7,7 @@ import { Service } from './service.mjs'
 
 export class Testbed extends Simulation {
   services = []
-  /**
-   * The records for which any service's eachMessage has returned, as `{ partition, offset, waitMs }`. `waitMs` is the time from
-   * producing the record to the start of the handler.
-   */
+  /** One `{ partition, offset, waitMs }` per completed eachMessage. `waitMs` runs from producing to the handler's start. */
   handled = []
 
   /** `assigner` is 'stock' or the name of one of the package's factories, such as 'stickyAssignor'. `latency` is one-way, in ms. */
@@ -36,7 +33,6 @@ export class Testbed extends Simulation {
   get duplicates() {
     return this.handled.length - new Set(this.handled.map(r => `${r.partition}@${r.offset}`)).size
   }
-  /** The payloads of all events of one `type`, such as 'CRASH', that the consumers of all services have emitted so far. */
   emitted(type) {
     return this.services.flatMap(service => service.emitted(type))
   }

@@ -25,14 +25,14 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
   // kafkajs notices added partitions and deleted topics only at a metadata refresh, so force one at least every 10 s.
   if (kinds.includes('grow') || kinds.includes('deleteTopic'))
     config.metadataMaxAge = Math.min(config.metadataMaxAge, 10_000)
-  // With racks, stock kafkajs keeps fetching from a dead replica until `metadataMaxAge`, and never reads a partition if
-  // `maxWaitTimeInMs` exceeds `metadataMaxAge`. These two settings keep stock members clear of both bugs.
+  // These settings avoid two bugs of stock kafkajs with racks. It keeps fetching from a dead replica until `metadataMaxAge` has
+  // passed. And it never reads a partition if `maxWaitTimeInMs` exceeds `metadataMaxAge`.
   if (config.racks && hasStock) Object.assign(config, { metadataMaxAge: 3000, maxWait: 250 })
   // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch when the handler returns early in a rebalance. That
   // would be reported as lost records, so the option is turned off if the group has stock members.
   if (hasStock) config.autoResolve = false
-  // In a scenario without faults, the check fails if a partition that a member keeps in a rebalance waits longer than this. The
-  // limit grows with the network latency, because the partition may wait for a handler that awaits a commit after each record.
+  // A run fails if a partition that keeps its owner in a rebalance stalls for longer than this. The limit grows with the network
+  // latency, because the partition may wait for a handler that awaits a commit after each record.
   if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
   const steps = []
   const add = (at, what, more = {}) => steps.push({ at: Math.round(at), do: what, ...more })
@@ -70,7 +70,7 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
     } else add(at, kind, details(kind, random, config))
   }
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
-  // The scenario's name consists of the options of simulate.mjs that generate it again, when given together with `--seed`.
+  // The name is a command line: with these options and `--seed`, simulate.mjs generates the same scenario again.
   const name = `--assigner ${assigner} --faults ${faults}${ms ? ` --ms ${ms}` : ''}${statics ? ' --statics' : ''}`
   return { name, seed, config, steps: inTime.sort((a, b) => a.at - b.at) }
 }
@@ -126,7 +126,7 @@ function mixed(random) {
   return list
 }
 
-/** Draws a step's parameters. `who` picks a member, `part` a partition and `topic` a topic, each modulo their number. */
+/** Draws a step's parameters. `who`, `part` and `topic` are indexes into the members, partitions and topics, and wrap around. */
 function details(kind, random, { sessionTimeout, brokers }) {
   const who = random.int(0, 99)
   const part = random.int(0, 99)

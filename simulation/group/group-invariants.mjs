@@ -5,7 +5,7 @@ import { partitionsOf } from '../kafka/protocol.mjs'
 const nameOf = ({ id, instanceId }) => instanceId ?? id
 
 export class GroupInvariants {
-  /** By `topic-partition`: how far it is `handled`, `by` which member last, and `since` when it has made no progress. */
+  /** For each partition: the number of records `handled`, the member that handled the last (`by`), and when (`since`). */
   progress = new Map()
   stableAt = 0
   unstableAt = 0
@@ -16,10 +16,7 @@ export class GroupInvariants {
     const { sessionTimeout, rebalanceTimeout, options } = sim.config
     /** For this many ms the partitions of a member that has left may stay unassigned, waiting for its replacement. */
     this.delay = options.rebalanceDelayMs ?? 0
-    /**
-     * How long the group may take to become stable after a fault, in ms. A rebalance can wait one session timeout for a dead
-     * member, and two for a member that died while joining, which makes three.
-     */
+    /** How long the group may take to become stable after a fault. Dead members can cost up to three session timeouts. */
     this.convergenceMs = 3 * sessionTimeout + rebalanceTimeout + this.delay + 10_000
   }
 
@@ -49,7 +46,7 @@ export class GroupInvariants {
       this.assignmentProblem() === null &&
       group.members.size === live().length &&
       live().every(m => this.sim.inGroup(m))
-    // Expect nothing if the run has had a fault, because a fault can cause a rebalance much later.
+    // After any fault in this run, skip the check: a fault can cause a legitimate rebalance much later.
     if (!member.instance || member.step.onStop === 'leave' || checker.hadFault || !isStable) return null
     const { generation } = group
     const { stepCount } = this.sim
@@ -74,10 +71,7 @@ export class GroupInvariants {
     return this.sim.clock.now < Math.max(faultAt, since) + this.convergenceMs
   }
 
-  /**
-   * Maps each `topic-partition` to the name of the member that the coordinator has assigned it to. Returns an error message
-   * instead of the map if a partition is assigned to two members.
-   */
+  /** Maps each `topic-partition` to its owner's name. Returns an error message instead if a partition has two owners. */
   owners() {
     const owners = new Map()
     for (const member of this.sim.group.all)
@@ -101,8 +95,7 @@ export class GroupInvariants {
     if (typeof owners === 'string') return owners
     for (const { topic, key } of cluster.partitions)
       if (!owners.has(key) && this.sim.readers(topic).length) return `${key} belongs to nobody`
-    // Skip the balance check if the range assignor may be in use. It balances each topic separately, so the members' total
-    // partition counts can differ by more than one.
+    // The range assignor balances each topic separately, so its totals may differ by more than one.
     if (['range', 'mixed'].includes(config.assigner) || !this.isUniform()) return null
     const counts = group.all.map(m => partitionsOf(m.assignment).filter(key => this.sim.exists(key)).length)
     return Math.max(...counts) - Math.min(...counts) > 1 ? `unbalanced: ${counts}` : null
@@ -137,8 +130,7 @@ export class GroupInvariants {
       this.progress.set(key, { handled, by, since: clock.now, idleSince: clock.now, isKept: true })
       return
     }
-    // `isKept` says whether the member that last handled the partition has owned it ever since. A partition that moved away and
-    // came back may pause, so `checkKeptStall` is not called for it.
+    // `isKept` stays true while the member that last handled the partition owns it. Only such partitions must never pause.
     known.isKept &&= known.by === undefined || group.loading || this.sim.owns(known.by, key)
     if ([...checker.running.values()].flat().some(call => call.member === known.by)) known.idleSince = clock.now
     const limit = config.maxStallMs ?? config.sessionTimeout + this.delay + 10_000 + config.slowMs
@@ -175,8 +167,8 @@ export class GroupInvariants {
     }
     if (group.members.size !== this.sim.working().length || !this.isUniform() || this.assignmentProblem() !== null)
       return
-    // Wait until every member has sent its SyncGroup. A member that has not received its assignment cannot claim those partitions
-    // in the next round, so they could legitimately move.
+    // Wait until every member has sent its SyncGroup. A member that has not received its assignment cannot report it to the
+    // leader in the next rebalance, so its partitions could legitimately move.
     if (group.pendingSync.size > 0) return
     const now = {
       at: clock.now,
@@ -207,8 +199,8 @@ export class GroupInvariants {
     // a member leaves, or when a broker returns and its rack is in the metadata again.
     if (config.racks && (now.members.length < before.members.length || cluster.hasBrokerReturned)) return
     // A move is excused if the leader cannot know which partitions the old or new owner had. That happens if the member was
-    // removed from the group meanwhile. It also happens if a static member restarted and the leader changed: the restarted
-    // process claims nothing, and only the previous leader remembered its partitions.
+    // removed from the group meanwhile. It also happens if a static member restarted and the leader changed: the new process does
+    // not know its former partitions, and only the previous leader remembered them.
     const isForgotten = id =>
       group.removedAt.get(id) >= before.at ||
       (now.leader !== before.leader && this.sim.members.some(m => m.instance === id && m.startedAt >= before.at))
@@ -220,8 +212,8 @@ export class GroupInvariants {
   }
 
   /**
-   * Returns the members that have started or stopped since the time `at`, from which `checkStickiness` tells whether the group
-   * ignored `rebalanceDelayMs`. Returns none if an early move can be legitimate: after the delay, after a fault, or with racks.
+   * Returns the members that have started or stopped since `at`, as long as `rebalanceDelayMs` forbids reassigning partitions.
+   * Returns none after that delay, after a fault or with racks, because partitions may then legitimately move.
    */
   changedInDelay({ at }) {
     const { clock, config, checker, members } = this.sim
@@ -229,10 +221,7 @@ export class GroupInvariants {
     return members.filter(m => m.startedAt >= at || m.stopAt >= at)
   }
 
-  /**
-   * Checks the final state, after the faults have ended and the group has had time to recover: the group is stable and consists
-   * of exactly the running members, its assignment is valid, and every record has been handled.
-   */
+  /** Checks that the group has recovered at the end: it is stable, has the right members, and has handled every record. */
   checkConverged() {
     const { group, checker, live, working, members } = this.sim
     const missing = working().filter(m => !this.sim.inGroup(m))

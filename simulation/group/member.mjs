@@ -121,7 +121,7 @@ export class Member {
     return consumer
   }
 
-  /** Wraps an assigner factory to capture kafkajs' internal cluster object, which `sendOffsets` needs. */
+  /** Wraps an assigner factory to capture kafkajs' internal cluster object, for the method `sendOffsets()` below. */
   capturingCluster(factory) {
     return config => {
       this.cluster = config.cluster
@@ -133,8 +133,8 @@ export class Member {
     const { config, sim } = this
     const { kafkajs, plugin } = sim.modules
     if (name === 'stock') return kafkajs.PartitionAssigners.roundRobin
-    // 'foreign' stands for a third-party assigner: kafkajs' round robin under another protocol name. Scenarios put it last in
-    // `partitionAssigners`, so the group never selects it; its presence alone makes kafkajs run its own consume loop.
+    // 'foreign' stands for a third-party assigner: kafkajs' round robin under another protocol name. If a consumer lists such an
+    // assigner, the package does not take over, and kafkajs runs its own consume loop.
     if (name === 'foreign') return config => ({ ...kafkajs.PartitionAssigners.roundRobin(config), name: 'Foreign' })
     const factories = {
       cooperative: plugin.cooperativeStickyAssignor,
@@ -208,10 +208,7 @@ export class Member {
     })
   }
 
-  /**
-   * Called from onPartitionsAssigned: seeks to three records before the committed offset of the partition `key`, and notes that
-   * offset in `sought`, so that the next handled record can be checked against it.
-   */
+  /** Called from onPartitionsAssigned: seeks to three records before the committed offset of the partition `key`. */
   seekBack(key) {
     const { cluster, group } = this.sim
     const partition = cluster.partitions.find(p => p.key === key)
@@ -257,8 +254,8 @@ export class Member {
     if (this.stopping || this.gone) return
     this.stopping = true
     this.stopAt = this.clock.now
-    // kafkajs leaks sockets if disconnect() is called during connect() or subscribe(), or while a stock member joins. In those
-    // phases `end()` is not called here: `start()` sees `stopping` and calls it when the phase is over.
+    // kafkajs leaks sockets if disconnect() is called during connect() or subscribe(), or while a stock member joins. So a member
+    // that is still starting is not ended here. `start()` checks `stopping` after those steps, and calls `end()` itself.
     this.process.run(() => {
       if (this.isStock ? this.ran : this.runCalled) this.end()
     })
@@ -278,10 +275,7 @@ export class Member {
     this.clock.at(this.clock.now + 10_000, null, this.id, () => this.checkForLeaks())
   }
 
-  /**
-   * Checks that no timer or socket of the member is left after disconnect(). If one is, this reports a violation and kills the
-   * member's process, so that the leftover activity does not cause further violations.
-   */
+  /** Reports timers and sockets left after disconnect(). Kills a leaking process, so that it causes no further violations. */
   checkForLeaks(isLast = false) {
     const { process, sim } = this
     const { network, checker } = sim

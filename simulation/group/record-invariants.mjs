@@ -1,5 +1,5 @@
-// Checks what a user of the consumers can observe: handled records, commits, events and log lines. The other invariant classes
-// also report their violations here, through `fail`. A `key` in this file is a partition's name, such as `orders-3`.
+// Checks what a user of the consumers can observe: handled records, commits, events and log lines.
+// A `key` in this file is a partition's name, such as `orders-3`.
 export class RecordInvariants {
   violations = []
   /** By `topic-partition`: an array, indexed by offset, of which member finished each record and when, as `{ by, at }`. */
@@ -12,17 +12,14 @@ export class RecordInvariants {
   duplicatesAllowedUntil = Number.NEGATIVE_INFINITY
   hadFault = false
   records = 0
-  /** `Member.checkForLeaks` kills a leaking member, and sets this to when its session expires. Recovery is timed from then. */
+  /** A member that does not exit after disconnect() is killed. Recovery is timed from `faultAt`, when its session ends. */
   faultAt = 0
   constructor(sim) {
     this.sim = sim
     this.clock = sim.clock
   }
 
-  /**
-   * Records a violation, unless this run already has one of the same `kind`. If the `member` to blame runs stock kafkajs, the
-   * kind gets the prefix "stock kafkajs:", and such violations are printed but do not fail the run.
-   */
+  /** Records the first violation of each `kind`. If the `member` to blame runs stock kafkajs, the run does not fail for it. */
   fail(kind, text, member = null) {
     const name = member?.isStock ? `stock kafkajs: ${kind}` : kind
     if (this.violations.some(violation => violation.kind === name)) return
@@ -75,14 +72,14 @@ export class RecordInvariants {
   }
 
   /**
-   * Whether a handler call may run while another member handles the same partition. It may if its member could have been evicted
-   * without knowing, or if its batch started before the member noticed an eviction: a running eachBatch cannot be interrupted.
+   * Whether a handler call may overlap with another member's call on the same partition. That is allowed if its member could have
+   * been evicted unknowingly. It is also allowed for a batch that was running at an eviction, which cannot be interrupted.
    */
   mayOverlap({ member, batchAt }) {
     return this.mayBeZombie(member) || batchAt <= member.lostAt
   }
 
-  /** Whether another member may own this member's partitions: it has stopped, or may have been evicted without noticing. */
+  /** Whether `member` may have lost its partitions, because it has stopped or may have been evicted without noticing. */
   mayBeZombie(member) {
     return member.gone || member.mayBeEvictedUntil >= this.clock.now
   }
@@ -96,7 +93,6 @@ export class RecordInvariants {
     this.running.set(key, this.running.get(key)?.filter(call => !matches(call)) ?? [])
   }
 
-  /** Forgets the records of a topic that has been recreated. */
   forget(topic) {
     for (const map of [this.handled, this.running, this.sought])
       for (const key of [...map.keys()]) if (key.startsWith(`${topic}-`)) map.delete(key)
@@ -104,16 +100,15 @@ export class RecordInvariants {
   }
 
   seeks(member, key, offset) {
-    // Records that finish before the time `at` may be handled again. `at` lies in the future, because a record in progress
-    // during the seek finishes later, and the seek then rightly repeats it.
+    // The seek may repeat any record that finishes before `at`. That time is in the future, to cover the record in progress.
     this.sought.set(key, { member, offset, at: this.clock.now + 5000 + member.config.slowMs })
   }
 
   committed({ key, offset, before, memberId }) {
     const member = this.sim.members.findLast(m => memberId.startsWith(`${m.instance ?? m.name}-`))
     if (before !== undefined && offset < before && !this.sought.has(key)) {
-      // If a stock member handled the record just before the higher commit, blame that member instead of the committer: stock
-      // kafkajs can go on consuming and committing a partition that it no longer owns.
+      // Stock kafkajs can go on consuming and committing a partition that it no longer owns. So if a stock member handled the
+      // last record below the offset `before`, blame that member instead of the one that commits now.
       const by = this.handled.get(key)?.[before - 1]?.by
       this.fail('commit goes back', `${memberId} commits ${key}@${offset} after ${before}`, by?.isStock ? by : member)
     }

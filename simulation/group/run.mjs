@@ -1,4 +1,3 @@
-// Runs one scenario and checks its invariants.
 import { partitionsOf } from '../kafka/protocol.mjs'
 import { Simulation } from '../kafka/simulation.mjs'
 import { createRandom, mix } from '../runtime/random.mjs'
@@ -10,7 +9,7 @@ import { nonFaults, steps } from './steps.mjs'
 /** The state of one run of a scenario. A scenario is a list of timed steps, such as starting or freezing a member. */
 class GroupSimulation extends Simulation {
   members = []
-  /** Deadlines for recovery count from this virtual time: the end of the effects of all steps so far, such as a freeze. */
+  /** The virtual time at which all steps so far, such as a freeze, are over. Deadlines for recovery count from this time. */
   faultAt = 0
   producing = true
   stepCount = 0
@@ -55,7 +54,7 @@ class GroupSimulation extends Simulation {
       member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, this.clock.now + ms + this.config.sessionTimeout)
   }
 
-  /** Starts producing records at random intervals to each partition of the topic that has no simulated producer yet. */
+  /** Starts a simulated producer for each of the topic's partitions that lacks one. It writes at random intervals. */
   startProducers(topic) {
     const { clock, config, cluster, random } = this
     const next = partition => {

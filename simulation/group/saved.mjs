@@ -46,10 +46,7 @@ export const defaults = {
 
 export const savedFiles = () => readdirSync(folder).map(file => folder + file)
 
-/**
- * Loads a scenario file, and returns `variations` versions of it, each with its own seed. A step with a field `within` is delayed
- * by a random time of up to `within` ms, so the versions differ in their timing.
- */
+/** Loads `variations` versions of a scenario, each with its own seed. A step is delayed at random by up to its `within` ms. */
 export function loadScenarios(file) {
   const { seed = 1, variations = 1, config, steps } = JSON.parse(readFileSync(file, 'utf8'))
   return Array.from({ length: variations }, (_, i) => {

@@ -1,7 +1,7 @@
 // The actions that a scenario can take. A step such as `{ at: 5000, do: 'freeze', who: 1, ms: 200 }` calls `steps.freeze` at the
 // virtual time `at`. The function may return how long its effect lasts, in ms.
-// `who` selects a running member, `part` a partition and `topic` a topic, each by its index modulo the length of the list.
-// In a `start` step, `who: 3` instead names the new member `m3`. Other steps that start a member name it with `as: 3`.
+// `who`, `part` and `topic` are indexes into the running members, the partitions and the topics. Too large an index wraps around.
+// A step that starts a member gives it a number: `who: 3` in a `start` step, or `as: 3` in any other, creates the member `m3`.
 import { Member } from './member.mjs'
 
 const maxMembers = 6
@@ -134,7 +134,7 @@ export const steps = {
     sim.checker.allowDuplicates()
     link.reset(true)
   },
-  /** Like a firewall, drops all packets of those connections of a member whose last request was `request`, e.g. 'SyncGroup'. */
+  /** Silently drops all packets on a member's connection if its last request was of the type `request`, such as 'SyncGroup'. */
   blackhole(sim, { who, request }) {
     const { name, process } = at(sim.live(), who)
     sim.log(`the connection of ${name} for ${request} is blackholed`)

@@ -1,4 +1,3 @@
-// A simulated Kafka broker, and its end of each client connection.
 import { decode, encode, int32 } from './codec.mjs'
 import { apis, errorName, errors, requestHeader } from './protocol.mjs'
 import { handlers } from './requests.mjs'

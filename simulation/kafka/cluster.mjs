@@ -22,10 +22,7 @@ export class Cluster {
   constructor({ clock, random, network, log, group, brokers, racks }) {
     Object.assign(this, { clock, random, network, log, group, coordinator: 1 })
     this.brokers = Array.from({ length: brokers }, (_, i) => new Broker(this, i + 1, racks ? `rack${i % racks}` : null))
-    /**
-     * The replication factor. With racks it is 2, so that a rack can lack a partition and rack-aware assignment has a choice to
-     * make. Without racks every broker has a replica of every partition.
-     */
+    /** The replication factor. With racks it is 2, so that some racks can lack a partition and rack-aware assignment matters. */
     this.replication = racks ? Math.min(2, brokers) : brokers
     for (const broker of this.brokers) network.servers.set(`${broker.host}:${broker.port}`, broker)
     this.publish(0)
@@ -91,10 +88,7 @@ export class Cluster {
     if (this.brokers.length > 1) this.clock.at(this.clock.now + partition.lag, null, 37, wakeFetches)
   }
 
-  /**
-   * The end offset of a partition's log at the broker with the id `broker`. A follower gets each batch `lag` ms after the leader,
-   * but has at least the offsets below `synced`, which is the end of the log at the last leader election.
-   */
+  /** The log end offset at `broker` (an id). A follower is `lag` ms behind the leader, but never below the offset `synced`. */
   endAt({ leader, lag, batches, end, synced = 0 }, broker) {
     if (broker === leader) return end
     let last = batches.length - 1
@@ -103,9 +97,9 @@ export class Cluster {
   }
 
   /**
-   * Stops broker `id`. Does nothing if that would leave a partition without a live replica.
+   * Stops broker `id`, unless that would leave a partition without a live replica.
    * - `clean`: other brokers take over as leader and coordinator before it stops. Otherwise they take over after `failOverMs`.
-   * - `silent`: its host is down, so its connections are not closed. `frozen`: the same, but new connections are accepted.
+   * - `silent`: it stops responding without closing its connections. `frozen`: like `silent`, but it accepts new connections.
    * - `loseMs`: if the broker is the coordinator and the stop is not clean, the commits of the last `loseMs` ms are lost.
    */
   stop(id, { clean = false, silent = false, frozen = false, failOverMs, loseMs }) {
@@ -185,7 +179,7 @@ export class Cluster {
     this.publish()
   }
 
-  /** Changes the leader without losing records: every replica now counts as having the log up to its current end, `synced`. */
+  /** Changes the leader. No records are lost, because setting `synced` makes every replica catch up to the end of the log. */
   electLeader(partition, leader) {
     Object.assign(partition, { leader, synced: partition.end })
   }

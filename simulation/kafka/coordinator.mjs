@@ -47,10 +47,7 @@ export class Coordinator extends Group {
     this.saved = { generation, protocol, leader, members }
   }
 
-  /**
-   * Called when the broker stops being the coordinator. Cancels all timers, forgets the members, and responds with
-   * NOT_COORDINATOR to the JoinGroup and SyncGroup requests that are still waiting.
-   */
+  /** Called when the broker stops being the coordinator. Waiting JoinGroup and SyncGroup requests get NOT_COORDINATOR. */
   end() {
     for (const timer of [this.joinTimer, this.syncTimer, ...this.pending.values()]) if (timer) timer.cancelled = true
     for (const member of this.all) {

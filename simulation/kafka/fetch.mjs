@@ -28,10 +28,7 @@ export class Fetch {
     this.timer = cluster.clock.at(cluster.clock.now + this.maxWait, null, this.link.id, () => this.tryComplete(true))
   }
 
-  /**
-   * Returns one partition's part of the Fetch response: an error code, the id of a preferred read replica, or records. `size` is
-   * the number of record bytes that earlier partitions have put into the response, which count towards its `maxBytes`.
-   */
+  /** Returns one partition's part of the response. `size` is the number of record bytes that are in the response already. */
   read(topic, { partition: id, offset, maxBytes }, size) {
     const { broker, cluster, rack } = this
     const refused = cluster.refusals.fetch || broker.leaderError(topic, id)

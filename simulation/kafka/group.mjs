@@ -16,14 +16,11 @@ export class Group {
   protocol = null
   leader = null
   members = new Map()
-  /** When each member last left or expired, in virtual ms. The key is the member's instance id, or else its member id. */
+  /** When each member last left or expired, by instance id or else member id. The checks use it to excuse partition moves. */
   removedAt = new Map()
   /** The current member id of each static member, by its group.instance.id (KIP-345). */
   staticMembers = new Map()
-  /**
-   * The member ids that were sent in a MEMBER_ID_REQUIRED response (KIP-394), and whose client has not yet repeated its
-   * JoinGroup. Each maps to the timer that discards the id after the session timeout.
-   */
+  /** Member ids sent with MEMBER_ID_REQUIRED (KIP-394) and not yet used in a JoinGroup. Each maps to its expiry timer. */
   pending = new Map()
   pendingSync = new Set()
   newMemberAdded = false
@@ -167,8 +164,7 @@ export class Group {
   complete() {
     if (this.joinTimer) this.joinTimer.cancelled = true
     for (const member of this.all) {
-      // The join phase is over, so members that have not sent a JoinGroup are removed. Static members are exempt: they stay until
-      // their session expires.
+      // Remove the members that have not sent a JoinGroup in time. Static members stay until their session expires.
       if (member.joining || member.instanceId) continue
       this.log(`group: ${member.id} did not join in time`)
       this.remove(member)
@@ -230,8 +226,7 @@ export class Group {
     if (this.state === 'stable') return reply({ error: 0, assignment: member.assignment })
     member.syncing = reply
     if (memberId !== this.leader) return
-    // Kafka responds to the SyncGroup requests only after it has written the assignment to __consumer_offsets. The random delay
-    // of 0.3 to 10 ms simulates that write.
+    // Kafka writes the assignment to __consumer_offsets before it responds. A delay of 0.3 to 10 ms simulates that write.
     this.after(this.random.logUniform(0.3, 10), () => {
       if (this.state !== 'completing' || this.generation !== generation || !this.members.has(memberId)) return
       for (const m of this.all) m.assignment = assignments.get(m.id) ?? noBytes

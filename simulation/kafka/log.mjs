@@ -1,4 +1,3 @@
-// The log of one partition: record batches, transactions and compaction.
 import Encoder from 'kafkajs/src/protocol/encoder.js'
 import { encode } from './codec.mjs'
 import { recordBatch } from './protocol.mjs'
@@ -6,10 +5,7 @@ import { recordBatch } from './protocol.mjs'
 const [transactional, control] = [0x10, 0x20]
 
 export class Log {
-  /**
-   * The record batches, in order. Each covers `count` offsets from the offset `base` on, and lists in `offsets` those whose
-   * records compaction has not removed.
-   */
+  /** The batches, in order. Each spans `count` offsets from `base`. Its `offsets` are those that compaction has not removed. */
   batches = []
   start = 0
   end = 0
@@ -48,9 +44,9 @@ export class Log {
   }
 
   /**
-   * Reads the log for a Fetch, from the batch that contains `offset` up to the offset `end`. Returns the encoded batches, cut off
-   * at `maxBytes` even inside a batch, and the aborted transactions that overlap them. A first batch larger than `maxBytes` is
-   * sent whole if the response is still empty (`isFirst`, KIP-74), and otherwise not at all. Returns `{}` if nothing is sent.
+   * Serves a Fetch from `offset` up to `end`. Returns the encoded batches and the aborted transactions among them, or `{}`.
+   * As in Kafka, the bytes are cut off at `maxBytes`, even inside a batch. The exception is a first batch larger than `maxBytes`:
+   * it is sent whole if no other partition has put records into the response (`isFirst`), and otherwise not at all (KIP-74).
    */
   read(offset, end, maxBytes, isFirst) {
     const { batches } = this

@@ -186,10 +186,7 @@ export const errorName = code => (code ? (Object.keys(errors).find(name => error
 
 const decodedAssignments = new WeakMap()
 
-/**
- * Decodes a member's assignment bytes into a list of partition names such as `orders-3`. The result is cached for each buffer,
- * because the invariant checks decode the same assignments over and over.
- */
+/** Decodes assignment bytes into partition names such as `orders-3`. Cached, because the invariant checks call it very often. */
 export function partitionsOf(assignment) {
   if (assignment.length < 6) return []
   if (!decodedAssignments.has(assignment)) {

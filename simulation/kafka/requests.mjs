@@ -18,10 +18,7 @@ const mapPartitions = (topics, map) =>
   topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(partition => map(topic, partition)) }))
 const coordinatorError = broker => broker.groupError || (broker.cluster.group.loading ? errors.loadInProgress : 0)
 
-/**
- * The request handlers, by Kafka API name. Each gets the decoded request and a context from broker.mjs, and sends its response by
- * calling the context's `respond`, at once or later.
- */
+/** Each handler gets the decoded request and a context from broker.mjs, and calls the context's `respond`, at once or later. */
 export const handlers = {
   ApiVersions: (_, { respond }) => respond({ apis: versionRanges }),
   SaslHandshake: ({ mechanism }, { respond }) => respond({ mechanisms: [mechanism] }),
@@ -80,8 +77,8 @@ export const handlers = {
     const error = coordinatorError(broker)
     if (error) joined(joinError(error, memberId))
     else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
-    // The package tests which protocols a group offers by sending a JoinGroup with made-up ids (src/group/protocol-probe.ts).
-    // `cluster.unknownJoin`, a word or an error code, simulates brokers that treat such a request unlike Apache Kafka.
+    // The package finds out a group's protocols by sending a JoinGroup with made-up ids (src/group/protocol-probe.ts).
+    // `cluster.unknownJoin` simulates non-Apache brokers that accept it, close the socket, ignore it, or return a given error.
     else if (unknownJoin === 'accepts') group.join({ ...request, clientId, memberId: '' }, joined)
     else if (unknownJoin === 'closes') link.reset(false)
     else if (unknownJoin !== 'ignores') joined(joinError(unknownJoin, memberId))

@@ -2,7 +2,6 @@
 
 const namesOf = protocols => protocols.map(p => p.name)
 
-/** Whether one of `protocols` is supported by every member. */
 export const hasCommonProtocol = (members, protocols) =>
   namesOf(protocols).some(name => members.every(m => namesOf(m.protocols).includes(name)))
 
@@ -17,16 +16,12 @@ export function chooseProtocol(members) {
   return [...votes].sort(([a, votesOfA], [b, votesOfB]) => votesOfB - votesOfA || bucket(a) - bucket(b))[0][0]
 }
 
-/**
- * Kafka counts the votes in a Java HashMap, so a tie goes to the protocol that the map iterates over first: the one in the lowest
- * bucket. This function computes that bucket (0 to 15) from Java's `String.hashCode()` of the name.
- */
+/** The bucket of `name` in a Java HashMap. Kafka counts the votes in such a map, so a tie goes to the lowest bucket. */
 function bucket(name) {
   let hash = 0
   for (let i = 0; i < name.length; i++) hash = (Math.imul(31, hash) + name.charCodeAt(i)) | 0
   return (hash ^ (hash >>> 16)) & 15
 }
 
-/** Whether two protocol lists from JoinGroup requests have the same names and metadata bytes, in the same order. */
 export const sameProtocols = (a, b) =>
   a.length === b.length && a.every((p, i) => p.name === b[i].name && p.metadata.equals(b[i].metadata))

@@ -1,5 +1,5 @@
-// Runs tasks (a scenario or a differential test: see tasks.mjs) in this process. Importing this file replaces the process' timers
-// with the virtual clock.
+// Runs a task in this process: a scenario, or a differential test, which compares this package with stock kafkajs. Importing this
+// file replaces the process' timers with the virtual clock.
 import { subscribe } from 'node:diagnostics_channel'
 import { writeSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -11,8 +11,8 @@ import { defaults, toFile } from '../group/saved.mjs'
 const print = text => writeSync(1, `${text}\n`)
 
 /**
- * Runs one scenario or differential test against the build of the package that is in the folder `module`. Returns the
- * `violations`, a `hash` of all that happened, the virtual `hours`, and the numbers of simulated `events` and handled `records`.
+ * Runs one task against the build of the package in the folder `module`. Returns the `violations` (broken guarantees), a `hash`
+ * of all that happened, the virtual `hours`, and the numbers of simulated `events` and handled `records`.
  */
 export function execute(task, module, trace) {
   const require = createRequire(resolve(module, 'package.json'))

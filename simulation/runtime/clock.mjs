@@ -19,10 +19,7 @@ const drainMicrotasks = process._tickCallback.bind(process)
 
 let clock = null
 
-/**
- * Every AsyncLocalStorage that the current simulation run has used. An enabled storage slows down all promises of the process, so
- * the next run's `Clock` constructor disables these storages.
- */
+/** The AsyncLocalStorages that this run has used. The next run's `Clock` disables them, because they slow down all promises. */
 const storages = new Set()
 const { run: runInStorage } = AsyncLocalStorage.prototype
 AsyncLocalStorage.prototype.run = function (...args) {

@@ -42,10 +42,7 @@ export class Network {
     for (const link of this.links) if (link.process === process) link.toServer(() => link.peer?.finish())
   }
 
-  /**
-   * Closes the connections of a broker that has died. If the broker `isSilent` (its host is down, or it is frozen), no FIN or RST
-   * is sent, so the clients' sockets stay open and get no more data.
-   */
+  /** Closes the connections of a dead broker. One that `isSilent` sends no FIN or RST, so the clients' sockets stay open. */
   brokerDied(server) {
     for (const link of this.links) {
       if (link.server !== server) continue

@@ -14,14 +14,11 @@ import {
 
 /** If a broker has not responded after this time, it may be frozen, so `sendToAny` sends the request to a second broker too. */
 const hedgeMs = 500
-/**
- * If a metadata refresh follows the previous one within this time, the problem that caused the refreshes probably persists.
- * `refresh` then backs off for longer each time.
- */
+/** Metadata refreshes less than this far apart suggest a lasting problem, so `refresh` backs off for longer each time. */
 const sameFailureMs = 3000
 /**
- * How long a partition that was added to a topic counts as new. A new partition without a committed offset is read from its
- * first record, whatever `fromBeginning` says.
+ * How long an added partition counts as new. A new partition without a committed offset is read from its first record. That has
+ * to end, or an application that never commits would read the partition from the start whenever it moves to another member.
  */
 const newForMs = 300_000
 
@@ -113,17 +110,13 @@ export class Cluster {
     return id >= (this.oldSize(topic) ?? Number.POSITIVE_INFINITY)
   }
 
-  /**
-   * Returns the topic's partition count before its recent growth. Partitions from this id on are new, and are read from their
-   * first record if they have no committed offset. After some minutes the result is the current count, so that none is new any
-   * more. Otherwise an application that never commits would read them from the start again after every move.
-   */
+  /** Returns the topic's partition count before partitions were added; or its current count, once they are no longer new. */
   private oldSize(topic: string): number | undefined {
     const growth = this.growth.get(topic)
     return growth && (now() - growth.at > newForMs + 2 * this.maxAgeMs ? growth.size : growth.before)
   }
 
-  /** Sends a request to one broker, without retries; with a null address, to a bootstrap broker. */
+  /** Sends a request to one broker, without retries. A null address means a bootstrap broker. */
   async send<Response>(address: Address | null, request: (broker: Broker) => Promise<Response>): Promise<Response> {
     if (!this.subscribed) throw connectionClosed('The consumer has stopped')
     const key = address ? keyOf(address) : 'bootstrap'
@@ -147,7 +140,7 @@ export class Cluster {
     }
   }
 
-  /** Picks both brokers for `sendToAny` at once. A later second pick could be the same broker, as other requests rotate too. */
+  /** Returns the next two brokers in rotation. Picked one at a time, they could be the same, as other requests rotate too. */
   private pickTwoBrokers(): [Address | null, Address | null] {
     // After as many failures as there are brokers, their addresses may be outdated, so a bootstrap broker (null) is tried too.
     const candidates = [...this.brokers.values(), ...(this.failuresInARow >= this.brokers.size ? [null] : [])]
@@ -195,7 +188,7 @@ export class Cluster {
       // the next Fetch is still sent and fails with the authorization error, which the user then sees.
       if (topicErrorCode === topicErrors.unauthorized) continue
       const size = partitionMetadata.length
-      // An array, because with thousands of partitions building a Map would take half as long as decoding the whole response.
+      // An array is used, because building a Map is slow with thousands of partitions.
       const byId = new Array<PartitionMetadata>(size)
       for (const partition of partitionMetadata) byId[partition.partitionId] = partition
       this.topics.set(topic, byId)

@@ -2,13 +2,12 @@ import { now } from '../timing'
 
 /**
  * The kind of a failure decides whether and how a failed request is retried (docs/operations.md, "When requests fail"):
- *
  * - `retriable`, a temporary error in a response: retried without a limit, on the same socket;
  * - `unreachable`, a connection error or timeout: retried without a limit, on a new socket;
  * - `denied`, an authentication or authorization error: retried for `deniedMs`, on a new socket;
  * - `fatal`, any other error: never retried.
  *
- * The error of one partition in a response is classified in the same way, and concerns only that partition.
+ * If a response has an error for a single partition, these rules apply to that partition alone.
  */
 export type FailureKind = 'retriable' | 'unreachable' | 'denied' | 'fatal'
 

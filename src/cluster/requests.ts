@@ -23,10 +23,7 @@ export interface Broker {
   fetch(request: FetchRequest): Promise<PartitionResults<FetchedPartition>>
 }
 
-/**
- * A connection to one broker. Its socket is opened by the first request, and opened again by the next request after a
- * failure. The broker responds in the order of the requests.
- */
+/** A connection to one broker, which responds in the order of the requests. A request opens the socket if it is not open. */
 export interface Connection {
   /** Sends a request, without retries. */
   send<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response>
@@ -75,7 +72,6 @@ export interface GroupMember {
   memberMetadata: Buffer
 }
 
-/** One member's encoded assignment, as the group leader sends it in SyncGroup. */
 export interface MemberAssignment {
   memberId: string
   memberAssignment: Buffer
@@ -99,7 +95,7 @@ export interface JoinGroupResponse {
   /** The member id of the group leader. Empty if the broker computes the assignments itself (KIP-848). */
   leaderId: string
   memberId: string
-  /** All members of the group in the response to the group leader; empty in the responses to the other members. */
+  /** The group's members. Only the group leader gets this list; for the other members it is empty. */
   members: GroupMember[]
 }
 

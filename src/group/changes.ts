@@ -11,8 +11,7 @@ export type Changes = Pick<
 /** The members and topics that a plan was computed for. The leader compares two of these to report what has changed. */
 export interface PlannedGroup {
   /**
-   * Maps each member to its subscribed topics, sorted and joined into one string for easy comparison. The key is the member
-   * id, or for a static member the instance id, because a restart changes the member id.
+   * Each member's topics, sorted and joined into one string. A static member's key is its instance id, which survives restarts.
    */
   readonly members: ReadonlyMap<string, string>
   /** How many partitions each topic had. */
@@ -30,14 +29,12 @@ export function plannedGroup(members: readonly PlanMember[], topics: ReadonlyMap
   return { members: subscribed, topics: new Map([...topics].map(([topic, racks]) => [topic, racks.length])) }
 }
 
-/** Whether a topic has appeared or gained partitions since the previous plan. */
 export const hasNewPartitions = (before: PlannedGroup, { topics }: PlannedGroup): boolean =>
   [...topics].some(([topic, count]) => count > (before.topics.get(topic) ?? 0))
 
 /**
- * Lists the members and topics that have changed since this leader's previous plan. A new leader has no previous plan
- * (`before` is null), and as a follower it did not receive the member list. So the only change that it can report is that
- * `formerLeader` has left.
+ * Lists the members and topics that have changed since this leader's previous plan, `before`. A new leader has no such plan, and
+ * followers never see the member list. So a new leader can report only whether `formerLeader` has left.
  */
 export function changesSince(
   before: PlannedGroup | null,

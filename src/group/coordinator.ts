@@ -19,15 +19,9 @@ import { Condition, whileOverdue } from '../timing'
  * coordinator does not know this id, so it rejects those requests and the group is not changed.
  */
 export const probeId = 'sticky-assignor-probe'
-/**
- * If the coordinator has not responded to a heartbeat, commit or other short request after this time, it may have moved to
- * another broker. FindCoordinator is then sent at this interval until the request ends.
- */
+/** While a request on the `main` connection is unanswered, FindCoordinator is sent at this interval, in case of a failover. */
 const overdueMs = 1000
-/**
- * While a JoinGroup or SyncGroup waits for its response, a request is sent on the `main` connection at this interval. That
- * shows whether the coordinator is waiting for other members, or is down.
- */
+/** While a JoinGroup or SyncGroup is unanswered, a request at this interval checks that the coordinator is still up. */
 const livenessMs = 3000
 /**
  * The socket for JoinGroup and SyncGroup is replaced if it has been idle for this long. An idle socket may have died
@@ -56,8 +50,8 @@ export class Coordinator {
   /** When the last acknowledged heartbeat was sent, by `Date.now()`. The member counts its session timeout from this time. */
   lastContact = 0
   /**
-   * True after a transient failure or a change of address. The coordinator may then have reloaded the group from its log, and
-   * forgotten which protocols the members offer. `ProtocolProbe.checkAfterReload` checks for that and clears the flag.
+   * True if the coordinator may have restarted or moved. It then forgets some of the protocols that the members offer, and would
+   * reject a stock kafkajs member. `ProtocolProbe.checkAfterReload` repairs that and clears the flag.
    */
   mayHaveReloaded = false
   /** The error of the last failed request. The command-line tools print it as the likely cause when they time out. */
@@ -111,8 +105,8 @@ export class Coordinator {
         broker => broker.joinGroup({ ...config, memberId: this.memberId, groupProtocols }),
         'join',
       )
-      // Only the JoinGroup response that begins a membership starts the session timer. A later response does not renew the
-      // session: it may have waited unread in the socket while this process was frozen and the session expired.
+      // The first JoinGroup response starts the session. Later ones do not update `lastContact`, because they prove nothing: a
+      // response may have waited unread in the socket while this process was frozen and its session expired.
       if (this.generation < 0) this.lastContact = Date.now()
       this.memberId = response.memberId
       this.generation = response.generationId
@@ -122,8 +116,8 @@ export class Coordinator {
         response.leaderId = response.memberId
       return response
     } catch (error) {
-      // A MEMBER_ID_REQUIRED error contains a new member id, with which the JoinGroup is repeated. The id is stored so that any
-      // later attempt uses it too: the coordinator delays the rebalance until every id that it has issued has joined.
+      // A MEMBER_ID_REQUIRED error carries a new member id. Store it for this retry and all later ones, because the coordinator
+      // delays the rebalance until a member has joined with that id.
       const { memberId } = error as { memberId?: string }
       if (!memberId || this.isClosed) throw error
       this.memberId = memberId
@@ -202,8 +196,7 @@ export class Coordinator {
         ? whileOverdue(response, { dueMs: overdueMs }, () => this.find().catch(() => {}))
         : whileOverdue(response, { dueMs: livenessMs }, () => this.send(this.findCoordinator).catch(() => {})))
     } catch (error) {
-      // If this class has closed and replaced the connection since the request was sent, the error is no sign of a problem
-      // with the current coordinator. It is rethrown, but causes no lookup and no reconnect.
+      // An error from a connection that has since been replaced says nothing about the current one, so it causes no reconnect.
       const wasReplaced = used && used !== this.connections?.[on]
       if (!wasReplaced) this.failed(error)
       if (used && !wasReplaced && kindOf(error) === 'unreachable') this.connectionFailed(on)
@@ -214,10 +207,7 @@ export class Coordinator {
     }
   }
 
-  /**
-   * Records the error of a request, or of one partition in a response. After an error such as NOT_COORDINATOR or
-   * COORDINATOR_NOT_AVAILABLE, the next request looks the coordinator up again.
-   */
+  /** Records an error. After one such as NOT_COORDINATOR, the next request looks the coordinator up again. */
   failed(error: unknown): void {
     this.lastFailure = error
     this.mayHaveReloaded ||= isTransient(error)
@@ -225,9 +215,8 @@ export class Coordinator {
   }
 
   /**
-   * If `main` has failed, `join` is closed too, so that no JoinGroup keeps waiting for a dead host. If `join` has failed, `main`
-   * stays open, because a commit may be in flight there. If `main` were closed, the broker could still store that commit later,
-   * over a newer offset that was committed on the next connection.
+   * A failure of `main` closes both connections, so that no JoinGroup keeps waiting for a dead host. A failure of `join` leaves
+   * `main` open. Closing it would abandon a commit in flight, which the broker could later store over a newer commit.
    */
   private connectionFailed(which: 'main' | 'join'): void {
     if (which === 'main') this.disconnect()
@@ -258,8 +247,8 @@ export class Coordinator {
   private connect(address: Address, which: 'main' | 'join'): Connection {
     return this.cluster.connect(address, {
       ...(which === 'join' && { maxIdleMs: joinIdleMs }),
-      // The test JoinGroup of `ProtocolProbe` must be rejected, so it carries `probeId` as its instance id. Without an instance
-      // id, a group that uses the new consumer protocol (KIP-848) would accept the probe as a new member.
+      // `ProtocolProbe` sends a JoinGroup only to learn from the error which protocols the members offer. A group on the new
+      // consumer protocol (KIP-848) would accept that request as a new member, unless it has an unknown instance id.
       instanceIdOf: memberId => (memberId?.startsWith(probeId) ? probeId : this.instanceId),
       // The group leader requests metadata of other members' topics on this connection, and must not create those topics.
       allowAutoTopicCreation: false,
@@ -281,9 +270,6 @@ export class Coordinator {
 
 const disconnected = (): Error => connectionClosed('The connection to the coordinator was closed')
 
-/**
- * Whether a member id belongs to the static member with this instance id. The coordinator builds such a member id from the
- * instance id, a hyphen and a UUID of 36 characters.
- */
+/** Whether a member id belongs to this static member. Such ids consist of the instance id, a hyphen and a 36-character UUID. */
 export const isOfInstance = (memberId: string, instanceId: string): boolean =>
   memberId.startsWith(`${instanceId}-`) && memberId.length === instanceId.length + 37

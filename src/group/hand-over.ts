@@ -38,8 +38,8 @@ export class HandOver {
       const idle = draining.filter(partition => !consumer.isBusy(partition))
       const isLate = now() >= deadline
       if (idle.length === draining.length || (isLate && idle.length > 0)) return this.release(idle)
-      // Every revoked partition still has a running handler after `drainTimeoutMs`. If a JoinGroup is due, keep these partitions
-      // and join anyway, so that the other members do not have to wait for the handlers.
+      // `drainTimeoutMs` is over, and every revoked partition still has a running handler. If the member needs to rejoin, it does
+      // so now and keeps these partitions. Otherwise the whole group would have to wait for the handlers.
       if (isLate && membership.rejoinReason) return
       await membership.changed.wait(isLate ? undefined : deadline - now())
     }
@@ -71,7 +71,7 @@ export class HandOver {
     this.consumer.phasesChanged()
   }
 
-  /** Calls `callback` for the partitions that have not yet been passed to either of the two callbacks. */
+  /** Calls `callback`, but leaves out partitions already reported as revoked or lost, so that none is reported twice. */
   announceEnd(callback: 'onPartitionsRevoked' | 'onPartitionsLost', all: readonly Partition[]): Promise<void> {
     const partitions = all.filter(({ wasRevoked }) => !wasRevoked)
     for (const partition of partitions) partition.wasRevoked = true

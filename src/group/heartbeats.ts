@@ -35,8 +35,8 @@ export class Heartbeats {
       const isMember = membership.isAlive && membership.state !== 'stuck' && generation >= 0
       const retryMs = isMember ? await this.send().catch(error => void listener.refused(error)) : undefined
       if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? this.intervalMs)
-      // Wake `catchUpHeartbeat()`, which waits for an acknowledged heartbeat. It may request another heartbeat at once, so
-      // `due` has to be set first (above), or this loop would miss the request.
+      // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another heartbeat at
+      // once. This loop would miss the request if `due` were not set already.
       if (membership.group.coordinator.lastContact > lastContact) membership.changed.notify()
     }
   }
@@ -51,7 +51,7 @@ export class Heartbeats {
     return Math.max(minIntervalMs, Math.min(afterRound, options.heartbeatIntervalMs, config.sessionTimeout / 3))
   }
 
-  /** Sends one heartbeat. Returns the back-off in ms if it is to be retried. Throws an error that `refused()` should get. */
+  /** Sends one heartbeat. Returns a back-off in ms if the heartbeat should be retried. Throws the errors that are not retried. */
   private async send(): Promise<number | undefined> {
     const { membership, listener } = this
     const { coordinator } = membership.group

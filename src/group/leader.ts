@@ -32,21 +32,16 @@ interface Subscriptions {
   readonly racksMatter: boolean
 }
 
-/** The result of planning one round: the assignments for SyncGroup, and what the leader reports and watches afterwards. */
 export interface GroupPlan {
   readonly assignments: MemberAssignment[]
-  /** The figures of the plan, for logs and metrics. Null if the plan comes from `noPlan`, which assigns nothing. */
+  /** Statistics for logs and metrics. Null if the plan comes from `noPlan`. */
   readonly report: GroupPlanReport | null
-  /**
-   * The partitions of each subscribed topic at the time of planning; null for a topic that was unavailable. `TopicWatch`
-   * compares later metadata with them.
-   */
+  /** The topic metadata that the plan used, so that `TopicWatch` can detect changes. Null for an unavailable topic. */
   readonly topics: ReadonlyMap<string, TopicRacks | null>
-  /** Called after a successful SyncGroup. Only then does the leader remember this plan. */
+  /** Makes the leader remember this plan. Call it after a successful SyncGroup, because only then is the plan in effect. */
   accepted(): void
 }
 
-/** Returns a plan that gives every member an empty assignment. */
 export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
   assignments: members.map(({ memberId }) => entryOf(memberId, [])),
   report: null,
@@ -56,7 +51,7 @@ export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
 
 /** Plans for the whole group while this consumer is its leader. */
 export class Leader {
-  /** The members and topics of this leader's last accepted plan; null if it has made none since it became the leader. */
+  /** The members and topics of the last plan that took effect; null if none has since this member became the leader. */
   private last: PlannedGroup | null = null
   /**
    * The topic metadata of the previous plan. If a Metadata response has an error for a topic, other than "unknown topic",
@@ -65,8 +60,8 @@ export class Leader {
   private knownTopics: ReadonlyMap<string, TopicRacks> = new Map()
   private readonly warned = new Set<string>()
   /**
-   * The last assignment of each member that may rejoin without saying what it owned (its claims). That is any static member,
-   * because it may restart, and every member under `range` and `roundrobin`. Keyed by instance id, or else member id.
+   * The last assignment of members that may rejoin without saying what they owned: static members (they forget it in a restart),
+   * and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
    */
   private readonly remembered = new Map<string, Pick<PlanMember, 'released' | 'generation'>>()
 
@@ -102,8 +97,8 @@ export class Leader {
       for (const [topic, racks] of topics) specs[topic] = group.racksMatter ? racks : racks.length
       const request = { strategy, topics: specs, members: group.members }
       const trace = { groupId: this.coordinator.groupId, strategy, members: members.length }
-      // If a topic has gained partitions, plan normally even during `rebalanceDelayMs`. The new partitions are unclaimed,
-      // so `planDuringDelay` would mistake them for those of a departed member, and leave them unassigned.
+      // If a topic has gained partitions, plan normally even during `rebalanceDelayMs`. The new partitions have no owner, so
+      // `planDuringDelay` would mistake them for those of a departed member, and leave them unassigned.
       const current = plannedGroup(group.members, topics)
       const override = mayDelay && !(this.last && hasNewPartitions(this.last, current)) ? planDuringDelay : undefined
       let fallback = false
@@ -156,7 +151,7 @@ export class Leader {
     this.remembered.clear()
   }
 
-  /** Fills in the `remembered` assignment of each member that sent no generation, such as a restarted static member. */
+  /** A member that sent no generation has not said what it owned, so the planner is given its `remembered` assignment. */
   private withRememberedClaims(group: Subscriptions): Subscriptions {
     const members = group.members.map(member => {
       const { instanceId, memberId, generation } = member
@@ -170,8 +165,8 @@ export class Leader {
     const entries: MemberAssignment[] = []
     for (const memberId of plan.memberIds) {
       const assigned = plan.assignment(memberId)
-      // List the partitions that were recently added to their topic in the assignment's userData, so that the member reads
-      // them from their first record. Under `sticky` nothing is listed, because some clients read that userData as claims.
+      // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from the start.
+      // Under `sticky` the list stays empty, because some clients would mistake it for the partitions that they own.
       const added = (strategy === 'sticky' ? [] : assigned)
         .map(({ topic, partitions }) => ({
           topic,
@@ -214,10 +209,7 @@ export class Leader {
       )
   }
 
-  /**
-   * Returns the problems in `all` that were not passed in the previous call with the same `kind` (`topic` or `member`). The
-   * caller logs only those, so a problem that lasts for many rounds is logged once.
-   */
+  /** Returns the problems that are new since the last call with this `kind`, so that a lasting problem is logged once. */
   private notYetLogged<Each>(kind: string, all: readonly Each[], nameOf: (each: Each) => string): Each[] {
     const names = new Set(all.map(each => `${kind} ${nameOf(each)}`))
     const fresh = all.filter(each => !this.warned.has(`${kind} ${nameOf(each)}`))
@@ -227,7 +219,7 @@ export class Leader {
   }
 }
 
-/** Decodes the members' subscriptions. A malformed one affects only its sender, which loses its claims or all its topics. */
+/** Decodes the subscriptions. If one is malformed, only its sender suffers: it counts as owning nothing, or gets nothing. */
 function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<Subscriptions> {
   const names = new NameTable()
   const unreadable: UnreadableMember[] = []
@@ -239,7 +231,7 @@ function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<S
     const { problem, owned, released, generation } = claimsOf(subscription, strategy, names)
     if (problem)
       unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: subscription.topics.length > 0 })
-    // The decoder reuses the previous member's array if the topics are the same. They need not be added again then.
+    // Skip the loop if the topics are the previous member's. The decoder returns the same array in that case.
     if (subscription.topics !== lastTopics) for (const topic of subscription.topics) topics.add(topic)
     lastTopics = subscription.topics
     planMembers.push({

@@ -5,10 +5,7 @@ import type { Membership, PartitionConsumer } from './membership'
 
 /** How long a stopping member waits for its last commit. kafkajs' default `retry` settings give up after about the same time. */
 const commitTimeoutMs = 10_000
-/**
- * How long a stopping member waits for the response to LeaveGroup or to its last heartbeat. If LeaveGroup does not arrive,
- * the coordinator removes the member after the session timeout.
- */
+/** How long a stopping member waits for the response to LeaveGroup or to its last heartbeat. */
 const timeoutMs = 3000
 /** How long a member that stops during its first JoinGroup waits for its member id, which LeaveGroup needs. */
 const memberIdMs = 500
@@ -57,25 +54,16 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
   if (membership.lastRound) reporter.left(held.length, remains)
 }
 
-/**
- * Sends LeaveGroup, retries it for at most `timeoutMs`, and never rejects. The retries delay a stop during an outage. But if one
- * of them succeeds, the other members need not wait for this member's session timeout.
- */
+/** Sends LeaveGroup, and retries for up to `timeoutMs` so that the group need not wait for the session timeout. Never rejects. */
 export async function sendLeaveGroup({ group }: Membership): Promise<void> {
   await within(group.coordinator.leaveGroup(), timeoutMs).catch(() => {})
 }
 
-/**
- * Whether the options say that a stopped member sends no LeaveGroup, and so stays in the group until its session times out.
- * That is the default for a static member (KIP-345, KIP-1092).
- */
+/** Whether to skip LeaveGroup and stay in the group until the session times out, as static members do by default (KIP-1092). */
 const wantsToRemain = ({ options: { onStop }, group }: Membership): boolean =>
   onStop === 'remain' || (onStop === 'default' && group.coordinator.instanceId !== null)
 
-/**
- * Sends a heartbeat to find out whether a rebalance has begun. Returns false if the coordinator rejects it, for example with
- * REBALANCE_IN_PROGRESS. After a timeout or a transient error the group counts as stable.
- */
+/** Sends a heartbeat to find out whether a rebalance has begun. After a timeout or transient error the group counts as stable. */
 async function isGroupStable({ group }: Membership): Promise<boolean> {
   return (
     (await within(

@@ -18,7 +18,7 @@ import { Rounds } from './rounds'
 import { adviceFor } from './subscription'
 import { TopicWatch } from './topic-watch'
 
-/** How long `start()` waits for the second round of a cooperative rebalance, which gives a new member partitions. */
+/** How long `start()` waits for a second round. In a cooperative rebalance, a new member gets partitions only in that round. */
 const secondRoundMs = 2000
 /**
  * The minimum time between a SyncGroup response and the next JoinGroup. A JoinGroup starts a new round, after which the
@@ -61,10 +61,7 @@ export class Member {
     })
   }
 
-  /**
-   * Joins the group. Resolves after the first round (JoinGroup and SyncGroup), or when the member has stopped or failed. If that
-   * round assigned no partitions but a second round may, waits up to `secondRoundMs` longer.
-   */
+  /** Joins the group. Resolves after the first round (but see `secondRoundMs`), or when the member has stopped or failed. */
   async start(): Promise<void> {
     const { membership } = this
     const { group, options } = membership
@@ -131,8 +128,8 @@ export class Member {
   }
 
   /**
-   * Delays the JoinGroup of a member that revokes all its partitions in every round (see `needsEagerRebalance`). Each round makes
-   * such a member handle its uncommitted records again. With the delay, members that start together cause only one round.
+   * Delays the JoinGroup if `needsEagerRebalance()` is true, because each round then makes this member handle its uncommitted
+   * records again. With the delay, several members that start at about the same time cause one round instead of one each.
    */
   private waitBetweenEagerRounds(): Promise<void> {
     const { membership, listener } = this
@@ -157,10 +154,7 @@ export class Member {
     this.membership.rejoin(groupIsRebalancing)
   }
 
-  /**
-   * Handles a JoinGroup, SyncGroup or heartbeat error that repeating the request would not fix. If the group is rebalancing
-   * or the membership is lost, the member rejoins. Any other error is fatal, and is passed to the listener.
-   */
+  /** Handles an error that repeating the request would not fix. Rejoins if that can help, and otherwise reports it as fatal. */
   private refused(error: unknown): void {
     const { membership } = this
     if (!membership.isAlive) return
@@ -171,9 +165,8 @@ export class Member {
       this.handOver.lose(reason)
       membership.rejoin(reason)
     } else if (isFenced(error) && !membership.lastRound && !this.wasFenced) {
-      // FENCED_INSTANCE_ID normally means that a second process has this instance id. But at start-up there is another cause:
-      // after a failover, the new coordinator may know only the member id of this process' predecessor. So retry once without a
-      // member id.
+      // FENCED_INSTANCE_ID normally means that a second process has this instance id. But at start-up, a coordinator that has
+      // just taken over may still map the instance id to the previous process. A join without a member id replaces that entry.
       this.wasFenced = true
       membership.group.coordinator.memberId = ''
       this.handOver.lose('the new coordinator does not know this member')

@@ -57,29 +57,23 @@ export interface PartitionConsumer {
   /** Whether a handler has made no progress for so long that the member has to leave the group (see `maxPollIntervalMs`). */
   isStuck(): boolean
   /**
-   * Whether all handlers seem to fail: one is being retried after an error, and no handler has finished a record or called
-   * `heartbeat()` since the first such error.
+   * Whether all handlers seem to fail: one has thrown and is being retried, and since then none has finished a record or called
+   * `heartbeat()`. `Member` then delays its JoinGroup, because the consumer is probably about to crash.
    */
   isFailing(): boolean
 }
 
 /** Receives the events of a member. `src/kafkajs/run.ts` turns them into kafkajs' events, such as GROUP_JOIN. */
 export interface MemberListener {
-  /**
-   * Whether the member must revoke all its partitions in a rebalance, so that their uncommitted records are delivered again. A
-   * service needs that if it discards its buffered records in a REBALANCING or GROUP_JOIN listener.
-   */
+  /** Whether the member must revoke all its partitions in a rebalance, because the service may discard buffered records then. */
   needsEagerRebalance(): boolean
-  /**
-   * The least time from one rebalance to this member's next JoinGroup, in ms; usually 0. It keeps an eager member from repeating
-   * its uncommitted records too often, since such a member handles them again after every rebalance.
-   */
+  /** How long the member waits after a round before it joins again; usually 0. See `Member.waitBetweenEagerRounds()`. */
   betweenRebalancesMs(): number
   /** Called just before a JoinGroup is sent. `reason` says why the member joins, in words for the log. */
   joining(reason: string): void
-  /** Called after each round. `assignedTopics` may include unsubscribed topics, so that the listener can warn of them. */
+  /** Called after each round. `assignedTopics` also has any topics that the member was assigned without subscribing to them. */
   joined(round: Round, assignedTopics: readonly string[]): void
-  /** Called just before the member gives up revoked partitions. It waits for any commit that the listener starts here. */
+  /** Called just before revoked partitions are given up. If the listener starts a commit here, the member waits for it. */
   releasing(partitions: readonly Partition[]): void
   /** Called when the coordinator has acknowledged a heartbeat. */
   heartbeat(): void
@@ -104,14 +98,11 @@ export class Membership {
   lastRound: Round | null = null
   /** When the last round ended with a successful SyncGroup, by `now()`; 0 before the first round. */
   syncedAt = 0
-  /**
-   * When a successful heartbeat or SyncGroup last showed that the group was stable, by `now()`. The leader's log line
-   * estimates from this time how long moved partitions were paused.
-   */
+  /** When a heartbeat or SyncGroup last succeeded, by `now()`. Used to estimate how long moved partitions had no reader. */
   stableAt = 0
   /**
-   * When this member revoked all its partitions for an eager rebalance, by `now()`; Infinity if its latest rebalance was
-   * cooperative. The group waits for a running `eachBatch` then, so that handler is interrupted after a grace period.
+   * When the member revoked all its partitions for an eager rebalance, by `now()`; Infinity after a cooperative rebalance.
+   * An eager rebalance makes the whole group wait for a running `eachBatch`, so the handler's grace period counts from this time.
    */
   revokedAllAt = Number.POSITIVE_INFINITY
   /** True if the membership was lost since the last round. The report of the next round then counts all partitions as gained. */
@@ -137,7 +128,7 @@ export class Membership {
     return (this.state === 'joining' || this.state === 'consuming') && !this.failure
   }
 
-  /** Unlike `isActive`, this is also true while the member is `stuck` or `leaving`. */
+  /** Whether the member has started, and has neither stopped nor failed. Unlike `isActive`, includes `stuck` and `leaving`. */
   get isAlive(): boolean {
     return this.state !== 'out' && !this.failure
   }
@@ -156,10 +147,7 @@ export class Membership {
     return this.hasSession && now() - this.group.cluster.respondedAt <= this.options.heartbeatIntervalMs + lateMs
   }
 
-  /**
-   * Whether no heartbeat was acknowledged for some seconds, because handlers block the event loop or the coordinator is
-   * down. The consume loop then calls `catchUpHeartbeat` before it goes on.
-   */
+  /** Whether no heartbeat was acknowledged for some seconds. If so, the consume loop calls `catchUpHeartbeat()`. */
   get isHeartbeatLate(): boolean {
     return (
       Date.now() - Math.max(this.group.coordinator.lastContact, this.missedAt) >

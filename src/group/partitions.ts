@@ -40,7 +40,6 @@ export class Partition {
   }
 }
 
-/** The partitions that one member holds, and the transitions between their phases. */
 export class Partitions {
   private readonly byName = new Map<string, Partition>()
 
@@ -65,10 +64,7 @@ export class Partitions {
     return this.held.filter(({ phase }) => phase === 'active')
   }
 
-  /**
-   * Applies an assignment and returns the new partitions. Held partitions that the assignment omits are revoked.
-   * Draining partitions that the assignment lists are no longer revoked.
-   */
+  /** Applies an assignment, and returns the gained partitions. Omitted partitions start draining; listed ones stop draining. */
   assign(assignment: readonly TopicPartitions[], generation: number): readonly Partition[] {
     const named = new Set<Partition>()
     const gained: Partition[] = []
@@ -109,7 +105,6 @@ export class Partitions {
   }
 }
 
-/** Groups partitions by topic, sorted by topic name and partition id. */
 export const listOf = (partitions: readonly Partition[]): TopicPartitions[] =>
   byTopic(
     partitions.toSorted((a, b) => a.id - b.id),

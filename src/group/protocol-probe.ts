@@ -8,38 +8,31 @@ import type { Membership } from './membership'
 import type { Round } from './reporter'
 import { cooperativeName } from './subscription'
 
-/**
- * A protocol name that no member offers, used to test the broker. Probes can be trusted only if the broker rejects a
- * JoinGroup for this protocol with INCONSISTENT_GROUP_PROTOCOL.
- */
+/** A protocol that no member offers. If the broker does not reject it as inconsistent, its responses cannot be trusted. */
 const controlProtocol = 'no-such-protocol'
-/**
- * The timeout of a probe (a test JoinGroup, see `ProtocolProbe`). Apache Kafka rejects a probe at once, so a broker that
- * takes longer is either down or treats the probe as a real JoinGroup.
- */
+/** Apache Kafka rejects a probe (see `ProtocolProbe`) at once. A slower broker is down, or treats it as a real JoinGroup. */
 const timeoutMs = 2000
-/** After this many failed probes in a row, with the coordinator reachable, the member stops probing and rebalances eagerly. */
+/** After this many failed probes in a row the member gives up, and to be safe revokes all partitions in every rebalance. */
 const maxFailures = 3
 
 /**
- * Finds out whether all members of the group offer a given protocol. Kafka has no request for that, so this class sends a
- * probe: a JoinGroup with that protocol alone and a member id that the coordinator does not know. Apache Kafka rejects the
- * probe without changing the group, and checks the protocol before the id. So INCONSISTENT_GROUP_PROTOCOL means that some
- * member lacks the protocol, and UNKNOWN_MEMBER_ID means that all offer it. If a broker responds in any other way, the
- * member rebalances eagerly, which is always safe.
+ * Finds out whether all members of the group offer a given protocol. Kafka has no request for that, so this class sends a probe:
+ * a JoinGroup that has an unknown member id and offers only that protocol. Apache Kafka rejects the probe without changing the
+ * group, and checks the protocol before the id. So INCONSISTENT_GROUP_PROTOCOL means that some member lacks the protocol, and
+ * UNKNOWN_MEMBER_ID means that all offer it. If a broker responds in any other way, the member rebalances eagerly, which is
+ * always safe.
  */
 export class ProtocolProbe {
   /** Whether the broker responds to probes as Apache Kafka does, so that they can be trusted. Null until that is tested. */
   private isSupported: boolean | null = null
-  /** Whether all members offered stock kafkajs' protocol when `checkAfterReload` last probed, and the latest round then. */
+  /** The result of the last probe for stock kafkajs' protocol. It is valid only until a newer round than `round` has ended. */
   private lastStockProbe: { readonly round: Round | null; readonly isOffered: boolean } | null = null
 
   constructor(private readonly membership: Membership) {}
 
   /**
-   * Whether this member may keep its partitions during the next round, which requires all members to offer `cooperative-sticky`.
-   * Otherwise, as with a stock kafkajs member in the group, the round is eager, and its leader may reassign partitions that this
-   * member still consumes. Throws if the coordinator is unavailable.
+   * Whether this member may keep consuming in the next round. All members must offer `cooperative-sticky` for that: if one does
+   * not, the round is eager, and the leader may reassign any partition at once. Throws if the coordinator is unavailable.
    */
   async mayKeepPartitions(): Promise<boolean> {
     return this.isCooperative && (this.membership.group.partitions.held.length === 0 || this.allOffer(cooperativeName))
@@ -73,8 +66,7 @@ export class ProtocolProbe {
       // The probe timed out or got an unexpected response. That also happens with Apache Kafka, if it is unavailable or the group
       // is empty. So the failure counts only if the coordinator responds and still lists this member.
       if (!(await this.isStillMember())) return false
-      // The probe may have timed out only because the broker is slow. So the timeout of the next probe is extended by four
-      // times the duration of the DescribeGroups request that `isStillMember()` has just sent.
+      // The broker may just be slow. So the next probe gets extra time: four times what `isStillMember()` has just taken.
       limitMs = timeoutMs + 4 * (now() - checkedAt)
       if (failures >= maxFailures) this.giveUp(result ?? 'no response')
     }
@@ -85,8 +77,8 @@ export class ProtocolProbe {
   private async probe(protocol: string): Promise<boolean | string> {
     const { group, lastRound } = this.membership
     const { subscription } = group
-    // First test, once, whether the broker responds as Apache Kafka does, with two probes whose results are known. A group
-    // without a leader needs no test: it uses the KIP-848 protocol, so its broker is taken to be Apache Kafka.
+    // First test the broker, once, with two probes whose correct results are known. Skip the test if the last round had no
+    // leader. Then the broker assigned the partitions itself (KIP-848), and is assumed to be Apache Kafka.
     if (this.isSupported === null && lastRound?.leaderId !== '') {
       const no = await this.send([subscription.under(controlProtocol)])
       if (no !== false) return no === true ? 'checks ids before protocols' : no
@@ -109,8 +101,8 @@ export class ProtocolProbe {
   }
 
   /**
-   * Whether DescribeGroups lists this member. Throws if the coordinator is unavailable. If the response shows that the
-   * broker has accepted a probe as a real member, this method removes that member from the group and turns probing off.
+   * Whether DescribeGroups lists this member. Throws if the coordinator is unavailable. If the list also contains a probe, the
+   * broker has mistaken it for a real member. Then this method removes the probe from the group and turns probing off.
    */
   private async isStillMember(): Promise<boolean> {
     const { coordinator } = this.membership.group

@@ -195,7 +195,7 @@ test('a callback that times out and then throws is counted once', async () => {
 test('a rolling deploy of 20 members triggers no storm warning', () => {
   const group = new ReportedGroup('cooperative-sticky')
   let members = Array.from({ length: 20 }, (_, i) => `old-${i}`)
-  // `settle` runs one rebalance: one round, and a second round if the first one withheld partitions.
+  // `settle` runs one rebalance. That takes a second round if partitions first have to be revoked from their old owners.
   const settle = () => {
     for (let round = 0; round < 2; round++)
       if (round === 0 || !group.reports.at(-1)!.finished) group.round(members, { orders: 60 }, { stableAt: now })

@@ -57,12 +57,11 @@ export interface Round extends GroupTiming {
   /** `durationMs` is the time from the JoinGroup request to the SyncGroup response; `joinMs` ends at the JoinGroup response. */
   readonly durationMs: number
   readonly joinMs: number
-  /** True if the member lost its membership since the previous round. */
   readonly afterLoss: boolean
   /** `before` is this member's assignment from the previous round, and `assigned` is its assignment from this round. */
   readonly before: readonly TopicPartitions[]
   readonly assigned: readonly TopicPartitions[]
-  /** The report on the group's plan. Null except on the leader. */
+  /** The report on the assignment that this member has computed for the whole group. Null unless it is the leader. */
   readonly plan: GroupPlanReport | null
 }
 
@@ -71,10 +70,7 @@ export class Reporter {
   private options: ReporterOptions = {}
   /** The `client_id` label of metrics. `Consumer` sets it after construction, as kafkajs reveals it only asynchronously. */
   clientId = ''
-  /**
-   * Resolves when the last queued partition callback has ended. Each new callback is chained to this promise, so the user's
-   * callbacks run one at a time, unless one exceeds its timeout.
-   */
+  /** Each partition callback is chained to this promise, so that it starts only after the previous one has ended or timed out. */
   private callbackQueue: Promise<void> = Promise.resolve()
   /** The ms that the user's partition callbacks have taken since the last report of a round. The next report includes them. */
   private spent = { revoke: 0, assign: 0 }
@@ -106,7 +102,6 @@ export class Reporter {
     this.log.warn({ event, groupId: this.groupId, ...fields }, message)
   }
 
-  /** Logs a warning only once for each `event`, until `forget(event)` is called. */
   warnOnce(event: string, fields: LogFields, message: string): void {
     if (this.logged.has(event)) return
     this.logged.add(event)
@@ -147,8 +142,8 @@ export class Reporter {
       const { fields, message } = roundLine(report, plan)
       this.log.debug(fields, message)
     }
-    // The leader updates `lastStrategy` only in the last round of a rebalance. An earlier update would hide the change of
-    // strategy from the check for `changed-over` above, which runs only in that round.
+    // A rebalance can take several rounds, and the leader logs `changed-over` (above) only in the last. So the leader keeps the
+    // old `lastStrategy` until then, or it would not notice that the strategy has changed.
     if (finished || !plan) this.lastStrategy = strategy
     const assignment = assignmentLine(report)
     if (assignment) this.log.info(assignment.fields, assignment.message)

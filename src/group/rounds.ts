@@ -71,8 +71,8 @@ export class Rounds {
     // still hold partitions. Assign nothing in this round: those members then release their partitions and rejoin.
     if (groupProtocol === stockName && members.some(holdsPartitions)) return noPlan(members)
     this.delayEndsAt = Math.min(this.delayEndsAt, now() + options.rebalanceDelayMs)
-    // `rebalanceDelayMs` holds back partitions that no member claims, assuming that their owner has left. That is wrong after a
-    // round that withheld partitions to move them, and in a group with stock members, which never claim any. So no delay then.
+    // `rebalanceDelayMs` leaves unclaimed partitions unassigned, assuming that their owner has left. Skip it if partitions are
+    // unclaimed for another reason: the last round made their owners release them (`withheld`), or stock members never claim any.
     const mayDelay = now() < this.delayEndsAt && withheld === 0 && groupProtocol !== stockName
     return group.leader.plan(strategyOf(groupProtocol), members, lastRound?.leaderId, mayDelay)
   }
@@ -85,8 +85,8 @@ export class Rounds {
     const assigned = subscription.subscribed(received)
     const gained = partitions.assign(assigned, generation)
     this.markAdded(gained, bytes)
-    // Remember the assignment, to claim it in the next round. Under stock kafkajs' protocol, the leader may send an empty one
-    // only to make members release their partitions (see `plan`). So keep the older claim then, to get those partitions back.
+    // Remember the assignment, to claim its partitions in the next round. Exception: an empty assignment under stock kafkajs'
+    // protocol may only mean "release everything and rejoin" (see `plan`). The member then claims its previous partitions again.
     if (assigned.length > 0 || protocol !== stockName) subscription.last = { generation, partitions: assigned }
     this.takeRole(joined, plan)
     const round: Round = {
@@ -147,8 +147,8 @@ export class Rounds {
     if (leaderId !== memberId) leader.follow()
     if (plan) {
       plan.accepted()
-      // Every member has just sent all its protocols in JoinGroup. So even a coordinator that had reloaded the group knows
-      // them again, and `ProtocolProbe.checkAfterReload` has nothing to repair.
+      // A coordinator that reloads the group after a restart forgets which protocols the members offer. Every member has just
+      // sent its protocols again in JoinGroup, so `ProtocolProbe.checkAfterReload` need not start a rebalance for that.
       coordinator.mayHaveReloaded = false
       this.topicWatch.lead(plan.topics)
     } else if (coordinator.instanceId && !this.membership.lastRound) this.topicWatch.afterRestart(subscription.topics)

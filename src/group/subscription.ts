@@ -20,8 +20,8 @@ export class Subscription {
   /** The names of the consumer's `partitionAssigners`, in their order. */
   strategies: readonly string[] = []
   /**
-   * The assignment that this member claims in the next round, and its generation. Both are set only after a successful SyncGroup.
-   * If JoinGroup set the generation and SyncGroup then failed, outdated claims would look current (KAFKA-13419, KAFKA-14639).
+   * The last assignment and its generation, which this member reports when it rejoins. Both are set together, after SyncGroup.
+   * With a new generation beside an old assignment, the leader would take that assignment for current (KAFKA-13419, KAFKA-14639).
    */
   last: { readonly generation: number; readonly partitions: readonly TopicPartitions[] } | null = null
 
@@ -42,8 +42,8 @@ export class Subscription {
     const generationId = last?.generation ?? null
     const metadata = encodeSubscription({
       topics,
-      // Claim the held partitions, except those that have vanished from their topic. A partition that was never in this member's
-      // metadata has not vanished: the leader assigned it from newer metadata, and would move it if it were not claimed.
+      // Report the held partitions, except those that no longer exist. A partition that was never in this member's metadata is
+      // reported too: the leader assigned it from newer metadata, and would otherwise move it.
       ownedPartitions: this.subscribed(
         listOf(held.filter(partition => !partition.wasInMetadata || this.exists(partition.topic, partition.id))),
       ),
@@ -68,8 +68,8 @@ export class Subscription {
   }
 
   /**
-   * False if the topic is known but has no partition `id`, as happens when a topic is recreated with fewer partitions. Such a
-   * partition must not be claimed, because the claim would make a Java group leader throw.
+   * False if the topic is known but has no partition `id`, as happens when a topic is recreated with fewer partitions. A Java
+   * group leader throws if a member reports such a partition as its own.
    */
   private exists(topic: string, id: number): boolean {
     const known = this.cluster.partitions(topic)
@@ -82,8 +82,7 @@ export class Subscription {
  * eagerly, was stopped or lost its membership), and is empty otherwise.
  */
 function userDataOf(name: string, released: readonly TopicPartitions[], generation: number | null): Uint8Array | null {
-  // Tell the leader the previous partitions under every protocol. `range` and `roundrobin` do not need them for planning, but the
-  // leader uses them to count how many partitions moved.
+  // Even `range` and `roundrobin`, which plan without the previous partitions, send them: the leader counts how many moved.
   if (released.length > 0) return encodeStickyUserData(released, generation)
   return name === cooperativeName ? encodeCooperativeUserData(generation) : null
 }
@@ -101,7 +100,7 @@ export const adviceFor = (protocol: string): string =>
     ? "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
     : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners`
 
-/** The leader's strategy for the group's protocol. Stock members accept any assignment, so their protocol can use `sticky`. */
+/** The strategy with which the leader plans. For stock kafkajs' protocol it is `sticky`: stock members accept any assignment. */
 export const strategyOf = (protocol: string): Strategy => (protocol === stockName ? 'sticky' : (protocol as Strategy))
 
 /** Whether a member's subscription lists any `ownedPartitions`, which means that the member may still be processing them. */

@@ -3,16 +3,12 @@ import { decodeAssignment, decodeSubscription } from '../protocol'
 import type { Group } from './membership'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 
-/**
- * How long a restarted static member waits before it counts the group's assigned partitions (see `afterRestart`). A
- * partition that is moving between members is briefly unassigned, and would be missing from the count.
- */
+/** How long `afterRestart` waits before it counts assigned partitions. It would miss those that are still changing owner. */
 const handOverMs = 2000
 
 /**
- * Polls topic metadata, and requests a rebalance when a topic's partitions differ from those that the current plan was made
- * for. Followers watch their own topics too, because a leader that runs another Kafka client may watch only the topics that
- * it subscribes to. A follower acts only when a second check finds a change too, so that the leader can act first.
+ * Polls topic metadata, and requests a rebalance if a topic has changed since the leader planned the current assignment.
+ * Followers poll too, because a leader that runs another Kafka client may watch only the topics that it subscribes to.
  */
 export class TopicWatch {
   private timer: NodeJS.Timeout | undefined
@@ -32,23 +28,23 @@ export class TopicWatch {
     private readonly onChange: (reason: string) => void,
   ) {}
 
-  /** Starts watching on the group leader. In `planned`, a topic that was missing maps to null. */
+  /** Starts watching as the leader. `planned` is the topic metadata that it planned with; null stands for a missing topic. */
   lead(planned: ReadonlyMap<string, TopicRacks | null>): void {
     this.start(new Map(planned), true)
   }
 
   /**
-   * Starts watching on a follower. A follower does not know which metadata the leader planned with, and its own cached
-   * metadata may be older. So later checks compare with the result of its first check.
+   * Starts watching as a follower. A follower does not know which metadata the leader planned with, so it uses the result of its
+   * own first check instead. Its cached metadata will not do: that may be older than the leader's.
    */
   follow(topics: readonly string[]): void {
     this.start(new Map(topics.map(topic => [topic, undefined])), false)
   }
 
   /**
-   * Starts watching on a static member that has just restarted, perhaps without a rebalance. If it is the leader, it may have
-   * missed a topic change while it was down. So its checks compare each topic's partition count with the number of partitions
-   * that are assigned in the group.
+   * Starts watching as a static member that has just restarted. It may be the leader and have rejoined without a rebalance. Then
+   * it does not know which metadata the assignment was planned with, and a topic may have changed while it was down. To detect
+   * that, it compares each topic's partition count with the number of that topic's partitions that are assigned in the group.
    */
   afterRestart(topics: readonly string[]): void {
     this.stop()
@@ -56,8 +52,7 @@ export class TopicWatch {
     this.timer = setTimeout(async () => {
       const assigned = await this.countAssigned()
       if (planned !== this.planned) return
-      // There is nothing to compare with if the broker computes the assignments (KIP-848) or DescribeGroups has failed. In
-      // that case watch the topics as a follower does.
+      // No counts are known if DescribeGroups has failed, or if the group uses the new consumer protocol (KIP-848).
       if (assigned.size === 0) return this.follow(topics)
       this.start(new Map([...assigned].map(([topic, count]) => [topic, baselineOf(count)])), true, 0)
     }, handOverMs).unref()
@@ -144,7 +139,7 @@ export class TopicWatch {
   }
 }
 
-/** Builds an entry of `TopicWatch.planned`, without racks, from a partition count. 0 gives null, which means a missing topic. */
+/** Turns a partition count into the metadata that later checks compare with. A count of 0 gives null: the topic is missing. */
 const baselineOf = (partitions = 0) => (partitions > 0 ? withoutRacks(partitions) : null)
 
 function firstChange(

@@ -53,7 +53,7 @@ export const assumptions = {
 
 type Objects = Partial<Record<keyof typeof assumptions, unknown>>
 
-/** Throws an error that lists the properties in `assumptions` that these kafkajs objects lack, or have with another type. */
+/** Throws if the given kafkajs objects do not match `assumptions`. The error names the missing or mistyped properties. */
 export function assume(objects: Objects): void {
   const failed = failedAssumptions(objects)
   if (failed.length > 0) throw new Error(failed.join(', '))

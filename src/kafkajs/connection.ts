@@ -14,10 +14,7 @@ import type { KafkaJSBroker, KafkaJSCluster, KafkaJSConnection, ProtocolRequest 
 
 /** An idle socket is closed after this time, before a firewall or load balancer silently drops it. */
 const defaultMaxIdleMs = 60_000
-/**
- * The requests whose response has an error code for each partition. kafkajs throws if any one partition has an error. For
- * these requests, `addPartitionErrors` attaches each error to its partition instead, so the other results stay usable.
- */
+/** For these requests, kafkajs throws if any partition has an error. `addPartitionErrors` keeps the other results usable. */
 const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
 
 /** Makes connections with the kafkajs consumer's own TLS, SASL, timeouts, socket factory and instrumentation events. */
@@ -59,22 +56,13 @@ class Reconnecting implements Connection {
   }
 }
 
-/**
- * Wraps a kafkajs `Broker` object that uses a single socket. It never reconnects: after a failure `Reconnecting` makes a
- * new instance, so that no state of the failed socket, such as half a response, carries over.
- */
+/** A kafkajs `Broker` on a single socket. It never reconnects, so that no half-read response can survive a failure. */
 class Socket {
   private readonly broker: Promise<Broker>
   private connection: KafkaJSConnection | undefined
-  /**
-   * The state is `denied` after a response with an authorization error for a partition. The socket then counts as unusable,
-   * so that the next request opens a new one and authenticates with fresh credentials.
-   */
+  /** `denied` follows an authorization error for a partition. The next request then opens a new socket with fresh credentials. */
   private state: 'opening' | 'open' | 'denied' | 'closed' = 'opening'
-  /**
-   * The `reject` function of each request in flight. `close()` calls them to fail the requests at once, whereas kafkajs'
-   * own `disconnect()` would wait for the responses.
-   */
+  /** The `reject` function of each request in flight, so that `close()` can fail them without waiting for responses. */
   private readonly inFlight = new Set<(error: unknown) => void>()
   private usedAt = now()
   private readonly idleTimer = setInterval(() => {
@@ -188,18 +176,15 @@ async function addPartitionErrors(data: unknown, { parse }: ProtocolRequest['res
 }
 
 /**
- * A first JoinGroup fails with MEMBER_ID_REQUIRED, and that error carries the new member id. kafkajs recognises the error by its
- * name and repeats the JoinGroup itself, without revealing the id. Renaming the error lets it reach this package's member.
+ * A first JoinGroup fails with MEMBER_ID_REQUIRED, and that error carries the new member id. kafkajs would catch the error by its
+ * name and retry without revealing the id. Renaming the error lets it reach `Coordinator.joinGroup`, which needs the id.
  */
 function keepMemberId(error: Error): never {
   if (error?.name === 'KafkaJSMemberIdRequired') error.name = 'MemberIdRequired'
   throw error
 }
 
-/**
- * Adds `group.instance.id` (static membership, KIP-345) to the broker's requests. kafkajs' request encoders support the
- * field, but its `Broker` never passes it to them.
- */
+/** Adds `group.instance.id` (KIP-345) to the broker's requests. kafkajs can encode the field, but its `Broker` never sets it. */
 function addInstanceId(broker: KafkaJSBroker, instanceIdOf: NonNullable<ConnectionOptions['instanceIdOf']>): void {
   const { lookupRequest } = broker
   broker.lookupRequest = (apiKey, formats) => {

@@ -1,7 +1,6 @@
 import type { FetchedPartition } from '../cluster/requests'
 
-// Byte positions within a record batch. The first three also hold for the message formats before Kafka 0.11. The magic
-// byte is the format's version.
+// Byte positions in a record batch. `magic` is the format's version; formats before Kafka 0.11 share the first three positions.
 const lengthAt = 8
 const bodyAt = 12
 const magicAt = 16

@@ -10,8 +10,8 @@ const starts = new WeakMap<object, Start>()
 const hookedPrototypes = new WeakSet<object>()
 
 /**
- * Wraps kafkajs' `Runner.prototype.start`, so that it calls `start` for the consumer that owns `cluster`. Consumers without this
- * package's assignors still get the original method. This is the only change that the package makes to a kafkajs class.
+ * Patches kafkajs' `Runner.prototype.start`, so that the consumer that owns `cluster` runs the given `start` function instead.
+ * Other consumers still run the original method. This is the only change that the package makes to a kafkajs class.
  *
  * @throws if the modules of the kafkajs copy that made `cluster` are not found, or differ from what `assumptions.ts` lists
  */

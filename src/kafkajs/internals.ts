@@ -85,8 +85,8 @@ export interface KafkaJSCluster {
   refreshMetadataIfNecessary(): Promise<void>
   addMultipleTargetTopics(topics: string[]): Promise<void>
   /**
-   * Returns a group's offsets by topic and partition, from a cache that all consumers and producers of one `Kafka` instance
-   * share. This package reads it to learn which offsets a transactional producer has committed with `sendOffsets()`.
+   * Returns a group's offsets by topic and partition, from a cache shared by all clients of one `Kafka` instance. The cache is
+   * how this package learns of offsets that the service's producer has committed with `transaction.sendOffsets()`.
    */
   committedOffsets(options: { groupId: string }): Record<string, Record<string, string>>
   brokerPool: {
@@ -116,7 +116,7 @@ export interface KafkaJSBroker extends Broker {
 export interface ProtocolRequest {
   request: { apiName: string; apiVersion: number }
   response: { decode(bytes: Buffer): Promise<unknown>; parse(data: unknown): Promise<unknown> }
-  /** For a Fetch, kafkajs sets this timeout to a little more than `maxWaitTime`. */
+  /** For a Fetch, kafkajs sets this to a little more than `maxWaitTime`, so it tells how long the broker may hold the request. */
   requestTimeout?: number
   logResponseError?: boolean
 }
@@ -138,7 +138,7 @@ export interface KafkaJSConnection {
     pending: readonly unknown[]
     scheduleCheckPendingRequests(): void
   }
-  /** The `sasl` object that the service has passed to `new Kafka()`: the same object, not a copy. */
+  /** The very object that the service has passed to `new Kafka()` as `sasl`. It belongs to the service, so do not modify it. */
   sasl: {
     oauthBearerProvider?: () => Promise<unknown>
     authenticationProvider?: (place: unknown) => { authenticate(): Promise<void> }
@@ -147,10 +147,7 @@ export interface KafkaJSConnection {
   connect(): Promise<unknown>
   disconnect(): Promise<unknown>
   rejectRequests(error: Error): void
-  /**
-   * kafkajs collects a partly received response in `chunks`. `bytesBuffered` is their total length, and `bytesNeeded` is
-   * the length at which kafkajs next tries to decode them.
-   */
+  /** A partly received response. `bytesBuffered` is its length so far. kafkajs tries to decode it once that is `bytesNeeded`. */
   chunks: Buffer[]
   bytesBuffered: number
   bytesNeeded: number

@@ -49,14 +49,14 @@ export class RebalanceEvents {
     return true
   }
 
-  /** Called before a JoinGroup is sent. A member that consumes no partition meanwhile emits REBALANCING now, as stock does. */
+  /** Called before a JoinGroup is sent. If the member is consuming nothing, emits REBALANCING now, as stock kafkajs does. */
   joining(): void {
     if (this.inUse.length === 0) this.emitRebalancing()
   }
 
   /**
-   * Emits REBALANCING and GROUP_JOIN after a round. The exception is a round that changed nothing except to revoke partitions
-   * whose handlers still run. GROUP_JOIN would list the same partitions as before, so `releasing()` emits the events later.
+   * Emits REBALANCING and GROUP_JOIN after a round. If the round only revoked partitions and their handlers still run, GROUP_JOIN
+   * would list the same partitions as before. In that case `releasing()` emits the events, once the handlers have returned.
    */
   joined(): void {
     const { inUse, listed } = this
@@ -64,10 +64,7 @@ export class RebalanceEvents {
     if (!(isUnchanged && inUse.some(({ phase }) => phase === 'draining'))) this.emitBoth()
   }
 
-  /**
-   * Called when the handlers of revoked partitions have returned, just before the member hands the partitions over. The events
-   * are emitted now, because this is a listener's last chance to commit offsets of these partitions.
-   */
+  /** Emits REBALANCING before revoked partitions are given up, so that a listener can still commit their offsets. */
   releasing(partitions: readonly Partition[]): void {
     if (this.inUse.length === 0) this.emitRebalancing()
     else if (partitions.some(partition => this.listed.has(partition))) this.emitBoth()

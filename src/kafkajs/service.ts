@@ -71,10 +71,7 @@ export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents
   }
 }
 
-/**
- * Concatenates consecutive decoded batches of one partition. Their bytes could not be concatenated before decoding, because
- * each Fetch response has its own list of aborted transactions, by which its records are filtered.
- */
+/** Concatenates decoded batches. Raw bytes cannot be joined, as each Fetch response has its own list of aborted transactions. */
 function join(batches: readonly KafkaJSBatch[]): Batch {
   const first = batches[0]!
   if (batches.length === 1) return first
@@ -85,9 +82,9 @@ function join(batches: readonly KafkaJSBatch[]): Batch {
 }
 
 /**
- * Finds out the option `partitionsConsumedConcurrently`. kafkajs does not store it: it only creates that many workers, and
- * they can be reached only through a fetcher. So this function starts a fetcher for a made-up broker, stops it, and counts
- * its workers. The fetcher sends no request, because kafkajs' runner has not been started.
+ * Returns `partitionsConsumedConcurrently`. kafkajs does not store this option, but creates that many worker objects, which only
+ * its per-broker fetchers expose. So this starts a fetcher for a made-up broker, stops it, and counts its workers. No request is
+ * sent, because kafkajs' runner has not been started.
  */
 function concurrencyOf({ fetchManager, consumerGroup }: Runner): number {
   const { getNodeIds } = consumerGroup

@@ -38,8 +38,8 @@ export class StockMember {
   ) {}
 
   /**
-   * Wraps `findGroupCoordinator` and `disconnect` of kafkajs' cluster object, so that this class sees kafkajs' group requests. If
-   * this package has taken over the consumer, `ownCoordinator` returns a stand-in that serves `consumer.describeGroup()`.
+   * Hooks into kafkajs' cluster object, so that this class sees kafkajs' group requests and its disconnect.
+   * @param ownCoordinator returns the broker for `consumer.describeGroup()` if this package runs the consumer, otherwise null
    */
   install(cluster: KafkaJSCluster, ownCoordinator: () => Pick<Broker, 'describeGroups'> | null): void {
     const find = cluster.findGroupCoordinator.bind(cluster)
@@ -57,7 +57,7 @@ export class StockMember {
     }
   }
 
-  /** Overrides for the assignor's `status()`. They are empty unless kafkajs itself is joining or consuming. */
+  /** The fields of the assignor's `status()` that differ while kafkajs itself is joining or consuming. Empty at other times. */
   status() {
     const { state } = this
     if (state === 'out') return {}
@@ -68,12 +68,11 @@ export class StockMember {
   async assign(members: readonly GroupMember[]): Promise<MemberAssignment[]> {
     const { cluster, coordinator, leader } = this.group
     const { groupProtocol } = this.joined
-    // Members that use this package may still be consuming partitions although the group has chosen stock kafkajs' protocol. The
-    // plan is then cooperative: it withholds a held partition from its new owner, so that two members never read it at once.
+    // Even under stock kafkajs' protocol, members that use this package may keep consuming during a rebalance. The plan must then
+    // be cooperative, so that no partition gets a new owner while the old one still reads it.
     const strategy =
       groupProtocol === stockName && members.some(holdsPartitions) ? 'cooperative-sticky' : strategyOf(groupProtocol)
-    // Planning needs the metadata of all members' topics. The leader reads them on this package's own connections, which
-    // are opened only for the duration of the plan.
+    // Open this package's own connections just for the plan, which needs the metadata of all members' topics.
     cluster.open([])
     coordinator.open(null)
     this.plan = await leader.plan(strategy, members).finally(() => this.closeConnections())
@@ -99,14 +98,14 @@ export class StockMember {
     const { subscription } = this.group
     this.onJoin()
     await this.release('joining')
-    // The name of stock kafkajs' default assigner is added to the offered protocols, unless it is among them already. The
-    // coordinator admits a member only if it has a protocol in common with the others, which may be stock members.
+    // Also offer the protocol of stock kafkajs' default assigner, `stockName`. The other members may run stock kafkajs, and the
+    // coordinator admits a member only if it has a protocol in common with them.
     const added = request.groupProtocols.some(({ name }) => name === stockName) ? [] : [subscription.under(stockName)]
     const startedAt = now()
     const response = await coordinator.joinGroup({ ...request, groupProtocols: [...request.groupProtocols, ...added] })
     this.joined = { ...response, startedAt, joinMs: now() - startedAt, sessionMs: request.sessionTimeout }
-    // The group leader's kafkajs looks up the assigner by the name of the chosen protocol, and would fail for the name that
-    // was added above. So kafkajs is given the name of this package's assignor instead.
+    // On the leader, kafkajs looks up an assigner by the name of the chosen protocol. If `stockName` was added above, kafkajs has
+    // no assigner of that name and would fail. So it is told the name of this package's assignor instead.
     const needsOurName = response.groupProtocol === added[0]?.name && response.leaderId === response.memberId
     return needsOurName ? { ...response, groupProtocol: subscription.strategies[0]! } : response
   }

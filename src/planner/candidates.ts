@@ -2,20 +2,21 @@ import type { Grid } from './grid'
 import type { Levels } from './levels'
 
 /**
- * The topics from which `initialCounts` lets members take partitions. A *class* is a set of interchangeable members, and a
- * *candidate* is one topic that one class may take from. A candidate covers only the *rows* (parts of a topic, see `Grid`) that a
- * balanced plan can give to the class. If any such row has a replica in the class's rack, rows without one are left out.
+ * The topics from which `initialCounts` lets members take partitions. The terms (see also `Grid`):
+ * - A *class* is a set of interchangeable members. A *row* is a topic or part of one. A *cell* pairs a class with a row.
+ * - A *candidate* pairs a class with a topic. It has a cell for each row of the topic that a balanced plan can give to the class.
+ * A class gets cells without a replica in its rack only if it has no others.
  */
 export interface Candidates {
-  /** The index of each class's first candidate. A class's candidates are consecutive, and end where the next class's begin. */
+  /** The candidates of member class `c` have the indexes `start[c]` to `start[c + 1] - 1`. */
   readonly start: Int32Array
-  /** A candidate has one cell (see `Grid`) for each of its rows. The cells of candidate `i` begin at `cells[first[i]]`. */
+  /** The cells of candidate `i` are `cells[first[i]]` to `cells[first[i + 1] - 1]`, as indexes into `Grid`. */
   readonly first: Int32Array
   readonly cells: Int32Array
   /** For each candidate: the index of its topic, and how many partitions a member gets if that topic is split evenly. */
   readonly topic: Int32Array
   readonly evenShare: Int32Array
-  /** For each class of members, 1 if none of the partitions that it can get has a replica in its rack. */
+  /** For each class of members, 1 if the members' rack has no replica of any partition that they can get. */
   readonly isOffRack: Uint8Array
 }
 

@@ -3,28 +3,25 @@ import { Rejections } from './rejections'
 import type { PlanMember, PlanRequest, RejectedClaims } from './types'
 import { forEach, type Work } from './work'
 
-/** Stands in for a member index where a partition has no member. */
+/** The member index that means "no member". */
 export const nobody = -1
 const several = -2
 
-/** The validated claims: who owned each partition, and who may still be consuming it. All indexes are those of `Group`. */
+/** The validated claims. A claim is a member's statement that a partition was assigned to it. Indexes refer to `Group`. */
 export interface Claims {
-  /** For each partition, the index of the member whose claim was accepted, or `nobody`. */
+  /** For each partition, its owner: the index of the member whose claim `readClaims` accepted, or `nobody`. */
   readonly owner: Int32Array
   /**
-   * For each partition, the index of the member that may still be consuming it, even if that member's claim was rejected. The
-   * value is `nobody` if there is no such member, as always in an eager group, and `several` if there is more than one.
+   * For each partition, its holder: the index of the member that may still be consuming it, even if its claim was rejected. The
+   * value is `several` if there are several holders, and `nobody` if there is none, as always in an eager group.
    */
   readonly holder: Int32Array
   /**
-   * For each partition, 1 if even its owner must wait until the holder has revoked it. That is so if the owner has already
-   * released the partition, or if the holder has unsubscribed from the topic and has a newer generation than the owner.
+   * For each partition, 1 if not even its owner may get it while another member is still consuming it. There are two cases: the
+   * owner has stopped consuming it, or the other member has unsubscribed from the topic but has a newer generation.
    */
   readonly ownerMustWait: Uint8Array
-  /**
-   * Maps a partition to a member that had it before its current owner and has now rejoined. That member's claim is outdated,
-   * but `restoreFormerOwners` gives it the partition back if that costs no extra move.
-   */
+  /** Maps a partition to an earlier owner that has rejoined with an outdated claim. `restoreFormerOwners` may give it back. */
   readonly former: ReadonlyMap<number, number>
   readonly rejected: readonly RejectedClaims[]
 }
@@ -41,8 +38,7 @@ export function isWithheld({ owner, holder, ownerMustWait }: Claims, p: number, 
  */
 export function* readClaims(group: Group, specs: PlanRequest['topics'], isCooperative: boolean): Work<Claims> {
   const reader = new ClaimReader(group, specs, isCooperative)
-  // Members are read from the newest generation to the oldest. So the first claim on a partition is the winning one, unless a
-  // later claim has the same generation.
+  // Read the members with the newest generation first, so that the first claim on a partition wins, unless there is a tie.
   const order = group.classes.flatMap(({ topics, members }) => members.map(m => ({ m, topics })))
   order.sort((a, b) => reader.generation[b.m]! - reader.generation[a.m]!)
   yield* forEach(order, ({ m, topics }) => reader.read(m, topics))
@@ -103,8 +99,7 @@ class ClaimReader {
         if (item && typeof item.topic === 'string') this.readList(m, item.topic, item.partitions, isHeld)
       return
     }
-    // Looking up all partition lists first and reading them afterwards is faster than one loop that does both. That matters in
-    // a large group, which has a million short lists.
+    // Two passes are faster here than one loop. That matters when 1,000 members each claim partitions of 1,000 topics.
     const byTopic = claims as Readonly<Record<string, unknown>>
     const names = Object.keys(byTopic)
     const lists = names.map(name => byTopic[name])
@@ -137,7 +132,7 @@ class ClaimReader {
     }
   }
 
-  /** Rejects member `m`'s claim on partition `p`, which has an owner already. Equal generations void the owner's claim too. */
+  /** Rejects member `m`'s claim on partition `p`, which has an owner. On equal generations, rejects the owner's claim too. */
   private rejectOutdated(m: number, p: number, topic: string, id: number): void {
     const rival = this.owner[p]!
     const isTie = this.generation[m] === this.generation[rival]

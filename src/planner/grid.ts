@@ -2,27 +2,27 @@ import { append, type Class, type Group } from './group'
 import { isOffRack, type Racks } from './racks'
 
 /**
- * The input of the sticky strategy, in which interchangeable partitions and members are grouped to make the problem smaller.
+ * The input of the sticky strategy: a table of partitions against members. Interchangeable ones are grouped, to keep it small.
  *
- * - A *row* is a set of partitions that differ only in their previous owner. Normally a row is a whole topic. Rack-aware
- *   planning splits a topic by where its partitions have replicas. Only racks that contain a member count for this.
- * - A *class* is a set of members with the same subscription and, in rack-aware planning, the same rack.
- * - A *cell* is a pair of a class and a row that the class subscribes to.
+ * - A *row* is a set of interchangeable partitions, normally a whole topic. Rack-aware planning splits a topic into several rows,
+ *   by which of the members' racks hold a partition's replicas.
+ * - A *class* is a column: a set of members with the same subscription and, in rack-aware planning, the same rack.
+ * - A *cell* is a pair of a class and a row. It exists only if the class subscribes to the row's topic.
  */
 export interface Grid {
-  /** `partitions` lists all partition indexes, row by row, ascending within a row. `start` says where each row begins in it. */
+  /** All partition indexes, ascending within each row (a topic or part of one). Row `r` begins at `partitions[start[r]]`. */
   readonly partitions: Int32Array
   readonly start: Int32Array
   /** For each row of partitions, the index of its topic in `Group.topics`. */
   readonly topic: Int32Array
   /** For each class of interchangeable members, the ascending indexes of those members in `Group.members`. */
   readonly members: readonly (readonly number[])[]
-  /** The index of each class's first cell. A class's cells are sorted by row, and end where the next class's begin. */
+  /** Member class `c` has the cells from `first[c]` up to `first[c + 1]`: one per subscribed row of partitions, in order. */
   readonly first: Int32Array
-  /** For each cell, the index of its row of partitions and the index of its class of members. */
+  /** Cell `i` stands for the partitions of `row[i]` together with the members of `class[i]`. */
   readonly row: Int32Array
   readonly class: Int32Array
-  /** For each cell, 1 if the rack of its members has no replica of its partitions. */
+  /** For each cell (a pair of partition row and member class), 1 if the members' rack holds no replica of those partitions. */
   readonly offRack: Uint8Array
   /** For each row of partitions, the indexes of its cells: one cell for each class of members that subscribes to the row. */
   readonly cellsOf: readonly (readonly number[])[]
@@ -69,7 +69,7 @@ function splitByRack({ topics, members }: Class, { rackOf }: Racks): Class[] {
 }
 
 interface Rows extends Pick<Grid, 'partitions' | 'start' | 'topic'> {
-  /** The index of each topic's first row (see `Grid`). A topic's rows are consecutive, and end where the next topic's begin. */
+  /** The partitions of topic `t` are grouped into the rows from `ofTopic[t]` up to `ofTopic[t + 1]`. */
   readonly ofTopic: Int32Array
 }
 

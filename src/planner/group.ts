@@ -6,10 +6,7 @@ export interface Class {
   readonly members: readonly number[]
 }
 
-/**
- * The consumer group in the form that the planner works on, which refers to members, topics and partitions by index. `members`
- * and `topics` are sorted by name (UTF-16 code units, as in Kafka), so a lower index means an earlier name.
- */
+/** The planner's view of a group, in which everything has an index. `members` and `topics` are sorted by name, as in Kafka. */
 export interface Group {
   readonly members: readonly PlanMember[]
   /** The names of the topics that have at least one partition and one subscriber. */
@@ -63,7 +60,7 @@ function classify(members: readonly PlanMember[], names: readonly string[]) {
   let last: readonly string[] | undefined
   let own: (typeof classes)[number] | undefined
   members.forEach((member, m) => {
-    // Most members subscribe to the same topics as the previous member, so reuse that member's class without a lookup.
+    // Most members subscribe to the same topics as the previous member. They are added to its `Class` without a lookup.
     if (!own || !last || !areEqual(last, member.topics)) {
       const topics = numbersOf(member.topics, find, missing)
       const key = topics.join()
@@ -114,7 +111,7 @@ export function partitionsOf(topics: PlanRequest['topics'], name: string): numbe
   return Number.isInteger(count) && (count as number) > 0 ? (count as number) : 0
 }
 
-/** Returns the generation of a member's claims. A missing or invalid one becomes -1, so it loses to any other (KIP-792). */
+/** Returns a member's generation, or -1 if it is missing or invalid. Claims with -1 lose against all others (KIP-792). */
 export const generationOf = ({ generation }: PlanMember): number =>
   Number.isInteger(generation) && generation! >= 0 ? generation! : -1
 
@@ -143,7 +140,7 @@ function areEqual(a: readonly string[], b: readonly string[]): boolean {
   return true
 }
 
-/** Member indexes in the order that `range` and `roundrobin` use: all members in `order`, a topic's subscribers in `ofTopic`. */
+/** Sorted member indexes. `order` lists all members, and `ofTopic[t]` lists those that subscribe to topic `t`. */
 interface Subscribers {
   readonly order: readonly number[]
   readonly ofTopic: readonly (readonly number[])[]

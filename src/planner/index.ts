@@ -19,13 +19,13 @@ import { runAtOnce, runInSlices, type Work } from './work'
  */
 export const plan = (request: PlanRequest): Plan => runAtOnce(planning(request))
 
-/** Replaces the sticky strategy for one plan. Returns each partition's member index (or `nobody`), or undefined to decline. */
+/**
+ * Replaces the sticky strategy for one plan; the leader uses this during `rebalanceDelayMs`. Returns each partition's owner as an
+ * index into `group.members` (-1 for no owner). If it returns undefined, the sticky strategy runs after all.
+ */
 type PlanOverride = (group: Group, claims: Claims) => Int32Array | undefined
 
-/**
- * Computes the same plan as `plan`, but awaits `pause` every few milliseconds, so that a large group does not block the event
- * loop. Under a sticky strategy, `override` is called first, and an assignment that it returns is used instead.
- */
+/** Like `plan`, but awaits `pause` every few milliseconds, so that a large group does not block the event loop. */
 export const planInSlices = (
   request: PlanRequest,
   pause: () => Promise<void>,
@@ -60,7 +60,7 @@ function planning(request: PlanRequest, override?: PlanOverride): Work<NumberedP
 
 /**
  * Builds a plan and its report, with `assign` as the strategy.
- * @param assign returns each partition's new owner, as an index into `group.members` or `nobody`
+ * @param assign returns each partition's new owner, as an index into `group.members` (-1 for no owner)
  * @param isOptimal true if `assign` guarantees the fewest moves and the most even spread of topics. The report then gives the
  * plan's own moves as `minimumMoves`, instead of estimating that number.
  */

@@ -20,28 +20,24 @@ export interface Costs {
 export interface InitialCounts {
   /** For each row (a topic or part of one, see `Grid`), the partitions left to assign. Negative if members took too many. */
   readonly surplus: Int32Array
-  /** A balanced plan gives a member either n or n - 1 partitions (see `findLevels`). This is 1 for each member that gets n. */
+  /** For each member, 1 if it gets one of the partitions that remain after an even division, and otherwise 0. */
   readonly extra: Uint8Array
-  /**
-   * For each row (a topic or part of one, see `Grid`), how many partitions a subscriber gets if the topic is split evenly.
-   * `correctCounts` derives the starting prices of its min-cost flow solver from these counts.
-   */
+  /** For each row (a topic or part of one), how many partitions a subscriber gets if the topic is split evenly. */
   readonly evenShare: Int32Array
 }
 
 /**
- * Makes a first choice of how many partitions of each topic each member gets. Each member takes the partitions that are
- * cheapest for it (see `Costs`) as if no topic could run out. If members take more than a topic has, `correctCounts` repairs
- * that afterwards.
+ * Makes a first choice of how many partitions of each topic each member gets. Each member takes what is cheapest for it (see
+ * `Costs`), as if no topic could run out. If members take more than a topic has, `correctCounts` repairs that afterwards.
  *
- * A member's total follows from its level (see `findLevels`). Members of level 5 first get 4 partitions each. The remaining
- * partitions of that level go, one each, to the members for which a fifth partition costs least.
+ * `levels` fixes each member's total to within one: a member of *level* 5 gets 4 or 5 partitions. Each such member first gets 4.
+ * The remaining partitions go, one each, to the members for which a fifth costs least.
  */
 export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs: Costs): Work<InitialCounts> {
   const { cellsOf, start } = grid
   const { firstShare, classOf } = shares
   const surplus = Int32Array.from(cellsOf, (_, r) => start[r + 1]! - start[r]!)
-  /** A member of level n gets n or n - 1 partitions. This maps each level n to how many more members can get n. */
+  /** Members of *level* n get n - 1 partitions each, and some get one extra. This counts the extras left for each level. */
   const extras = new Map<number, number>()
   for (let r = 0; r < surplus.length; r++) add(extras, levels.ofRow[r]!, surplus[r]!)
   const evenShare = findEvenShares(grid, levels)
@@ -81,7 +77,7 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
 
 const add = (sums: Map<number, number>, key: number, count: number) => sums.set(key, (sums.get(key) ?? 0) + count)
 
-/** Computes `InitialCounts.evenShare`. It counts only the subscribers that a balanced plan lets take from the row. */
+/** Divides each topic's partition count by its number of subscribers, leaving out those that balance bars from the topic. */
 function findEvenShares({ cellsOf, class: classOf, members, topic, start }: Grid, levels: Levels): Int32Array {
   const sizes = new Int32Array(cellsOf.length)
   for (let r = 0; r < sizes.length; r++) sizes[topic[r]!]! += start[r + 1]! - start[r]!

@@ -11,13 +11,11 @@ import type { Shares } from './shares'
  * partitions where the height is greatest. A member below its target takes partitions where the height is least.
  */
 export class MemberCounts {
-  /**
-   * These five fields describe the member last passed to `selectMember`. It may get the topics at the indexes `from` to `to - 1`
-   * in `Candidates`. It owned `owned` partitions of those topics, and must get `target`. For `shareOffset`, see `shareOffsetOf`.
-   */
+  /** The member last passed to `selectMember` may get the topics from index `from` up to `to - 1` in `Candidates`. */
   private from = 0
   private to = 0
   private shareOffset = 0
+  /** How many partitions the selected member had before (`owned`), and how many it must get (`target`). */
   private owned = 0
   private target = 0
   /** For each topic in `Candidates`, how many partitions the selected member owned (`own`) and will get (`counts`). */
@@ -40,7 +38,7 @@ export class MemberCounts {
     this.reserved = new Int32Array(surplus.length)
   }
 
-  /** Gives member `m` all its previous partitions of the topics that it may get (`Candidates`), and returns their number. */
+  /** Lets member `m` keep its previous partitions, but only those that `Candidates` allows it. Returns how many it keeps. */
   keepAll(m: number): number {
     const { surplus } = this
     const { row } = this.grid
@@ -60,24 +58,18 @@ export class MemberCounts {
     return owned
   }
 
-  /** `Shares` and `Grid` list a member's topics in the same order. A `Grid` index plus this offset is the `Shares` index. */
+  /** Returns the number to add to an index in `Grid` to find member `m`'s entry for the same topic in `Shares`. */
   private shareOffsetOf(m: number): number {
     return this.shares.firstShare[m]! - this.grid.first[this.shares.classOf[m]!]!
   }
 
-  /**
-   * Returns the cost of giving member `m` one partition more than `target`: how far the member would then be above an even split
-   * of that partition's topic. The members with the lowest cost get the partitions that are left over after an even division.
-   */
+  /** Rates one more partition for member `m`, beyond `target`: the higher the result, the less evenly its topic is shared. */
   nextHeight(m: number, target: number): number {
     this.selectMember(m, target)
     return this.findHeight() + 1
   }
 
-  /**
-   * Notes how many partitions of each topic member `m` lacks for an even split, so that `choose` steers other members to other
-   * topics where it can. Does nothing if the member owned more than `target`.
-   */
+  /** Reserves what member `m` lacks for an equal share of each topic, so that `choose` gives other members other topics. */
   reserve(m: number, target: number): void {
     this.selectMember(m, target)
     this.changeReserved(1)
@@ -98,8 +90,8 @@ export class MemberCounts {
     const height = this.findHeight()
     const missing = target - this.sumAt(height)
     for (let i = this.from; i < this.to; i++) this.counts[i] = this.countAt(height, i)
-    // The last `missing` partitions could come from several topics with an equally even result. Prefer the topics with the most
-    // partitions left, because if members take more than a topic has, `correctCounts` must repair that.
+    // The member still lacks `missing` partitions, and several topics would do equally well. Take from those with the most
+    // partitions left. If members take more than a topic has, `correctCounts` must repair that later.
     if (missing > 0) this.addFromLargestSurplus(height + 1, missing)
     for (let i = this.from; i < this.to; i++) this.give(i, this.counts[i]! - this.own[i]!)
   }
@@ -121,9 +113,8 @@ export class MemberCounts {
   }
 
   /**
-   * Returns how many partitions of topic `i` the selected member gets if it aims for an even split plus `height`. A member above
-   * its target only gives partitions up, so the result is at most what it owned. For other members it is at least what they
-   * owned.
+   * How many partitions of topic `i` the selected member gets if it aims for an equal share of the topic plus `height`. A member
+   * with too many partitions in total only gives some up. Any other member only gains.
    */
   private countAt(height: number, i: number): number {
     const mark = this.candidates.evenShare[i]! + height
@@ -136,19 +127,19 @@ export class MemberCounts {
     return sum
   }
 
-  /** The greatest `height` (partitions per topic beyond an even split) that keeps the selected member within its target. */
+  /** Finds how far the member can go beyond an equal share of every topic without exceeding `target` partitions in total. */
   private findHeight(): number {
     const { own, owned, target } = this
     const { evenShare } = this.candidates
     const isAboveTarget = owned > target
-    // The search starts at the topic that changes first. For a member with too many partitions, that is the topic furthest
-    // above its even split. For any other member, it is the topic furthest below.
+    // `height` is how far the member is above an equal share of a topic. A member with too many partitions first gives some up
+    // where it is highest, so the search starts there. For any other member it starts where it is lowest.
     let from = isAboveTarget ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY
     for (let i = this.from; i < this.to; i++) {
       const height = own[i]! - evenShare[i]!
       if (isAboveTarget ? height > from && own[i]! > 0 : height < from) from = height
     }
-    // A shortcut for the usual cases: the member changes nothing, or gives up a single partition.
+    // The usual cases need no search: the member already has the right total, or just one partition too many.
     if (owned === target) return from
     if (owned === target + 1) return from - 1
     const sign = isAboveTarget ? -1 : 1
@@ -168,8 +159,8 @@ export class MemberCounts {
   }
 
   /**
-   * Picks `missing` topics, and gives the selected member one more partition of each. Only topics whose `countAt` grows at the
-   * height `next` qualify. Those with the most unreserved partitions left are picked first, and ties go by topic name.
+   * Gives the selected member one more partition in each of `missing` topics. A topic qualifies if `countAt(next)` exceeds its
+   * current count. The topics with the most partitions left, not counting reserved ones, are picked first.
    */
   private addFromLargestSurplus(next: number, missing: number): void {
     const { own, counts, sortKeys, surplus, reserved, from, to } = this
@@ -186,11 +177,7 @@ export class MemberCounts {
     for (let k = 0; k < missing; k++) counts[from + (sortKeys[k]! % (to - from))]!++
   }
 
-  /**
-   * Gives the selected member `more` partitions of topic `i`, or takes some away if `more` is negative. Rack-aware planning
-   * splits a topic into parts (the rows of `Grid`). A partition then comes from the part with the most left, or returns to the
-   * one with the fewest.
-   */
+  /** Gives the selected member `more` partitions of topic `i`. A negative `more` takes partitions away. */
   private give(i: number, more: number): void {
     const { surplus, shareOffset } = this
     const { cells, first } = this.candidates
@@ -200,6 +187,7 @@ export class MemberCounts {
     const sign = Math.sign(more)
     const step = isWhole ? more : sign
     for (let left = more; left !== 0; left -= step) {
+      // Rack-aware planning splits a topic into parts. Take from the part with the most left, or give back to the emptiest.
       let best = -1
       for (let k = first[i]!; k < first[i + 1]!; k++) {
         const cell = cells[k]!

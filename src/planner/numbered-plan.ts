@@ -23,10 +23,7 @@ export class NumberedPlan implements Plan {
     this.memberIds = group.members.map(({ memberId }) => memberId)
   }
 
-  /**
-   * Groups the partitions by member in advance, yielding regularly. Otherwise the first call of `assignment` would do this in
-   * one go, and block the event loop in a large group.
-   */
+  /** Groups the partitions by member in small steps, so that the first call of `assignment` need not block the event loop. */
   *listAssignments(): Work<void> {
     this.planned = yield* listByMember(this.group, this.plan)
   }
@@ -51,7 +48,7 @@ export class NumberedPlan implements Plan {
     return reasonsFor(this.group, this.claims, this.racks, this.plan)
   }
 
-  /** Converts the member's partition indexes (`listOf`) to topic names and partition ids, skipping those that fail `test`. */
+  /** Lists a member's partitions by topic. `listOf` gives their indexes in `plan`. Those that fail `test` are left out. */
   private named(
     memberId: string,
     listOf: (m: number) => Int32Array,

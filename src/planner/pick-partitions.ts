@@ -35,8 +35,8 @@ export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): 
 }
 
 /**
- * Returns the order in which members take the unassigned partitions of row `r`. Each partition gets one entry, the number `load *
- * memberCount + memberIndex`. A numeric sort thus puts the member with the fewest partitions (`load`) first.
+ * Returns the order in which members take the unassigned partitions of row `r` (a topic or part of one). Each turn is encoded as
+ * `load * memberCount + memberIndex`, so a numeric sort puts the member with the fewest partitions (`load`) first.
  */
 function turnsOf(
   { cellsOf, class: classOf, first, members }: Grid,
@@ -82,7 +82,7 @@ export function restoreFormerOwners(
   for (let r = 0; r + 1 < start.length; r++) {
     const row = partitions.subarray(start[r], start[r + 1])
     if (!row.some(p => former.has(p))) continue
-    /** By member and then by current owner: partitions planned for the member that it never had, and so may swap away. */
+    /** The partitions that a member may swap away, because they would be new to it. Keyed by member, then by current owner. */
     const swappable = new Map<number, Map<number, number[]>>()
     const addIfSwappable = (p: number) => {
       const m = plan[p]!
@@ -109,10 +109,7 @@ export function restoreFormerOwners(
   }
 }
 
-/**
- * Pops partitions from the lists stored under `keys`, and returns the first that passes `isValid`. The check is needed because
- * a partition stays in its list when an earlier swap has given it to another member.
- */
+/** Pops from the lists under `keys` until a partition passes `isValid`. Earlier swaps leave outdated entries in the lists. */
 function takeFrom(
   lists: Map<number, number[]>,
   keys: Iterable<number>,

@@ -9,7 +9,7 @@ export interface Racks {
   readonly rackOf: readonly string[]
   /** For each partition, the index of the set in `localRacks` that names the racks of its replicas. */
   readonly localRacksOf: Int32Array
-  /** Sets of replica racks, without racks that have no members. A replica in an unknown rack counts as being in all racks. */
+  /** Each set names the members' racks that hold a replica of a partition. A replica in an unknown rack counts for all racks. */
   readonly localRacks: readonly ReadonlySet<string>[]
 }
 
@@ -52,7 +52,6 @@ export function* readRacks(group: Group, specs: PlanRequest['topics']): Work<Rac
   return { rackOf, localRacksOf: listOf.map(list => setOfList[list]!), localRacks }
 }
 
-/** Returns the index of `key` in `indexes`. A new key is added, with the next free index. */
 function indexIn(indexes: Map<string, number>, key: string): number {
   let index = indexes.get(key)
   if (index === undefined) indexes.set(key, (index = indexes.size))

@@ -4,12 +4,11 @@ import type { PlanRequest, TopicSpec } from './types'
 import type { Work } from './work'
 
 /**
- * Implements Kafka's RangeAssignor: of each topic, each subscriber gets a consecutive range of partitions. If the topic does
- * not divide evenly, the first subscribers get one partition more.
+ * Implements Kafka's RangeAssignor. Each topic is cut into consecutive ranges of partitions, one for each subscriber. If the
+ * topic does not divide evenly, the first subscribers get one partition more.
  *
- * In rack-aware assignment (KIP-881), members first get partitions that have a replica in their rack, up to the same counts.
- * Topics with the same subscribers and partition count then get identical assignments in that step, so that applications can
- * join their records by partition (KAFKA-14891).
+ * With racks (KIP-881), each member first fills its quota with partitions that have a replica in its rack. That step assigns
+ * co-partitioned topics identically, so that applications can still join their records by partition (KAFKA-14891).
  */
 export function* range(group: Group, specs: PlanRequest['topics']): Work<Int32Array> {
   const plan = new Int32Array(group.start.at(-1)!).fill(nobody)
@@ -68,7 +67,7 @@ class TopicRanges {
     if (++this.counts[i]! > this.share) this.extra--
   }
 
-  /** Gives each subscriber, up to its quota, the lowest free partitions with a replica in its rack (any, if it has no rack). */
+  /** Fills each subscriber's quota with partitions that have a replica in its rack, or with any if the subscriber has no rack. */
   giveInRack(): void {
     const partitionsIn = (rack: string) =>
       [...this.plan.keys()].filter(p => rack === '' || this.racks[p]!.includes(rack))
@@ -99,8 +98,8 @@ class TopicRanges {
 }
 
 /**
- * Groups the co-partitioned topics: those with the same subscribers and the same partition count. Topics of which no
- * subscriber has a rack are left out, because only rack-aware assignment needs these groups.
+ * Groups the co-partitioned topics: those with the same subscribers and the same partition count. Only rack-aware assignment
+ * needs these groups, so a topic is left out if none of its subscribers has a rack.
  */
 function coPartitioned(topics: readonly TopicRanges[]): Iterable<TopicRanges[]> {
   const groups = new Map<string, TopicRanges[]>()
@@ -117,7 +116,7 @@ function coPartitioned(topics: readonly TopicRanges[]): Iterable<TopicRanges[]> 
  * room, the partitions are left for `giveRest`.
  */
 function* giveAligned(topics: readonly TopicRanges[]): Work<void> {
-  // A member gets the same partition ids of every topic in `topics`, so the first topic shows how much room it has in all.
+  // All `topics` are assigned identically, so a member that has room in the first topic has room in each of them.
   const first = topics[0]!
   for (let p = 0; p < first.plan.length; p++) {
     const racks = (first.racks[p] ?? []).filter(rack => topics.every(topic => topic.racks[p]?.includes(rack)))

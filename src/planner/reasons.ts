@@ -6,12 +6,10 @@ import { isOffRack, type Racks } from './racks'
 const maxMovesShown = 6
 
 /**
- * Explains in one line each partition that moves, or is withheld (stays unassigned until another member has revoked it).
+ * Explains in one line each partition that moves or is withheld (unassigned until another member has revoked it).
  *
- * Some moves make sense only together: member A has too many partitions and gives one to B, so that B can give one of another
- * topic to C, which has too few. To show this, each partition that a member loses is paired with one that it gains, and the pairs
- * form *chains*. A chain starts at a member that owned too many partitions, or at a partition without an owner, and ends at a
- * member that had too few.
+ * Some moves make sense only together, and are printed as a *chain*. For example, A has too many partitions and gives one to B,
+ * so that B can give one of another topic to C, which has too few. A chain can also start with a partition that has no owner.
  */
 export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefined, plan: Int32Array): string[] {
   const { owner } = claims
@@ -35,7 +33,7 @@ export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefine
     const { length } = chain
     if (length === 1) return owner[p] === nobody ? '' : `, ${counts(owner[p]!)}`
     const isCycle = previous.has(chain[0]!)
-    // A chain of moves that forms a cycle has no first move, so it is printed from the partition being explained.
+    // A cycle (A gives to B, B gives to A) has no first move, so it is printed starting with `p`.
     const [first, last] = isCycle ? [p, previous.get(p)!] : [chain[0]!, chain[length - 1]!]
     const shown = [first, next.get(first)!]
     if (length > maxMovesShown) shown.push(previous.get(last)!, last)
@@ -56,10 +54,7 @@ export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefine
   )
 }
 
-/**
- * Pairs each partition that a member gains with one that the same member loses. In the result, `next` maps the gained
- * partition to the lost one, and `previous` maps the lost one to the gained one.
- */
+/** Pairs each partition that a member gains with one that it loses. `next` maps gained to lost, and `previous` lost to gained. */
 function pairUp(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
   /** The partitions that each member gains. The lists are reversed, so that `pop` returns the lowest partition first. */
   const gains = new Map<number, number[]>()
@@ -82,7 +77,7 @@ function chainsOf(
   previous: ReadonlyMap<number, number>,
 ): Map<number, readonly number[]> {
   const chains = new Map<number, readonly number[]>()
-  // A move without a predecessor starts a chain, so those moves are followed first. Any move left after that is in a cycle.
+  // A move that is not in `previous` is the first of its chain, so start with those. All moves left after that are in cycles.
   for (const first of [...moves.filter(p => !previous.has(p)), ...moves]) {
     if (chains.has(first)) continue
     const chain = [first]

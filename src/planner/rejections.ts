@@ -10,7 +10,7 @@ interface Found {
 }
 
 export class Rejections {
-  /** By topic name, then by member and reason. Two levels avoid copying a long topic name into a key for each claim. */
+  /** By topic name, then by member and reason. A single map would have to copy the topic name into the key for each claim. */
   private readonly found = new Map<string, Map<string, Found>>()
 
   constructor(private readonly members: readonly PlanMember[]) {}
@@ -25,7 +25,7 @@ export class Rejections {
     else ofTopic.set(key, { member, topic, reason, claims: new Set([claim]) })
   }
 
-  /** Returns the rejections. They and their `examples` are sorted, so that the order of the claims does not matter. */
+  /** Returns the rejections sorted, so that the result is the same in whatever order they were added. */
   list(): RejectedClaims[] {
     return [...this.found.values()]
       .flatMap(ofTopic => [...ofTopic.values()])
@@ -40,7 +40,7 @@ export class Rejections {
   }
 }
 
-/** The sort key of a claimed partition id, which may be any value. Non-numbers sort last, as converting them can throw. */
+/** The sort key of a partition id, which may be any value. Non-numbers sort last, because arithmetic on them can throw. */
 const rank = (claim: unknown): number =>
   typeof claim === 'number' && !Number.isNaN(claim)
     ? Math.max(-Number.MAX_VALUE, Math.min(claim, Number.MAX_VALUE))

@@ -38,7 +38,7 @@ export function* reportOn(
       }
       const owner = claims.owner[p]!
       after[m]!++
-      // When the member's count of this topic grows from n to n + 1, the square of the count grows by 2n + 1.
+      // `sumOfSquares` adds up the squares of `counts`, to measure evenness. From n to n + 1, a square grows by 2n + 1.
       sumOfSquares += 2 * counts[m]!++ + 1
       if (racks && isOffRack(racks, m, p)) rackMismatches++
       if (owner !== nobody) before[owner]!++

@@ -14,8 +14,8 @@ export function* roundRobin(group: Group): Work<Int32Array> {
   const plan = new Int32Array(group.start.at(-1)!)
   let next = 0
   for (let t = 0; t < group.topics.length; t++) {
-    // `next` is the position in `order` of the member whose turn it is. Start at the first subscriber from there on, and cycle
-    // through the topic's subscribers only, which is faster than skipping the other members each time.
+    // Cycle through the topic's subscribers only, which is faster than skipping the other members. Start with the first
+    // subscriber at or after `next`, the position in `order` of the member whose turn it is.
     const ring = ofTopic[t]!
     let i = Math.max(
       ring.findIndex(m => place[m]! >= next),

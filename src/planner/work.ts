@@ -2,8 +2,8 @@
 export type Work<Result> = Generator<undefined, Result, undefined>
 
 /**
- * Calls `act` for each item, and yields after every eighth item. Put hot loops inside `act` rather than in a generator: most
- * plans run before V8 has optimised the planner, and V8 optimises short functions much earlier than generators.
+ * Calls `act` for each item, and yields after every eighth. Put hot loops inside `act`, not in a generator: V8 optimises short
+ * functions much sooner than generators, and most assignments are computed before the planner's code has warmed up.
  */
 export function* forEach<Item>(items: ArrayLike<Item>, act: (item: Item, i: number) => void): Work<void> {
   for (let i = 0; i < items.length; i++) {

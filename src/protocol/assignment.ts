@@ -5,9 +5,8 @@ import type { Assignment, TopicPartitions } from './types'
 import { Writer } from './writer'
 
 /**
- * Decodes the assignment that a member receives in SyncGroup (Kafka's ConsumerProtocolAssignment, whose versions all have the
- * same layout). Several entries for one topic are merged. Never throws: a malformed partition list decodes as empty, and the
- * result's `problem` says what was wrong.
+ * Decodes the assignment from SyncGroup. All versions of this format have the same layout. Never throws: a malformed partition
+ * list decodes as empty, and `problem` in the result says what was wrong.
  */
 export function decodeAssignment(bytes: Uint8Array | null | undefined, names = new NameTable()): Assignment {
   const reader = new Reader(bytes, names)
@@ -20,16 +19,10 @@ export function decodeAssignment(bytes: Uint8Array | null | undefined, names = n
   return { partitions: canonicalPartitions(partitions), problem: reader.problem }
 }
 
-/**
- * The ASCII bytes "NP". A leader of this package starts an assignment's userData with them when it lists newly added
- * partitions there. The marker distinguishes that list from the userData of other clients.
- */
+/** The ASCII bytes "NP". They distinguish this package's list of new partitions from the userData of other clients. */
 const addedMarker = 0x4e50
 
-/**
- * Returns the partitions that the leader listed in an assignment's userData as newly added to their topic, so that the member
- * reads them from the start. Returns an empty list if the userData does not begin with `addedMarker`.
- */
+/** Returns the partitions that the leader marked as new in their topic. The member reads those from their first record. */
 export function decodeAddedPartitions(bytes: Uint8Array): readonly TopicPartitions[] {
   const assignment = new Reader(bytes, new NameTable())
   assignment.version()
@@ -38,10 +31,7 @@ export function decodeAddedPartitions(bytes: Uint8Array): readonly TopicPartitio
   return userData.version() === addedMarker ? userData.topicPartitions('partitions') : []
 }
 
-/**
- * Encodes an assignment in version 3, with topics and partitions sorted and deduplicated. `added` names the partitions that
- * were newly added to their topic. They are written to userData for `decodeAddedPartitions`; without any, userData is null.
- */
+/** Encodes an assignment in version 3. `added` (partitions new in their topic) goes to userData for `decodeAddedPartitions`. */
 export function encodeAssignment({
   partitions,
   added = [],

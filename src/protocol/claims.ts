@@ -19,8 +19,8 @@ const nothing: MemberClaims = { owned: [], released: [], generation: null, probl
  * Extracts a member's claims from its subscription, looking in the same fields as Kafka's own assignors:
  * - Under `sticky`, claims and generation come from userData only. That strategy is eager, so the claims count as `released`.
  * - Under other strategies, claims come from ownedPartitions. The generation comes from generationId, or else from userData.
- * - Partitions in userData count only if ownedPartitions is empty, and then as `released`. This is because the clients franz-go
- *   and librdkafka repeat their owned partitions in userData.
+ * - If ownedPartitions is empty, the partitions in userData count as `released`. Otherwise they are ignored, because the clients
+ *   franz-go and librdkafka list partitions there that they still own.
  *
  * A malformed subscription yields no claims.
  */
@@ -33,7 +33,7 @@ export function claimsOf(subscription: Subscription, strategy: string, names?: N
       generationId ?? decodeCooperativeUserData(userData) ?? decodeStickyUserData(userData, names).generation
     return { ...nothing, owned: ownedPartitions, generation }
   }
-  // The Java client's userData has 4 bytes. It holds a generation, but no partitions.
+  // userData of 4 bytes comes from Java's cooperative assignor. It holds only a generation, so there are no claims to decode.
   if (inOwned && userData?.length === 4) return nothing
   const { partitions, generation, problem: unread } = decodeStickyUserData(userData, names)
   // Only the sticky strategies define a layout for userData. Under any other strategy a member may put anything there, so

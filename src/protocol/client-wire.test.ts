@@ -4,10 +4,7 @@ import { expect, test } from '@jest/globals'
 import { canonicalPartitions, decodeAssignment, decodeSubscription } from '.'
 import { decodeCooperativeUserData, decodeStickyUserData } from './user-data'
 
-/**
- * Each row holds a subscription or an assignment that another Kafka client really sent to a broker. Its field `decoded` is the
- * expected result, produced by an independent decoder. test/cases/README.md describes the file.
- */
+/** Bytes that other Kafka clients really sent, each with the result of an independent decoder. See test/cases/README.md. */
 const rows = readFileSync(join(__dirname, '../../test/cases/client-wire.jsonl'), 'utf8')
   .trimEnd()
   .split('\n')

@@ -22,10 +22,7 @@ const maxSingles = 0x4000
  * returns are shared, so do not modify them.
  */
 export class NameTable {
-  /**
-   * The decoded names by the hash of their bytes. On a collision the new name replaces the old one. So there are no collision
-   * chains, which a malicious member could lengthen to slow the leader down.
-   */
+  /** The decoded names by hash. A collision replaces the old name, so a malicious member cannot build slow collision chains. */
   private readonly byHash = new Map<number, Name>()
   private last: Name | undefined
   private lastTopics: (Source & { readonly topics: readonly string[] }) | undefined
@@ -51,9 +48,8 @@ export class NameTable {
   }
 
   /**
-   * Checks whether the bytes at `start` repeat the topic list last passed to `rememberTopics`. If so, returns that list and
-   * the offset where it ends, otherwise null. Members with equal subscriptions thus share one array, which the planner can
-   * compare by identity.
+   * If the bytes at `start` repeat the topic list last passed to `rememberTopics`, returns that list and its end offset. Members
+   * with equal subscriptions thus share one array, which the planner can compare by identity.
    */
   repeatedTopics(bytes: Uint8Array, start: number): { topics: readonly string[]; end: number } | null {
     const last = this.lastTopics
@@ -66,10 +62,7 @@ export class NameTable {
     this.lastTopics = { bytes, start, end, topics }
   }
 
-  /**
-   * Returns the list `[partition]`, and reuses the same array for the same id. In a large group, separate arrays for all
-   * one-partition lists would take half of the memory that the decoded subscriptions need.
-   */
+  /** Returns `[partition]` from a cache. In a large group, sharing these arrays halves the memory of decoded subscriptions. */
   single(partition: number): readonly number[] {
     const known = this.singles.get(partition)
     if (known) return known
@@ -98,8 +91,7 @@ function hash(bytes: Uint8Array, start: number, end: number): number {
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
 function decodeName(bytes: Uint8Array, start: number, end: number): string {
-  // Valid topic names are ASCII and at most 249 characters long, and the loop below decodes such short names faster than
-  // TextDecoder. Much longer names, and names with other characters, go to TextDecoder.
+  // For short ASCII names, which all valid topic names are, the loop below is faster than TextDecoder.
   if (end - start > 256) return utf8.decode(bytes.subarray(start, end))
   const units = new Array<number>(end - start)
   for (let i = start; i < end; i++) {

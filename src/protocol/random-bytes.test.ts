@@ -45,7 +45,7 @@ const damaged = (valid: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> =>
       tail: fc.uint8Array({ maxLength: 4 }),
     })
     .map(({ bytes, changes, cut, tail }) => {
-      // kafkajs passes a message as a view into a larger buffer. The test does the same, to catch reads outside the view.
+      // kafkajs passes the bytes as a view into a larger buffer. The test does the same, to catch reads outside the view.
       const copy = Uint8Array.from([0xff, ...bytes, ...tail, 0xff]).subarray(1, -1)
       for (const { at, value } of changes) if (copy.length > 0) copy[at % copy.length] = value
       return cut === null ? copy : copy.subarray(0, cut % (copy.length + 1))

@@ -75,10 +75,7 @@ export class Reader {
     return this.skipContent(field, at, this.int32(field)) ? this.bytes.subarray(at + 4, this.offset) : null
   }
 
-  /**
-   * Advances the read offset past the `length` bytes of a string or byte field. Returns false if the field is null (length -1)
-   * or malformed. `at` is the offset at which the field began, and is used only to report a problem.
-   */
+  /** Skips the `length` bytes of a string or byte field that began at `at`. Returns false if it is null (-1) or malformed. */
   private skipContent(field: string, at: number, length: number): boolean {
     if (length < -1 || length > this.remaining) this.fail(field, lengthProblem(length), at)
     return length >= 0 && this.advance(field, length)
@@ -111,10 +108,7 @@ export class Reader {
     return list
   }
 
-  /**
-   * Reads an array's item count. Each item takes at least `itemSize` bytes, so a count that the remaining bytes cannot hold is
-   * malformed, as is a negative one. In that case the problem is recorded and the result is 0.
-   */
+  /** Reads an array's item count. Records a problem and returns 0 if it is negative, or too few bytes remain for the items. */
   private count(field: string, itemSize: number): number {
     const at = this.offset
     const count = this.int32(field)

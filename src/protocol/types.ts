@@ -32,16 +32,12 @@ export interface Subscription {
   /** The topics that the member subscribes to. The list is empty if the version or the topic list was malformed. */
   readonly topics: readonly string[]
   /**
-   * Bytes whose meaning depends on the strategy. They share memory with the decoded input. A null field and an empty field are
-   * different on the wire, and stay different here.
+   * Bytes whose meaning depends on the strategy. They are a view of the input, not a copy. An empty field does not become null.
    */
   readonly userData: Uint8Array | null
   /** The partitions that the member may still be processing (KIP-429). Empty in version 0, or if any field is malformed. */
   readonly ownedPartitions: readonly TopicPartitions[]
-  /**
-   * The generation in which the member got its partitions (KIP-792). It is null in a subscription before version 2, if the
-   * member sent a negative value, or if the subscription was malformed.
-   */
+  /** The generation in which the member got its partitions (KIP-792). Null before version 2, or if negative or malformed. */
   readonly generationId: number | null
   /** The member's rack (KIP-881), or null before version 3. For "no rack", librdkafka sends an empty string instead of null. */
   readonly rackId: string | null

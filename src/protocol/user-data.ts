@@ -42,10 +42,7 @@ export function encodeStickyUserData(
   return writer.written
 }
 
-/**
- * Decodes the userData of Java's `cooperative-sticky` assignor, which is one int32: the generation of the member's last
- * assignment. Returns null if that number is negative, or if the userData is not exactly 4 bytes long.
- */
+/** Reads the generation that is the whole userData of Java's `cooperative-sticky`. Null if it is negative or not 4 bytes long. */
 export function decodeCooperativeUserData(bytes: Uint8Array | null | undefined): number | null {
   if (bytes?.length !== 4) return null
   return generationIn(new Reader(bytes, new NameTable()))
@@ -58,7 +55,6 @@ export function encodeCooperativeUserData(generation: number | null): Uint8Array
   return writer.written
 }
 
-/** Reads a generation. A negative one means unknown and is returned as null. */
 function generationIn(reader: Reader): number | null {
   const generation = reader.int32('userData.generation')
   return generation < 0 ? null : generation

@@ -4,12 +4,9 @@ import { describeError } from '../errors'
 import { Condition, now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
-/**
- * The delay before a commit is retried after REBALANCE_IN_PROGRESS. The coordinator returns that error between its
- * responses to JoinGroup and SyncGroup. That period is short, so the delay does not grow with each attempt.
- */
+/** The delay before a retry after REBALANCE_IN_PROGRESS. It is constant, as the coordinator returns that error only briefly. */
 const duringRebalanceMs = 50
-/** The warning `commit-failed` is logged once a commit has failed this many times in a row, after about three seconds. */
+/** The warning `commit-failed` is logged once this many retries of a commit have failed, after about three seconds. */
 const failuresToLog = 6
 
 export interface Commit {
@@ -115,8 +112,8 @@ export class CommitQueue {
         if (!cluster.partitions(pending.topic)[Number(pending.entry.partition)]) throw error
         void cluster.refresh()
       }
-      // `stop()` waits for the last commits, and must not wait for ever. So after `stop()` a commit is retried only while
-      // brokers respond, and for one session timeout at most. Before `stop()`, `stoppingMs` is -Infinity.
+      // `stop()` waits for the last commits, and must not wait for ever. So after `stop()` a commit is retried for at most one
+      // session timeout, and only while the session is alive and brokers respond. Until `stop()`, `stoppingMs` is negative.
       const stoppingMs = now() - stoppedAt
       if (stoppingMs >= (membership.mayConsume ? membership.config.sessionTimeout : 0)) throw error
       const keepsFailing = pending.backoff.failures >= failuresToLog

@@ -6,17 +6,14 @@ import type { PartitionState, RunState } from './state'
 
 /** The longest time that a partition's handler waits for an auto commit. After that the commit continues in the background. */
 const maxWaitMs = 500
-/**
- * Auto commits normally follow the end of a batch. That can take long if `eachMessage` alternates between partitions. So a
- * worker also commits when it switches to another partition, if the last commit is older than this.
- */
+/** How old the last auto commit may get before one is made in mid-batch, when `eachMessage` switches to another partition. */
 const overdueMs = 1500
 
 /** Decides which offsets are committed and when, both for `autoCommit` and for the service's manual commits. */
 export class Commits {
   /**
-   * True once any handler has returned without having committed its records. That indicates a service that buffers records
-   * and commits later. Null until the first handler returns, and always null with `autoCommit`.
+   * True once a handler has returned without committing its records. The service may then be buffering them, so a rebalance may
+   * have to deliver them again. Null until the first handler returns, and always null with `autoCommit`.
    */
   areDeferred: boolean | null = null
   private readonly queue: CommitQueue
@@ -40,13 +37,13 @@ export class Commits {
 
   /** Called after a seek or an offset reset. With `autoCommit`, commits the new position at once, as stock kafkajs does. */
   moved(state: PartitionState): void {
-    // The offset at which reading began (`initial`) is normally not committed. Clear it, so that a seek to it is committed.
+    // An auto commit skips a position that equals `initial`, where reading began. Clear it, so that a seek there is committed.
     if (this.run.service.autoCommit) state.initial = -1n
     this.dirty.add(state)
     this.autoCommitIdlePartitions()
   }
 
-  /** Moves the position back to the last offset that was committed or is being committed, but not below `limit`. */
+  /** Moves the position back to the last commit, even a pending one, but not below `limit`, the current batch's start. */
   rewindToCommitted(state: PartitionState, limit: bigint): void {
     const committed = this.sentOffset(state)
     if (committed < state.position) state.position = committed > limit ? committed : limit
@@ -66,10 +63,7 @@ export class Commits {
     return now() - this.lastCommitAt >= overdueMs
   }
 
-  /**
-   * With `autoCommit`, queues a commit of the resolved offsets. To save requests, the queue is sent only when no OffsetCommit
-   * is in flight. `isUrgent` sends it at once, except for the partitions that already have a commit in flight.
-   */
+  /** With `autoCommit`, queues a commit. To save requests, it waits for any OffsetCommit in flight, unless it `isUrgent`. */
   autoCommit(isUrgent = false): void {
     if (this.run.service.autoCommit) this.lastCommitAt = now()
     this.commitResolved([...this.dirty], isUrgent)
@@ -95,8 +89,8 @@ export class Commits {
   }
 
   /**
-   * Waits up to `maxWaitMs` until the partition's commits are sent, or accepted by the coordinator. Any failure ends the wait.
-   * Otherwise consumption would pause in a rebalance, during which the coordinator refuses commits.
+   * Waits up to `maxWaitMs` until the partition's commits are sent, or accepted by the coordinator. It does not wait for retries:
+   * the coordinator refuses commits during a rebalance, and consumption must go on meanwhile.
    */
   async waitBriefly({ name }: PartitionState, until: 'sent' | 'accepted'): Promise<void> {
     const { queue } = this
@@ -126,15 +120,12 @@ export class Commits {
       await queue.changed.wait()
   }
 
-  /**
-   * Called after a rebalance, when the coordinator accepts commits again. Retries the failed commits without their back-off,
-   * because handlers may be waiting for them.
-   */
+  /** Called after a rebalance. The coordinator accepts commits again, so the failed ones are retried without their back-off. */
   roundEnded(): void {
     this.queue.retryNow()
   }
 
-  /** Called when the member has released or lost the partition. Its queued commit then fails with a rebalance error. */
+  /** Called when the member has released or lost the partition. `queue.send()` rejects the partition's queued commit. */
   drop(state: PartitionState): void {
     this.dirty.delete(state)
     this.queue.send()
@@ -166,8 +157,8 @@ export class Commits {
     const name = nameOf(topic, entry.partition)
     const state = partitions.get(name)
     const turn = turns.get(name)
-    // Reject the commit if the member has lost the partition since the running handler began. The commit could overwrite
-    // later offsets that other members have committed meanwhile.
+    // Reject the commit if the member has lost the partition since the running handler began. Otherwise the commit could
+    // overwrite later offsets that other members have committed meanwhile.
     if (turn && turn.state !== state) throw service.rebalanceError()
     if (!state && membership.group.subscription.topics.includes(topic))
       return membership.group.reporter.warnOnce(

@@ -25,9 +25,9 @@ export interface Obstacle {
 }
 
 /**
- * The consume loop of one `consumer.run()`. Its stages are: positions → fetcher → a fetch buffer for each partition → workers →
- * handler → commits. Whatever may give a stage new work (a response, a timer, a handler that returns) calls `wake()`. That
- * schedules `update()`, in which each stage starts the work that is due.
+ * The consume loop of one `consumer.run()`. Its stages are: look up where to start reading (`positions`), fetch records into a
+ * buffer per partition (`fetcher`), call the handler (`workers`), and commit. Any event that may create work, such as a response
+ * or a timer, calls `wake()`. That schedules `update()`, in which each stage starts the work that is due.
  */
 export class ConsumeLoop implements PartitionConsumer {
   readonly commits: Commits
@@ -96,7 +96,7 @@ export class ConsumeLoop implements PartitionConsumer {
     this.fetcher.update()
   }
 
-  /** Called after each round of a rebalance, with the partitions that this member has gained in it. */
+  /** Called after each JoinGroup/SyncGroup round, with the partitions that this member has gained in it. */
   assigned(partitions: readonly Partition[]): void {
     const { service, membership } = this.run
     for (const partition of partitions) {
@@ -138,10 +138,9 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   /**
-   * Whether the application may count on getting its uncommitted records again after a rebalance, as it would with stock kafkajs.
-   * That is assumed if any partition:
-   * - has a committed offset, or may have one because the lookup is not done yet; or
-   * - is read with `fromBeginning`, unless the application has called `seek()` and so keeps its offsets outside Kafka.
+   * Whether stock kafkajs might deliver uncommitted records again after a rebalance, so that the application could rely on it.
+   * This needs an offset to rewind to: a committed offset (assumed until it has been looked up), or the log's start with
+   * `fromBeginning`. `fromBeginning` does not count once the application has called `seek()`, as it then tracks offsets itself.
    */
   get mayRelyOnRedelivery(): boolean {
     const { partitions, service } = this.run
@@ -155,13 +154,12 @@ export class ConsumeLoop implements PartitionConsumer {
     return this.run.handledAt
   }
 
-  /** Why a partition is not being read. Null if it is paused, or has no records as far as is known. */
+  /** What would keep this partition from making progress. Null if the partition is just paused, or has no known records. */
   obstacleOf({ name }: Partition): Obstacle | null {
     const state = this.run.partitions.get(name)
     const turn = this.run.turns.get(name)
     if (!state) return null
-    // The handler's last error counts only while the partition may have records. If the service has skipped the failing
-    // record with `seek()` and no record follows, the partition is idle and not failing.
+    // Ignore the handler's last error if no records are left. The application may have skipped the failing record with `seek()`.
     const error = state.buffer.mayHaveRecords && this.retries.errorOf(state)
     if (turn?.pendingCommits) return { reason: 'its handler waits for a commit', progress: turn.progressAt }
     if (turn && !error) return { reason: 'its handler makes no progress', progress: turn.progressAt }

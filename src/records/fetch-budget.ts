@@ -1,9 +1,6 @@
 import type { PartitionState, RunState } from './state'
 
-/**
- * Prefetching of a partition stops once this fraction of `maxBytesPerPartition` is waiting in its buffer, because that is nearly
- * a full batch for the handler's next call.
- */
+/** A partition is prefetched until this share of `maxBytesPerPartition`, nearly a full batch, is waiting in its buffer. */
 const fullShare = 0.8
 
 /**
@@ -31,15 +28,15 @@ export function fetchBudget(
     return { fetchable: candidates.filter(hasRoom), maxBytes: fetch.maxBytes, isFull: false }
   }
 
-  // Case 2: the buffers are full, but fewer partitions have records than handlers may run concurrently. Fetch the partitions
-  // whose buffer is empty, limited to one batch for each further handler that could run (`unfedWorkers`).
+  // Case 2: the buffers are full, but the records are in so few partitions that some workers (`unfedWorkers`) have nothing to do.
+  // Fetch the partitions whose buffer is empty, but only one batch for each of these workers.
   const empty = candidates.filter(({ buffer }) => buffer.isEmpty)
   const unfedWorkers = Math.min(idleWorkers, concurrency - states.filter(({ buffer }) => !buffer.isEmpty).length)
   const maxBytes = Math.min(fetch.maxBytes, Math.max(1, unfedWorkers) * maxBytesPerPartition)
   if (unfedWorkers > 0) return { fetchable: empty, maxBytes, isFull: true }
 
-  // Case 3: the buffers are full and no further handler could run. With `eachMessage`, keep fetching low-traffic partitions: the
-  // consumer can switch to them in the middle of another partition's batch, so they need not wait for its backlog.
+  // Case 3: the buffers are full, and no worker lacks records. With `eachMessage`, still fetch the partitions without a backlog.
+  // A worker can interrupt a long batch to handle their records, so they are not delayed by the backlog of other partitions.
   const mayOvertake = eachMessage && buffered < 2 * fetch.maxBytes
   return { fetchable: mayOvertake ? empty.filter(({ buffer }) => !buffer.mayHaveBacklog) : [], maxBytes, isFull: true }
 }

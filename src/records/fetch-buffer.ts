@@ -9,7 +9,7 @@ interface Chunk {
   decoded?: Promise<Batch>
 }
 
-/** A decoded batch that a worker has taken from the buffer, and whose records are not all handled yet. */
+/** A decoded batch that has been taken from the buffer, and whose records are not all handled yet. */
 export interface OpenBatch {
   readonly batch: Batch
   /** How many of the batch's messages `eachMessage` has handled so far. */
@@ -30,7 +30,6 @@ export class FetchBuffer {
   open: OpenBatch | null = null
   /** The size that the batch in `open` had before it was decoded. */
   openBytes = 0
-  /** The size of the encoded records in `waiting`, which no worker has taken yet. */
   waitingBytes = 0
   private readonly waiting: Chunk[] = []
 
@@ -71,7 +70,7 @@ export class FetchBuffer {
     this.fetchOffset = fetched.nextOffset > this.fetchOffset ? fetched.nextOffset : this.fetchOffset + 1n
   }
 
-  /** Starts to decode the next records before a worker needs them. Ignores errors, which `take()` throws later. */
+  /** Starts to decode the next records before the handler needs them. A decoding error is thrown later, by `take()`. */
   decodeAhead(): void {
     if (this.waiting[0]) this.decode(this.waiting[0]).catch(() => {})
   }

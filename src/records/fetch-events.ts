@@ -11,7 +11,7 @@ import type { PartitionState, RunState } from './state'
 export class FetchEvents {
   /** When the last FETCH_START event was emitted; null once the matching FETCH event has been emitted. */
   private startedAt: number | null = null
-  /** How many END_BATCH_PROCESS events this broker's partitions had emitted when a FETCH_START was last due. */
+  /** The count of END_BATCH_PROCESS events when FETCH_START was last due. It shows whether a batch has ended since then. */
   private batchesEnded = -1
 
   constructor(
@@ -23,8 +23,8 @@ export class FetchEvents {
     const { run } = this
     const unpaused = () => states.filter(({ partition }) => !run.service.isPaused(partition))
     const isIdle = !isFetching && unpaused().length === 0
-    // If the broker has no unpaused partition, no request is sent. The FETCH event is then emitted `maxWaitTimeInMs` after
-    // FETCH_START, as if a request had returned no records.
+    // No request is sent to a broker whose partitions are all paused. Liveness probes still expect the FETCH event, so it is
+    // emitted `maxWaitTimeInMs` after FETCH_START, as if a request had returned no records.
     const idleMs = Math.max(1, run.service.fetch.maxWaitTime)
     if (isIdle && this.startedAt !== null && run.isDueOrWake(this.startedAt + idleMs)) this.ended()
     if (this.startedAt !== null || !(isFetching || isIdle) || !run.isRunning) return

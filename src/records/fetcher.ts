@@ -8,8 +8,8 @@ import type { Retries } from './retries'
 import type { PartitionState, RunState } from './state'
 
 /**
- * While the consumer runs as many handlers as it may, partitions without a backlog are not fetched until this long after the
- * broker's previous response. No handler is free for their records anyway, and the delay makes the batches larger.
+ * While all workers are busy, partitions without a backlog are fetched no sooner than this long after the broker's previous
+ * response. No worker could take their records anyway, and the delay makes the batches larger.
  */
 const lingerMs = 100
 /**
@@ -92,8 +92,8 @@ class BrokerFetcher {
   private shortWaitMs = shortWait.minMs
   private respondedAt = 0
   /**
-   * When `shortPoll()` first left a partition to the next long poll; null if it has left none. That long poll waits less by the
-   * time that has passed since, so that the partition's total wait stays within `maxWaitTimeInMs`.
+   * When `shortPoll()` first skipped a partition, which now waits for the next long poll; null if none waits. `longPoll()`
+   * subtracts the time since then from its own wait, so that the partition waits at most `maxWaitTimeInMs` in total.
    */
   private leftOutAt: number | null = null
   /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last request succeeded. */
@@ -138,9 +138,9 @@ class BrokerFetcher {
     // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So wait for the lookup.
     if (minBytes > 1 && starting.some(({ lookup }) => lookup === 'earliest')) return null
     const isStarting = starting.length > 0
-    // Stock kafkajs fetches all partitions of a broker in one request, so the backlog of one partition satisfies `minBytes`
-    // for all. This Fetch may leave that partition out, and would then wait longer than stock. So `minBytes` is lowered to
-    // 1 while any partition has a backlog, or may turn out to have one when its start offset is known.
+    // Lower `minBytes` to 1 while any partition has a backlog, or may have one once its start offset is known. Stock kafkajs
+    // fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch may leave out the
+    // partition with the backlog, and the other partitions would then wait longer than with stock kafkajs.
     const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
     return {
       wanted,
@@ -154,15 +154,14 @@ class BrokerFetcher {
   private longPoll({ wanted, fetchable, isStarting, size }: Demand): void {
     const { main, second } = this
     const { maxWaitTime, minBytes } = this.run.service.fetch
-    // Leave out a partition that the second connection is fetching and that may have a backlog: its records would be sent twice.
-    // A partition without a backlog is fetched on both connections, so that this long poll still covers it after the short poll
-    // has returned. If both responses contain the same records, the later response is ignored.
+    // If a short poll is fetching a partition that may have a backlog, leave that partition out, or its records would come twice.
+    // Keep the short poll's other partitions in, so that they are still being fetched after the short poll has returned.
     const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
     if (!this.isNeeded(due)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
-    // Use a short wait if this Fetch would keep other partitions waiting: those that it leaves out while the second connection
-    // is busy too, or those whose start offset is about to be known.
+    // Shorten the wait if other partitions may need this connection soon. First case: this Fetch leaves partitions out, and the
+    // second connection is busy too. Second case: more partitions can be fetched as soon as their start offsets are known.
     if (second.inFlight && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
@@ -177,9 +176,8 @@ class BrokerFetcher {
     // that case partitions without a backlog are skipped here, and wait for the next Fetch on the main connection.
     const due = lacking.filter(({ buffer }) => minBytes <= 1 || buffer.mayHaveBacklog)
     if (due.length < lacking.length) this.leftOutAt ??= now()
-    // A Fetch that finds no records blocks this connection for its whole `maxWaitTime`. That would delay a partition with a
-    // backlog, which needs the connection as soon as its buffer has room. So if `due` has no backlog but another partition does,
-    // wait until `shortWait.minMs` after the last response: by then that partition may be able to join this Fetch.
+    // A Fetch of partitions without a backlog may block this connection for its whole `maxWaitTime`. Meanwhile a partition with a
+    // backlog may get room in its buffer, and would have to wait. So delay such a Fetch briefly, to let that partition join it.
     const wouldDelayBacklog =
       !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
       wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
@@ -188,7 +186,7 @@ class BrokerFetcher {
       void this.fetch(this.second, due, { ...size, maxWaitTime: Math.min(this.shortWaitMs, maxWaitTime) })
   }
 
-  /** Whether to fetch these partitions now: if one may have a backlog, or has run out of buffered records (see `lingerMs`). */
+  /** Whether a Fetch is due: a partition may have a backlog, or its buffer is empty. `lingerMs` can delay the second case. */
   private isNeeded(states: readonly PartitionState[]): boolean {
     if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
     if (!states.some(({ buffer }) => buffer.isEmpty)) return false
@@ -199,10 +197,7 @@ class BrokerFetcher {
     return !this.run.isWanted(state) || this.retries.isBackingOff(state)
   }
 
-  /**
-   * Discards the buffered records of partitions that are paused or backing off, so that they do not use up the memory limit
-   * while other partitions need it. The discarded records are fetched again later.
-   */
+  /** Frees memory for other partitions: discards the buffers of paused or backing-off partitions, to be fetched again later. */
   private makeRoom(states: readonly PartitionState[]): void {
     for (const state of states) {
       if (!this.isSuspended(state) || state.buffer.isEmpty || this.run.turns.has(state.name)) continue
@@ -276,8 +271,8 @@ class BrokerFetcher {
     }
     if (fetched.records.length > 0) buffer.add(fetched)
     const end = service.fetch.isolationLevel === 1 && lastStableOffset >= 0n ? lastStableOffset : highWatermark
-    // If the whole response had no records, the partition has no backlog even if its fetch offset is below `end`: the
-    // broker had room for records and sent none, so nothing readable is left.
+    // If the broker sent no records for any partition, no size limit can have held records back. So this partition has nothing
+    // left to read, even if its fetch offset is below `end`.
     buffer.hasBacklog = responseHasRecords && end > buffer.fetchOffset
   }
 

@@ -9,10 +9,7 @@ import type { PartitionState, RunState, Turn } from './state'
 
 /** After this time, a partition handled by `eachMessage` gives up its worker if other partitions are waiting for one. */
 const turnMs = 100
-/**
- * At this interval, control returns to the event loop between two messages or in `heartbeat()`. Otherwise a CPU-bound
- * handler would block heartbeats and fetches for its whole batch.
- */
+/** How often handler calls yield to the event loop, so that a CPU-bound handler does not block heartbeats and fetches. */
 const yieldMs = 5
 /** How long the handler of a revoked partition may go on, to finish or commit its work, before its `heartbeat()` rejects. */
 const graceMs = 3000
@@ -118,7 +115,7 @@ export class HandlerTurn implements Turn {
     // want to get these records again together with newer ones.
     state.resolvesInPart = state.position < rest.nextOffset
     if (state.position !== rest.nextOffset) state.refetchFrom(state.position)
-    // `hasBacklog` makes the next Fetch skip the wait for `minBytes`. These records have already been through that wait.
+    // The unresolved records have waited for `minBytes` once already. `hasBacklog` lets the next Fetch skip that wait.
     if (state.resolvesInPart && state.position > rest.firstOffset) state.buffer.hasBacklog = true
     return rest
   }
@@ -157,9 +154,9 @@ export class HandlerTurn implements Turn {
     this.run.heartbeatCalledAt = this.progressAt = now()
     if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     if (this.run.turns.get(this.state.name) !== this || !this.shouldInterrupt()) return
-    // The handler may catch the error below and return normally. If it has resolved some offsets, assume that it stopped early,
-    // and do not auto-resolve the rest of its batch. If it has resolved none, assume that it ignored the error and finished
-    // the batch, as a handler does that calls `heartbeat()` from a timer.
+    // A handler may catch the error below and return normally. If it has resolved offsets, it has probably stopped early, so the
+    // rest of its batch must not be auto-resolved. If it has resolved none, it probably calls `heartbeat()` from a timer, ignores
+    // the error, and finishes the batch.
     this.tellToReturn(this.hasResolved)
     this.wasInterrupted = true
     throw this.run.service.rebalanceError()
@@ -167,10 +164,10 @@ export class HandlerTurn implements Turn {
 
   /**
    * Whether the handler's `heartbeat()` should reject. For a lost partition it always does. For a revoked partition:
-   * - A handler that has resolved no offset would lose all its work, so a cooperative rebalance lets it finish. An eager
-   *   rebalance makes the whole group wait, so it interrupts the handler after `graceMs`.
-   * - Any other handler is interrupted at once if its resolved offsets are committed or will be auto-committed. Otherwise
-   *   it gets `graceMs` to commit them.
+   * - If the handler has resolved no offset, an interruption would waste all its work. So it may finish, except in an eager
+   *   rebalance: there the whole group waits for it, so it gets only `graceMs`.
+   * - If it has resolved offsets, it gets `graceMs` to commit them. If they are committed already, or `autoCommit` is on, it is
+   *   interrupted at once.
    */
   private shouldInterrupt(): boolean {
     const { partition, position } = this.state

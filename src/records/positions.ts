@@ -13,7 +13,7 @@ const overdueMs = 1000
 
 type Results = ReturnType<typeof byName<{ offset: string }>>
 
-/** Looks up the offset at which each partition is read: its committed offset, or else the start or the end of its log. */
+/** Finds where to start reading each partition: at its committed offset, or else at the start or the end of its log. */
 export class Positions {
   /**
    * For each partition with an offset lookup in flight, the id of the broker that got the request, or `coordinator`. If the
@@ -56,8 +56,7 @@ export class Positions {
     states.forEach((state, i) => {
       if (this.inFlight.get(state) !== target) return
       this.inFlight.delete(state)
-      // A seek replaces the partition's buffer. If that happened during the request, the seek's offset applies, and the
-      // result of the lookup is ignored.
+      // A different buffer means that a seek happened during the request. The seek wins over the result of the lookup.
       if (state.buffer !== buffers[i]) return
       try {
         apply(state)
@@ -126,24 +125,22 @@ export class Positions {
   }
 
   /**
-   * Called after OFFSET_OUT_OF_RANGE. Resets the position if the offset really is outside the log. The error does not prove
-   * that: a lagging replica also returns it for offsets that it has not replicated yet. So the offset is compared with the
-   * bounds from ListOffsets, which only the partition's current leader answers.
+   * Handles OFFSET_OUT_OF_RANGE. A lagging replica also returns that error for valid offsets. So the position is reset only if it
+   * is outside the bounds that the partition's leader has just reported in ListOffsets.
    */
   private checkRange(state: PartitionState, start: bigint, end: bigint, highWatermark: bigint): void {
     const { buffer, partition } = state
     const offset = buffer.fetchOffset
-    // The position is not reset if the offset is within the log after all, or while the buffer has unhandled records, which
-    // a reset would discard. The Fetch is retried after a back-off, and if it fails again this check is repeated.
+    // Retry the Fetch later if the offset is within the log after all, or if a reset would discard unhandled records.
     if ((offset >= start && offset <= highWatermark) || !buffer.isEmpty) {
       this.retries.requestFailed(state, retriableError(`Offset ${offset} is out of range`))
       return
     }
-    // An offset below `start` was deleted by retention. Reading then resumes at the oldest record even with
-    // `fromBeginning: false`, because a jump to the end would also skip the records that still exist.
+    // If retention has deleted the offset, resume at the oldest record even with `fromBeginning: false`. A jump to the end would
+    // also skip the records that still exist.
     const resetTo = offset < start || this.run.service.fromBeginning(state.topic) ? start : end
     this.begin(state, resetTo)
-    // Records follow the new position. `hasBacklog` makes the next Fetch get them without waiting for `minBytes`.
+    // If there are records to read, `hasBacklog` makes the next Fetch get them without waiting for `minBytes`.
     if (resetTo < end) state.buffer.hasBacklog = true
     this.run.service.events.offsetOutOfRange(partition, offset, resetTo)
   }

@@ -12,7 +12,7 @@ export class Progress {
     private readonly fetcher: Fetcher,
   ) {}
 
-  /** Whether the member has to leave its group, because a handler has made no progress for `maxPollIntervalMs`. */
+  /** Whether a handler has made no progress for so long that the member has to leave its group. */
   isStuck(): boolean {
     const { options, config } = this.run.membership
     // A handler that awaits `consumer.stop()` is deadlocked, because `stop()` waits for that handler. So once `stop()` has been
@@ -24,26 +24,23 @@ export class Progress {
     return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
   }
 
-  /**
-   * Whether the coordinator would have evicted a stock kafkajs consumer whose handlers ran as long as the current ones.
-   * That takes a handler without progress for a whole session timeout, and one of the two cases below.
-   */
+  /** Whether the coordinator would have evicted a stock kafkajs consumer whose handlers ran as long as the current ones. */
   private wouldEvictStock(): boolean {
     const { turns, membership, service } = this.run
     const silent = [...turns.values()].filter(turn => silenceOf(turn) > membership.config.sessionTimeout)
-    // Case 1: the group has rebalanced while a handler hangs. Stock kafkajs cannot rejoin until its handlers have returned.
+    // Stock kafkajs is evicted if the group rebalances while a handler hangs, because it rejoins only after its handlers return.
     if (silent.some(({ state, progressAt }) => state.partition.phase !== 'active' || progressAt < membership.syncedAt))
       return true
-    // Case 2: the heartbeats have stopped. Stock kafkajs sends them from its fetch loops, one for each broker. A loop stalls
-    // while its records wait for a handler, so heartbeats stop once records from every broker are waiting.
+    // Stock kafkajs is also evicted if its heartbeats stop. It sends them from one fetch loop per broker, and a loop stalls until
+    // its records are handled. So the heartbeats stop once records from every broker are held up by hanging handlers.
     const waitingForWorker = silent.length === service.concurrency ? this.withRecords : []
     return this.coversAllBrokers([...silent.map(({ state }) => state), ...waitingForWorker])
   }
 
   /**
-   * Whether stock kafkajs would have stopped emitting HEARTBEAT events, which liveness probes rely on. All of these must hold:
-   * - a handler is running, and no handler has made progress in the last `ms`;
-   * - records from every broker wait for a handler, which would stall all the fetch loops that send stock kafkajs' heartbeats;
+   * Whether stock kafkajs would have stopped emitting HEARTBEAT events, which liveness probes rely on. True if all of these hold:
+   * - handlers are running, and none has made progress in the last `ms`;
+   * - every broker has delivered records that are still unhandled, which stalls all of stock kafkajs' heartbeat-sending loops;
    * - all workers are busy, or a handler has made no progress for a whole session timeout.
    */
   hangsFor(ms: number): boolean {
@@ -69,5 +66,5 @@ export class Progress {
   }
 }
 
-/** The time since a handler's last progress, in ms. It is 0 while the handler waits for a commit. */
+/** The ms since a handler's last progress. It is 0 during a manual commit, so that a slow commit does not look like a hang. */
 const silenceOf = ({ progressAt, pendingCommits }: Turn): number => (pendingCommits > 0 ? 0 : now() - progressAt)

@@ -10,9 +10,9 @@ interface Streak {
   /** Reports the outcome of the current retry to the retrier. Null during a back-off, when the handler must not be called. */
   attempt: { resolve(): void; reject(error: unknown): void } | null
   /**
-   * From the second retry on, a retry is delayed until each of `brokers` has returned records after the time `since`, but by at
-   * most `maxWaitTimeInMs`. This imitates stock kafkajs, which waits for its pending Fetch requests before a retry. Without the
-   * delay, the retries would be used up sooner, and a database outage that stock kafkajs survives could crash the consumer.
+   * Delays the second and later retries, as stock kafkajs does by waiting for its pending Fetch requests. The delay ends when all
+   * `brokers` (those without a failing partition) have returned records after `since`, or after `maxWaitTimeInMs`. Without it,
+   * retries would run out sooner, and a database outage that stock kafkajs survives could crash the consumer.
    */
   awaited: { readonly brokers: readonly number[]; readonly since: number }
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
@@ -21,10 +21,7 @@ interface Streak {
   isOver: boolean
 }
 
-/**
- * Decides when a partition is tried again after its handler, its Fetch or its offset lookup has failed. Only the failing
- * partition backs off. When a handler has used up the retries of the consumer's `retry` option, the consumer crashes.
- */
+/** Decides when to retry a partition whose handler, Fetch or offset lookup has failed, and when to crash the consumer instead. */
 export class Retries {
   private readonly streaks = new WeakMap<PartitionState, Streak>()
   private readonly backoffEnded = new Condition()
@@ -38,16 +35,14 @@ export class Retries {
       state.retryAt = now() + state.backoff.failed(error)
       void this.run.membership.group.cluster.refresh()
     } catch {
-      // `backoff.failed()` has thrown, so the error is fatal, or authentication or authorization has failed for too long.
+      // `backoff.failed()` throws for a fatal error, or if the broker has denied access for too long. A denial crashes the
+      // consumer. A fatal error is treated like an error of the handler.
       if (kindOf(error) === 'denied') this.run.crash(error)
       else if (!this.isBackingOff(state)) this.failed(state, error)
     }
   }
 
-  /**
-   * Counts an error, usually the handler's, against the consumer's `retry` option, and backs the partition off. kafkajs'
-   * own retrier sets the delay and decides whether the error is retriable.
-   */
+  /** Passes an error, usually the handler's, to kafkajs' retrier, which backs the partition off or gives up. */
   failed(state: PartitionState, thrown: unknown): void {
     if (!this.run.isRunning) return
     // A handler can throw a group error such as ILLEGAL_GENERATION if it calls `transaction.sendOffsets()` during a rebalance.
@@ -62,10 +57,10 @@ export class Retries {
   }
 
   /**
-   * Starts kafkajs' retrier for a partition's first error. The retrier expects a function that makes one attempt, but only
-   * `Workers` may call the handler. So the retrier gets a stand-in, `attempt`. Its first call rejects with the error that
-   * has already happened. Each later call ends the partition's back-off, so that a worker calls the handler again, and
-   * returns a promise that the next `failed()` or `succeeded()` settles.
+   * Starts kafkajs' retrier at a partition's first error. The retrier wants to make each attempt itself, but only `Workers` may
+   * call the handler. So the retrier gets a stand-in, `attempt`:
+   * - The first call rejects with the error that has already happened.
+   * - Each later call lets a worker run the handler again. `failed()` or `succeeded()` then settles the call's promise.
    */
   private beginStreak(state: PartitionState, error: unknown): void {
     const streak: Streak = {
@@ -98,9 +93,9 @@ export class Retries {
   }
 
   /**
-   * Crashes the consumer because the retrier has given up on one partition. If that took retries, the other failing partitions
-   * may finish their current back-off first. Back-offs vary at random, so the more partitions fail, the sooner the first one runs
-   * out of retries. Without the wait, a consumer with many partitions would crash sooner in an outage than one with few.
+   * Crashes the consumer after the retrier has given up on one partition. If the error was retried, this first waits until the
+   * other failing partitions have ended their back-off. Back-offs are random, so among many partitions one runs out of retries
+   * early. Without the wait, a consumer with many partitions would crash sooner in an outage than one with few.
    */
   private async giveUp(streak: Streak, error: { retryCount?: number }): Promise<void> {
     streak.isOver = true

@@ -8,23 +8,21 @@ import type { PartitionState, RunState } from './state'
  * The time is limited because the detection needs an AsyncLocalStorage, which slows every promise on Node 20 while enabled.
  */
 const listenerMs = 10_000
-/**
- * Inside a GROUP_JOIN listener, holds the offset up to which each partition had been handled at the time of the event. All
- * consumers of a process share this instance, because each enabled AsyncLocalStorage adds to the cost of every promise.
- */
+// All consumers of a process share one AsyncLocalStorage, because each enabled one slows every promise.
+/** Inside a GROUP_JOIN listener, holds the offset up to which each partition had been handled at the time of the event. */
 const atGroupJoin = new AsyncLocalStorage<ReadonlyMap<PartitionState, bigint>>()
 let disableTimer: NodeJS.Timeout | undefined
 
 /** Implements `consumer.seek()`. A seek stays pending until this member has the partition and no handler is running for it. */
 export class Seeks {
-  /** Whether the service has called `seek()` during this run. */
+  /** Whether the service has called `seek()` in this run. If so, `ConsumeLoop` assumes that it stores offsets outside Kafka. */
   wereUsed = false
   private readonly pending = new Map<string, bigint>()
-  /** The offset of the last seek that each partition has carried out. */
+  /** For each partition, the target offset of the last seek that `update()` has carried out. */
   private readonly applied = new WeakMap<PartitionState, bigint>()
-  /** By partition name, the target of a backward seek that a rebalance has interrupted. `roundEnded()` repeats these seeks. */
+  /** By partition name, the target of a seek that was undone by giving up the partition. `roundEnded()` repeats the seek. */
   private readonly undone = new Map<string, bigint>()
-  /** By partition name, the time of the last GROUP_JOIN event at which the partition was revoked but not yet given up. */
+  /** For `isTooLate()`: by partition name, when GROUP_JOIN was last emitted while the partition was being revoked. */
   private readonly revokedAtJoin = new Map<string, number>()
 
   constructor(
@@ -44,16 +42,16 @@ export class Seeks {
     return this.pending.size > 0 && this.pending.has(name)
   }
 
-  /** Called when the member gives up or loses a partition. Drops its pending seek, because another member may now read on. */
+  /** Forgets the pending seek of a partition that the member gives up or loses, because another member may consume it next. */
   drop(state: PartitionState): void {
     const { name, position, committed } = state
     this.pending.delete(name)
-    // An eager rebalance restarts the partition at its committed offset. That would cancel a seek to an earlier offset, so such
-    // a seek is remembered if no record has been handled since.
+    // After an eager rebalance the partition restarts at its committed offset, which would undo a seek to an earlier offset.
+    // So if the partition is still at the target of that seek, remember the target for `roundEnded()`.
     if (this.applied.get(state) === position && position < committed) this.undone.set(name, position)
   }
 
-  /** After a rebalance, repeats the interrupted seeks of partitions that this member has got back, unless it was evicted. */
+  /** Repeats the seeks in `undone` for the partitions that the member has got back. An evicted member repeats none. */
   roundEnded(): void {
     const { partitions, membership } = this.run
     for (const [name, offset] of this.undone)
@@ -81,9 +79,8 @@ export class Seeks {
   }
 
   /**
-   * Which offset to look up for a seek to -1 or -2. In Kafka these mean "latest" and "earliest". Stock kafkajs instead lets
-   * `fromBeginning` and `autoCommit` decide, and this method follows stock: services seek to -1 for "nothing stored yet", and
-   * would skip records if that always meant "latest".
+   * Which offset to look up for a seek to -1 (in Kafka: "latest") or -2 ("earliest"). As in stock kafkajs, `fromBeginning` and
+   * `autoCommit` decide. Services seek to -1 when they have no stored offset, so "latest" could make them skip records.
    */
   private lookupFor({ topic }: PartitionState, offset: bigint): PartitionState['lookup'] {
     const { service } = this.run
@@ -118,10 +115,7 @@ export class Seeks {
     return !this.run.partitions.has(name) && now() - (this.revokedAtJoin.get(name) ?? -Infinity) < listenerMs
   }
 
-  /**
-   * Whether a GROUP_JOIN listener seeks to an offset that the handler has reached since that event. Such a seek is ignored,
-   * because it would only repeat records.
-   */
+  /** Whether this seek comes from a GROUP_JOIN listener, and would only repeat records handled since that event. */
   private isOvertaken(name: string, offset: bigint): boolean {
     const state = this.run.partitions.get(name)
     const atEvent = state && atGroupJoin.getStore()?.get(state)

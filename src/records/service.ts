@@ -19,10 +19,7 @@ export interface Service {
   isPaused(partition: Partition): boolean
   /** Pauses the partition, and returns a function that resumes it. */
   pause(partition: Partition): () => void
-  /**
-   * The offset that a transactional producer of the same `Kafka` instance has committed for this partition with
-   * `sendOffsets()`. Each offset is returned only once; undefined if there is no new one.
-   */
+  /** Returns and forgets the offset that a producer of the same `Kafka` instance has committed with `sendOffsets()`, if any. */
   takeTransactionOffset(partition: Partition): bigint | undefined
   /**
    * Calls `attempt` until it resolves, with the delays of the consumer's `retry` option. If the retries are used up or the
@@ -49,12 +46,12 @@ export interface RecordEvents {
   readReplicaChanged(partition: Partition, nodeId: number): void
 }
 
-/** The members of kafkajs' `Batch` class that the consume loop uses. `eachBatch` gets such an object as `batch`. */
+/** The part of kafkajs' `Batch` class that the consume loop uses. `eachBatch` gets such an object as `batch`. */
 export interface Batch {
   highWatermark: string
   /** The records for the handler. Control records (transaction markers) and records of aborted transactions are left out. */
   messages: { offset: string }[]
-  /** This and `lastOffset()` include control records and aborted records. Null if log compaction has emptied the batch. */
+  /** Null if log compaction has emptied the batch. Unlike `messages`, both offsets count control records and aborted records. */
   firstOffset(): string | null
   lastOffset(): string
 }

@@ -5,14 +5,11 @@ import { now } from '../timing'
 import { FetchBuffer } from './fetch-buffer'
 import type { Service } from './service'
 
-/**
- * The offsets, fetched records and retry state of one partition, since it was last assigned to this member. Normally
- * `committed` ≤ `position` ≤ `buffer.fetchOffset`.
- */
+/** The offsets, buffer and retry state of one assigned partition. Normally `committed` ≤ `position` ≤ `buffer.fetchOffset`. */
 export class PartitionState {
   readonly topic: string
   readonly name: string
-  /** The offset after the last record that the handler has resolved. Auto commits send it. Negative while unknown. */
+  /** The offset after the last record that the handler has finished. Auto commit commits this offset. Negative while unknown. */
   position = -1n
   /** The group's committed offset as far as this member knows; -1 if there is none. */
   committed = -1n
@@ -22,16 +19,15 @@ export class PartitionState {
    */
   initial = -1n
   /**
-   * The offset that a service which keeps offsets in its own database would have saved by now: the offset after the last
-   * handled record, or the target of the last seek. Such a service seeks to that offset at each GROUP_JOIN event, and
-   * `Seeks` uses this field to recognise those seeks and ignore them.
+   * The offset after the last handled record, or the target of the last seek. Some services save this offset in their own
+   * database, and seek to it at each GROUP_JOIN event. `Seeks` uses this field to recognise those seeks and ignore them.
    */
   stored = -1n
   /**
    * Which offset `Positions` has to request from a broker before the partition can be fetched; null if none.
    * - `committed`: the group's committed offset;
    * - `earliest`, `latest`: the start or the end of the log;
-   * - `zero`: offset 0 if the log still has it, otherwise the end of the log;
+   * - `zero`: offset 0 if the log still has it, otherwise the end. This imitates stock kafkajs' seek to -1 without `autoCommit`;
    * - `range`: both ends of the log, to check the fetch offset after OFFSET_OUT_OF_RANGE.
    */
   lookup: 'committed' | 'earliest' | 'latest' | 'zero' | 'range' | null = 'committed'
@@ -52,9 +48,9 @@ export class PartitionState {
    * whole buffer. The handler will probably do the same next time, so the partition is not prefetched while this is true.
    */
   resolvesInPart = false
-  /** A counter value that tells when a worker last took this partition; 0 if never. The lowest gets the next free worker. */
+  /** The sequence number of this partition's latest `Turn`; 0 if none. A free worker takes the partition with the lowest. */
   lastTurn = 0
-  /** Counts the END_BATCH_PROCESS events of this partition. The count helps decide when the next FETCH_START event is due. */
+  /** Counts the END_BATCH_PROCESS events, so that `FetchEvents` can tell whether a batch has ended since the last FETCH_START. */
   batchesEnded = 0
 
   constructor(
@@ -104,7 +100,6 @@ export class RunState {
   stoppedAt = Number.POSITIVE_INFINITY
   /** When a handler last finished a record; 0 if none has. */
   handledAt = 0
-  /** When a handler last called `heartbeat()`; 0 if none has. */
   heartbeatCalledAt = 0
   private timer: NodeJS.Timeout | undefined
   private timerAt = Number.POSITIVE_INFINITY
@@ -113,7 +108,7 @@ export class RunState {
   constructor(
     readonly service: Service,
     readonly membership: Membership,
-    /** One pass of the consume loop: starts the lookups, fetches and handlers that are due. */
+    /** One pass of the consume loop: starts the offset lookups, Fetch requests and handlers that are due. */
     private readonly update: () => void,
     /** Stops the consumer with this error, and makes kafkajs emit its CRASH event. */
     readonly crash: (error: unknown) => void,

@@ -39,10 +39,10 @@ export class Workers {
   }
 
   /**
-   * Limits the memory that decoded records take, which is many times their encoded size. Decoded batches pile up because a worker
-   * for `eachMessage` may switch partitions in mid-batch. Once they exceed `maxBytes`, a worker may only continue a decoded batch
-   * or decode a small one. Small means a quarter of `maxBytes`, divided by the number of partitions.
-   * @param decodedBytes the encoded size of the partly handled batches that wait for a worker
+   * Whether a worker may take the partition, given that decoded records need much more memory than encoded ones. With
+   * `eachMessage`, a worker may switch partitions in mid-batch, so decoded batches pile up. Once that pile exceeds `maxBytes`,
+   * a worker only takes a partition whose batch is already decoded, or whose buffer is small.
+   * @param decodedBytes the size of the pile, measured as the bytes that its batches had before decoding
    */
   private mayDecode({ buffer }: PartitionState, decodedBytes: number): boolean {
     const { maxBytes } = this.run.service.fetch
@@ -70,7 +70,7 @@ export class Workers {
     state.lastTurn = ++this.turnsBegun
     run.turns.set(state.name, turn)
     try {
-      // With a backlog, yield to the event loop first, so that the next Fetch is sent before a CPU-bound handler can block it.
+      // With a backlog, let the event loop send the next Fetch first. A CPU-bound handler would otherwise delay that request.
       const [open] = await Promise.all([state.buffer.take(), state.buffer.mayHaveBacklog && yieldToEventLoop()])
       if (run.membership.isHeartbeatLate) await run.membership.catchUpHeartbeat()
       if (turn.mayContinue && state.position <= open.startOffset) await this.handle(turn, open)
@@ -126,10 +126,9 @@ export class Workers {
         service.eachMessage ? turn.callEndOffset - 1n : open.rest.firstOffset,
         error,
       )
-      // A handler that made progress before it threw gets its retry count reset. With `eachBatch`, a higher position does not
-      // prove progress: the handler may have resolved the batch and then failed to commit its transaction. Those records come
-      // again only after a CRASH, so the retries must run out. So `eachBatch` makes progress only if it fails in mid-batch, and
-      // only with `autoCommit`.
+      // Reset the retry count if the handler made progress before it threw. For `eachBatch`, that needs `autoCommit` and a
+      // failure in mid-batch. Otherwise the handler may have resolved records and then failed to commit its transaction. Only
+      // a crash and restart of the consumer delivers those records again, so the retries must be allowed to run out.
       const countsAsProgress = service.eachMessage || (service.autoCommit && state.position < open.rest.nextOffset)
       if (state.position > startOffset && countsAsProgress) this.retries.succeeded(state)
       this.retries.failed(state, error)

@@ -4,13 +4,12 @@ import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './reba
 
 /** What the leader needs to estimate how long moved partitions had no reader (`FinishedRebalance.noReaderMs`). */
 export interface GroupTiming {
-  /** When this member last knew that no rebalance was in progress, by `now()`; 0 if it knows of no such time. */
+  /** The last time (`now()` in timing.ts) at which this member knew that no rebalance was in progress; 0 if never. */
   readonly stableAt: number
   /** This member's session timeout in ms. The estimate assumes that a killed member had the same timeout. */
   readonly sessionMs: number
 }
 
-/** The initial values of the totals in `RebalanceTotals`. `FinishedRebalance` describes most of the fields. */
 const noRounds = {
   rounds: 0,
   reason: '',
@@ -29,7 +28,7 @@ const noRounds = {
   lastRoundAt: 0,
 }
 
-/** On the leader, adds up the rounds (JoinGroup and SyncGroup) of a cooperative rebalance to one `FinishedRebalance`. */
+/** A cooperative rebalance can take several rounds of JoinGroup and SyncGroup. The leader sums up their reports here. */
 export class RebalanceTotals {
   private sum = noRounds
   /** True once this member has completed a round. */
@@ -47,7 +46,7 @@ export class RebalanceTotals {
     this.sum = noRounds
     this.hasJoined = true
     if (!plan) {
-      // Only the leader has a plan. A follower cannot tell whether partitions are still waiting, so it resets `waitingSince`.
+      // This member is a follower. It cannot tell whether partitions still wait for a replacement member, so it assumes not.
       this.waitingSince = 0
       return null
     }
@@ -55,8 +54,8 @@ export class RebalanceTotals {
     // owned a partition before this member's very first round, the group is taken to be new, and nothing counts as moved.
     const firstAssigned = hasJoined || plan.balanceBefore.max > 0 ? plan.newPartitions : plan.moved
     const moved = Math.max(0, plan.moved - firstAssigned)
-    // Since when may the moved partitions have had no reader? If the previous round withheld them: since that round. If they
-    // waited for a replacement member: since that wait began. Otherwise: since the group was last stable.
+    // The moved partitions have had no reader since the previous round, if that round left them unassigned for their owners to
+    // revoke. If they waited for a replacement member, count from the start of that wait, and otherwise from `stableAt`.
     const unreadSince =
       sum.withheld > 0
         ? sum.lastRoundAt
@@ -73,8 +72,7 @@ export class RebalanceTotals {
       left: [...without(sum.left, plan.joined), ...without(plan.left, sum.joined)],
       firstAssigned: sum.firstAssigned + firstAssigned,
       moved: sum.moved + moved,
-      // The plan counts first assignments as moves. It also counts the partitions that the previous round withheld, which are in
-      // `sum.minimumMoves` already. So both are subtracted.
+      // `plan.minimumMoves` includes first assignments, which are not moves, and `sum.withheld`, which is counted already.
       minimumMoves: sum.minimumMoves + plan.minimumMoves - firstAssigned - sum.withheld,
       noReaderMs: Math.max(sum.noReaderMs, noReaderMs),
       noReaderMsIfKilled: Math.max(sum.noReaderMsIfKilled, noReaderMs + (mayFollowKill ? sessionMs : 0)),

@@ -40,7 +40,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   }
 }
 
-/** Builds the log line `round`. The leader writes it when partitions must be revoked first, and move in a second rebalance. */
+/** Builds the log line `round`. The leader writes it when partitions cannot move until their owners have revoked them. */
 export function roundLine(
   { groupId, generation }: RebalanceReport,
   { moved, kept, withheld }: GroupPlanReport,

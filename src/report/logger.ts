@@ -13,7 +13,7 @@ export interface FieldsFirstLogger {
 /** A logger whose methods take the message first and the fields second, as kafkajs' own logger does. */
 type MessageFirstLogger = Record<keyof Log, (message: string, fields?: object) => void>
 
-/** Wraps the user's logger and swallows its errors, so that logging cannot break a rebalance. */
+/** The logger that the package writes to. Its methods never throw, so a faulty user logger cannot break a rebalance. */
 export type Log = Required<FieldsFirstLogger>
 
 export function logTo(logger: FieldsFirstLogger): Log {

@@ -189,10 +189,7 @@ class PrometheusMetrics implements RebalanceMetrics {
     this.metrics.storms.inc(labels, 1)
   }
 
-  /**
-   * Creates the counters' time series with the value 0. If a series first appeared with the value 1, Prometheus would see no
-   * increase, and alerts would miss the first event.
-   */
+  /** Starts each counter at 0. If it first appeared as 1, Prometheus would see no increase, and no alert would fire. */
   private startAtZero(labels: Labels): void {
     const { revoked, lost, storms, moved, kept, withheld, minimum, followUps } = this.metrics
     for (const counter of [revoked, lost, storms, moved, kept, withheld, minimum, followUps]) counter.inc(labels, 0)
@@ -226,16 +223,13 @@ class PrometheusMetrics implements RebalanceMetrics {
     this.lastWithheld.set(consumer, plan.withheld)
   }
 
-  /**
-   * Updates the gauge of partitions that wait for a replacement member (`rebalanceDelayMs`). `now` is their number, or 0 unless
-   * this consumer is the leader. The gauge is changed by the difference, so that consumers with the same labels add up.
-   */
+  /** Sets this consumer's share of the gauge of partitions that wait for a replacement member (`rebalanceDelayMs`). */
   private wait(consumer: object, labels: Labels, now: number): void {
     this.metrics.waiting.inc(labels, now - (this.waitingFor.get(consumer) ?? 0))
     this.waitingFor.set(consumer, now)
   }
 
-  /** Updates the gauge of assigned partitions by the difference, so that several consumers with the same labels add up. */
+  /** Sets this consumer's share of the gauge of assigned partitions. `set()` would overwrite consumers with the same labels. */
   private assign(consumer: object, labels: Labels, now: PartitionsByTopic): void {
     const before = this.assignedTo.get(consumer) ?? {}
     for (const [topic, { length }] of Object.entries(before)) this.metrics.assigned.inc({ ...labels, topic }, -length)

@@ -108,7 +108,7 @@ export interface GroupPlanReport extends PlanReport {
 export interface UnreadableMember {
   readonly memberId: string
   readonly reason: string
-  /** True if at least the member's topic list could be decoded. The member then gets partitions, but its claims are ignored. */
+  /** True if the member's topic list could be decoded. It then gets partitions, but counts as having owned none. */
   readonly topicsKnown: boolean
 }
 

@@ -3,9 +3,9 @@ import type { RebalanceReport } from './rebalance-report'
 /** The thresholds for the warning `rebalance-storm`, which says that the group rebalances, or a partition moves, too often. */
 export interface StormLimits {
   /**
-   * The warning is logged if there are more rebalances than this within `windowMs`. The default of 50 leaves room for a
-   * rolling deploy of 20 members, which causes 40. The leader counts all rebalances. Other members count only those in which
-   * they lost their membership.
+   * The warning is logged if there are more rebalances than this within `windowMs`. The default of 50 leaves room for a rolling
+   * deploy of 20 members, which causes 40. Only the leader knows when a rebalance is complete, so only the leader counts them
+   * all. Any other member counts the times that it lost its membership.
    */
   readonly rebalances?: number | undefined
   /** The warning is also logged if this member gains or gives up one partition more often than this in `windowMs`. Default 10. */
@@ -16,10 +16,7 @@ export interface StormLimits {
 
 interface Storm {
   readonly rebalances: number
-  /**
-   * `partition` names the partition that this member gained or gave up most often, such as `orders-3`, and `moves` says how
-   * often. They are '' and 0 if no partition exceeded `StormLimits.moves`.
-   */
+  /** The partition that this member gained or gave up most often, and how often. Empty and 0 if none exceeded the limit. */
   readonly partition: string
   readonly moves: number
   readonly windowMs: number
@@ -29,7 +26,7 @@ interface Storm {
 
 interface RoundSummary {
   readonly at: number
-  /** Whether it counts towards `StormLimits.rebalances`: the member ended a rebalance as leader, or lost its membership. */
+  /** Whether this round counts as a rebalance: the member is the leader and the round was the last, or it lost its membership. */
   readonly isCounted: boolean
   readonly changed: readonly string[]
   readonly lostMembership: boolean
@@ -48,10 +45,7 @@ export class StormWatch {
     this.limits = { rebalances, moves, windowMs }
   }
 
-  /**
-   * Records a round, and returns the details for a warning if a limit is exceeded, otherwise null. After a warning it returns
-   * null for `windowMs`, so that the log is not flooded.
-   */
+  /** Takes note of a report. Returns the details for a warning if a limit is exceeded, but at most once per `windowMs`. */
   observe(report: RebalanceReport, now: number): Storm | null {
     const { limits } = this
     this.seen = this.seen.filter(({ at }) => at > now - limits.windowMs)

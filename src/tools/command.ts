@@ -1,4 +1,3 @@
-/** The standard streams of a command: those of the process, or in-memory streams in tests. */
 export interface Io {
   readonly stdin: AsyncIterable<Uint8Array | string>
   readonly stdout: NodeJS.WritableStream

@@ -29,7 +29,6 @@ export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** Returns `value` if it is a list of strings. Otherwise throws an error that names `field` and says what was `expected`. */
 export function readNames(value: unknown, field: string, expected: string): string[] {
   if (!Array.isArray(value)) throw invalid(field, expected, value)
   value.forEach((name, i) => {

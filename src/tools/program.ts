@@ -42,8 +42,7 @@ export async function runProgram(args: readonly string[], io: Io): Promise<numbe
       io.stderr.write(`${name}: ${printable(error.message)}\n`)
       return error instanceof CommandError ? 1 : 2
     }
-    // For an unknown or incomplete flag, parseArgs throws an error whose code starts with ERR_PARSE_ARGS_, which is
-    // treated like a UsageError. Any other error is a bug, and is rethrown so that its stack trace is printed.
+    // parseArgs throws ERR_PARSE_ARGS_* for a bad flag. Any other error is a bug, so rethrow it to show its stack trace.
     if (!(error instanceof UsageError) && !codeOf(error).startsWith('ERR_PARSE_ARGS_')) throw error
     // Show only a command's usage paragraph, because its whole help would scroll the error message out of sight.
     const usage = command ? `${command.help.split('\n\n')[0]}\n\n--help lists all options.\n` : help

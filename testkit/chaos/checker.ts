@@ -26,16 +26,10 @@ export interface Violation {
   detail: string
 }
 
-/**
- * Brokers take timestamps from the wall clock and handlers from the monotonic clock, and the conversion between the clocks is
- * not exact. So comparisons of a broker's time with a handler's time allow an error of this size.
- */
+/** The error allowed when a broker's time (wall clock) is compared with a handler's time (monotonic clock). */
 const clockToleranceMs = 100
 
-/**
- * A period in which one member owned a partition. It starts when the partition is assigned to the member, and ends when the
- * partition is assigned to another member id (which may be the same client after a restart).
- */
+/** The period from a partition's assignment to one member id until its assignment to another (maybe the restarted client's). */
 interface Ownership {
   member: string
   memberId: string
@@ -69,7 +63,7 @@ export function check({ acknowledged, handlings, log }: History): Violation[] {
   return [...lost, ...others].sort((a, b) => a.at - b.at)
 }
 
-/** Goes through the entries of __consumer_offsets, and returns who owned `partition` when, and who owned it at each commit. */
+/** Returns the periods of ownership of `partition`, and its commits, each with the member that owned the partition then. */
 function replay(log: LogEntry[], partition: string): { ownerships: Ownership[]; commits: OwnedCommit[] } {
   const ownerships: Ownership[] = []
   const commits: OwnedCommit[] = []
@@ -100,7 +94,7 @@ const describe = (call: Handling): string => `${recordKey(call)} by ${call.membe
 const ownershipOf = (call: Handling, ownerships: Ownership[]): Ownership | undefined =>
   ownerships.findLast(({ member, from }) => member === call.member && from - clockToleranceMs <= call.start)
 
-/** Whether the call ended after its member was evicted and the partition moved. The member may not know, so it is not blamed. */
+/** Whether the call ended after an evicted member's partition had moved. Such calls are excused: eviction can go unnoticed. */
 function isPastLostSession(call: Handling, ownerships: Ownership[]): boolean {
   const ownership = ownershipOf(call, ownerships)
   return ownership?.sessionLost === true && endOf(call) > ownership.until - clockToleranceMs
@@ -157,7 +151,7 @@ export function groupBy<T>(items: T[], keyOf: (item: T) => string): Map<string, 
   return groups
 }
 
-/** Describes what is wrong, unless each partition has one owner and the members' partition counts differ by at most one. */
+/** Checks that each partition has one owner, and that partition counts differ by at most one. Returns the problem, if any. */
 export function imbalance(partitions: string[], assignments: string[][]): string | undefined {
   for (const partition of partitions) {
     const owners = assignments.filter(assignment => assignment.includes(partition)).length

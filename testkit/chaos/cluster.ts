@@ -51,7 +51,7 @@ export class Cluster {
     await this.producer.start()
   }
 
-  /** Runs `action` with a new admin client. Clients are not reused, because one keeps failing after a topic has been deleted. */
+  /** Runs `action` with a new admin client, because a reused client keeps failing after a topic has been deleted. */
   async withAdmin<T>(action: (admin: Admin) => Promise<T>): Promise<T> {
     const admin = new Kafka({ ...this.client, retry: { retries: 2, initialRetryTime: 50 } }).admin()
     try {
@@ -69,10 +69,7 @@ export class Cluster {
     })
   }
 
-  /**
-   * Returns the node that is the active controller. It is found in the brokers' server logs, because with KRaft a Metadata
-   * response names a random broker as the controller.
-   */
+  /** Finds the active controller in the brokers' logs. With KRaft, a Metadata response names a random broker instead. */
   async controller(): Promise<KafkaNode> {
     const logs = await Promise.all(this.kafka.nodes.map(node => node.log()))
     const epochs = logs.map(log => Number([...log.matchAll(/the active controller at epoch (\d+)/g)].at(-1)?.[1] ?? 0))

@@ -1,4 +1,4 @@
-/** Saves the events and broker logs of a chaos run to files, so that the cause of a broken rule can be found afterwards. */
+/** Saves the events and broker logs of a chaos test to files, so that a failure can be investigated afterwards. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { RunningKafka } from '../kafka'

@@ -6,10 +6,7 @@ import { type Cluster, mainTopic } from './cluster'
 import type { Impairment } from './link'
 import { type Pod, type PodName, podNames, type Service, sessionTimeout } from './service'
 
-/**
- * The consumers' `metadataMaxAge` in runs that change topics. A consumer can take this long to notice a new partition, so the
- * run waits at least this long after each change of a topic.
- */
+/** The consumers' `metadataMaxAge` if topic faults are on. Each topic fault waits this long, so that consumers notice it. */
 export const topicChangeMs = 15_000
 
 /** A seeded random number generator: the same seed gives the same choices, so a run's faults can be repeated. */
@@ -44,10 +41,7 @@ export interface FaultContext {
 const duration = ({ random, end }: FaultContext): number =>
   Math.max(0, Math.min(random.between(500, 2 * sessionTimeout), end - now()))
 
-/**
- * The pods that run a Node consumer. Only these get a blocked event loop or a network fault, because the Java consumer has no
- * event loop and does not connect through the proxies of link.ts.
- */
+/** The Java pod gets no blocked event loop and no network fault: it has no event loop, and does not use link.ts' proxies. */
 const nodePods = podNames.filter(name => name !== 'java')
 
 /** Applies `action` to the pod (consumer process) called `name` in each group, so that all groups get the same fault. */
@@ -126,10 +120,7 @@ async function broker(context: FaultContext): Promise<void> {
   await cluster.inSync()
 }
 
-/**
- * Adds a partition to the main topic or deletes a temporary topic. Then sleeps until `end`, so that topics change at most once a
- * minute, and a long run does not end up with hundreds of partitions.
- */
+/** Adds a partition to the main topic or deletes a temporary topic, at most once a minute so that partitions stay few. */
 async function topic({ random, cluster, end, announce }: FaultContext): Promise<void> {
   await sleep(random.between(0, Math.max(0, end - now() - topicChangeMs)))
   const temporary = [...cluster.topics.keys()].find(name => name !== mainTopic)
@@ -144,10 +135,7 @@ export const faults = { member, link, broker, topic }
 
 export const longFreezeMs = 35_000
 
-/**
- * Freezes a broker for longer than kafkajs' request timeout of 30 s. No other fault is injected meanwhile, so that the run
- * can measure how long a frozen broker alone delays records.
- */
+/** Freezes a broker beyond kafkajs' request timeout of 30 s. No other fault runs meanwhile, so its effect can be measured. */
 export async function longFreeze(context: FaultContext): Promise<void> {
   const role = context.random.pick(roles)
   const node = await findNode(context, role)

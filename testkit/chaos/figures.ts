@@ -8,8 +8,8 @@ import { longFreezeMs } from './faults'
 import { type ChaosResult, type GroupResult, stableLimitMs } from './run'
 
 /**
- * Returns one message for each violation that checker.ts found, and for each time that the group did not recover from faults.
- * @param limitMs how soon the group had to be stable and balanced again, each time that the run paused its faults.
+ * Returns one message for each violation that checker.ts found, and for each late or failed recovery from a round of faults.
+ * @param limitMs the time in which the group must become stable and balanced after each round.
  */
 export function problems({ violations, recoveries }: GroupResult, limitMs = Infinity): string[] {
   const late = recoveries.flatMap(({ stableMs, stuck }, i) => {

@@ -86,7 +86,6 @@ export class Link {
   }
 }
 
-/** Starts one proxy for each address (host:port) in `brokers`, and returns the proxies in the same order. */
 export function openLinks(brokers: string[]): Promise<Link[]> {
   return Promise.all(
     brokers.map(async address => {

@@ -1,7 +1,7 @@
 /**
- * A chaos run injects random faults while consumer groups read. In this folder a "round" is one minute of faults, not a
- * rebalance round. After each round the faults pause until the groups have recovered by themselves; otherwise a later fault
- * could restart a stuck member and hide the bug. docs/faults.md describes the faults and the rules.
+ * A chaos run injects random faults while consumer groups read (docs/faults.md). It runs in "rounds" of one minute each, which
+ * have nothing to do with rebalance rounds. After each round the faults pause until the groups have recovered by themselves.
+ * Otherwise a later fault could restart a stuck member and hide the bug.
  */
 import type { RunningKafka } from '../kafka'
 import { now, seconds, sleep } from '../wait'

@@ -81,15 +81,11 @@ export class Service {
     this.ledger = new Ledger(cluster.ledger.acked)
   }
 
-  /**
-   * The topics that this group subscribes to. The stock kafkajs group leaves out the topics that a fault may delete. It copes
-   * badly with a deleted topic, and that would distort its figures for all other faults.
-   */
+  /** The stock kafkajs group avoids topics that a fault may delete: it copes so badly that all its figures would be distorted. */
   get topics(): string[] {
     return this.groupId === 'stock' ? [mainTopic] : [...this.cluster.topics.keys()]
   }
 
-  /** The acknowledged records of the topics that this group reads. */
   get acknowledged() {
     const { topics } = this
     return [...this.ledger.acked.values()].filter(({ topic }) => topics.includes(topic))
@@ -130,7 +126,6 @@ export class Service {
     return `${recordKey(waiting)} is not handled by ${owner?.name ?? 'anybody'}`
   }
 
-  /** Returns one line for each pod, with the last error with which its consumer has crashed or failed to start. */
   lastErrors(): string {
     const errorsOf = ({ failures, crashes }: Member) => [...failures, ...crashes].map(({ error }) => error)
     return this.pods.map(({ name, members }) => `${name}: ${members.flatMap(errorsOf).at(-1) ?? 'none'}`).join('\n')

@@ -14,10 +14,7 @@ export function describeChoice({ kind, image, why }: Choice): string {
   return `${kind === 'container' ? `containers of ${image}` : 'processes of this machine'}: ${why}`
 }
 
-/**
- * Chooses containers if a container engine has a Kafka image, and otherwise processes. The environment variable KAFKA_BROKER
- * (`process` or `container`) overrides the choice, and KAFKA_IMAGE names another image.
- */
+/** Prefers containers if a container engine has a Kafka image. KAFKA_BROKER overrides the choice, and KAFKA_IMAGE the image. */
 export async function chooseKafka(): Promise<Choice> {
   const wanted = process.env.KAFKA_BROKER
   if (wanted === 'process') return { kind: 'process', why: 'KAFKA_BROKER says so' }

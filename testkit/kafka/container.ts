@@ -109,8 +109,7 @@ async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | '
     async start() {
       await container.start()
       const since = Date.parse((await container.inspect()).State.StartedAt) / 1000
-      // Wait for the broker to log that it has started. The log is streamed, because fetching the whole log again and again
-      // would take CPU time from the starting broker.
+      // Wait for the broker to log its start. Stream the log, because polling it would take CPU time from the starting broker.
       const stream = await container.logs({ stdout: true, stderr: true, follow: true, since })
       let text = ''
       for await (const chunk of stream) {

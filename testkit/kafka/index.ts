@@ -7,9 +7,8 @@ import { type KafkaOptions, KafkaUnavailable, type RunningKafka } from './types'
 export type { KafkaAddress, KafkaNode, KafkaOptions, RunningKafka } from './types'
 
 /**
- * Starts a Kafka cluster, in containers or as processes as `choice` says; by default `chooseKafka()` decides. Also waits
- * until consumer groups have a coordinator, except with TLS or SASL listeners, for which this function has no credentials. If
- * the start fails, ../watchdog.ts removes the leftovers when this process exits.
+ * Starts a Kafka cluster. `choice` selects containers or processes; by default `chooseKafka()` decides. Then waits until consumer
+ * groups have a coordinator. That wait is skipped with TLS or SASL listeners, because this function has no credentials.
  *
  * @throws KafkaUnavailable if there is neither a container engine with an image, nor Java and Maven.
  */
@@ -25,8 +24,8 @@ export async function startKafka(options: KafkaOptions = {}, choice?: Choice): P
 }
 
 /**
- * Waits until consumer groups have a coordinator. A new cluster creates __consumer_offsets only on first use. On a busy
- * machine that takes so long that a stock kafkajs consumer would run out of retries, so this function triggers it beforehand.
+ * Makes a new cluster create __consumer_offsets, and waits until groups have a coordinator. Otherwise the first consumer would
+ * trigger the creation, which on a busy machine takes so long that stock kafkajs runs out of retries.
  */
 async function coordinatorReady(brokers: string[]): Promise<void> {
   const admin = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { retries: 0 } }).admin()

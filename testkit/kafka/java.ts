@@ -8,10 +8,7 @@ import { KafkaUnavailable } from './types'
 const pom = join(root, 'scripts/kafka/pom.xml')
 const copyDependencies = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies'
 
-/**
- * JVM flags that turn off the optimising compiler and the parallel garbage collector. JVMs in tests run only for seconds, so
- * both would cost more CPU time than they save.
- */
+/** Turns off the optimising compiler and the parallel garbage collector, which cost a short-lived JVM more CPU than they save. */
 export const shortLivedJvm = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
 
 export async function checkJava(): Promise<void> {
@@ -27,8 +24,8 @@ export async function checkJava(): Promise<void> {
 export function fetchJars(version?: string): Promise<string> {
   return cached(`kafka/jars-${contentHash([pom])}${version ? `-${version}` : ''}`, async staging => {
     const args = ['-B', '-q', '-f', pom, copyDependencies, '-DincludeScope=runtime', `-DoutputDirectory=${staging}`]
-    // Kafka releases before 4.0 depend on SLF4J bindings for Log4j 1, which could replace our binding and leave the broker's
-    // log empty. They are excluded, because tests read that log to see when the broker has started.
+    // Exclude the SLF4J bindings that Kafka before 4.0 depends on. They could override the binding in pom.xml and leave the
+    // broker's log empty, and tests read that log to see when the broker has started.
     if (version) args.push(`-Dkafka.version=${version}`, '-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j')
     await run('mvn', args).catch(error => {
       throw new KafkaUnavailable(

@@ -20,7 +20,7 @@ export const needsZooKeeper = (version: string): boolean => version.localeCompar
 export async function startProcessKafka(options: KafkaOptions): Promise<RunningKafka> {
   const { version, nodes: count = 1 } = options
   await checkJava()
-  // An explicit `version` may be older than Kafka 4.0, which is the first that can read log4j2.yaml. So it gets only a log level.
+  // Kafka before 4.0 cannot read log4j2.yaml. So if the caller chooses a `version`, set only the log level.
   const logging = version ? 'level=INFO' : `configurationFile=${join(root, 'scripts/kafka/log4j2.yaml')}`
   const jvm = ['-Xms64m', '-Xmx256m', ...shortLivedJvm, `-Dlog4j2.${logging}`, '-cp', `${await fetchJars(version)}/*`]
   const directory = temporaryDirectory('kafka')

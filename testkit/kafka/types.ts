@@ -41,7 +41,6 @@ export interface KafkaAddress {
   readonly credentials?: Pick<KafkaConfig, 'ssl' | 'sasl' | 'reauthenticationThreshold'>
   /** The properties that a Java client needs to connect, if the brokers require TLS and SASL. */
   readonly javaCredentials?: Record<string, string>
-  /** Addresses of all nodes, for `new Kafka({ brokers })`. */
   readonly brokers: string[]
   /**
    * Set only if Kafka runs in containers: the Docker network that another container has to join, and the brokers' addresses

@@ -5,9 +5,9 @@ import { below, longestWait, quick, range, sleep } from '../helpers.mjs'
 const invalidRequest = 42
 
 /**
- * Builds a test of the probe: the JoinGroup with an unknown member id by which the package learns whether all members are
- * cooperative. `unknownJoin` sets how the broker reacts to it; undefined means as Apache Kafka does. Two members start, a stock
- * member joins, and the first leaves. No record may be lost or repeated. With `unknownJoin`, the first must warn once.
+ * To learn whether all members are cooperative, the package sends a JoinGroup with an unknown member id and reads the error code.
+ * This builds a test with a broker that reacts to that request as `unknownJoin` says (undefined: as Apache Kafka does). No record
+ * may be lost or repeated. If the broker differs from Apache Kafka, the member `first` must warn once that it is not cooperative.
  */
 const treatsProbe = unknownJoin => ({
   cluster: { partitions: 6 },

@@ -39,9 +39,9 @@ const commitsInOrder = meanwhile => ({
 })
 
 /**
- * Builds a test in which a handler runs for 20 s. In that time its member is evicted, the test commits offset 8 as another member
- * would, and the member gets the partition back. The handler then commits offset 1, which must not overwrite the 8. The optional
- * `meanwhile(sim)` runs shortly before that late commit.
+ * Builds a test that a late commit does not overwrite a newer one. While a handler runs for 20 s, its member is evicted and
+ * later gets the partition back. In between, the test commits offset 8, as another owner would. The handler then commits
+ * offset 1. The optional `meanwhile(sim)` runs shortly before that late commit.
  */
 const commitsLate = meanwhile => ({
   cluster: { partitions: 2 },

@@ -165,8 +165,7 @@ export default {
         if (sim.now > 5000 && sim.now < 8000) throw new TypeError('fetch failed')
         return { value: 'token' }
       }
-      // kafkajs authenticates again 10 s before the SASL session's lifetime ends. With a lifetime of 11 s it calls the token
-      // provider about every second, and so also during the 3 s in which the provider fails.
+      // kafkajs renews a SASL session 10 s before it ends. So with 11 s, it calls the token provider about every second.
       sim.cluster.saslLifetime = 11_000
       await sim.start({}, { ...quick, client: { sasl: { mechanism: 'oauthbearer', oauthBearerProvider } } })
       await sleep(8000)
@@ -256,8 +255,8 @@ export default {
       await sleep(1000)
       sim.network.cuts.set('m0', sim.now + 2000)
       outcome(service.consumer.describeGroup())
-      // The connection attempt times out during the 2 s outage. Its abandoned socket still opens at 2200 ms, and closes at 2400
-      // ms. The next call must come while that socket is open.
+      // kafkajs gives up connecting during the 2 s outage, but the socket opens all the same, from 2200 to 2400 ms. The test is
+      // about a call made in that window.
       await sleep(2300)
       return { next: await outcome(service.consumer.describeGroup()) }
     },

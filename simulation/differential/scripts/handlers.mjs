@@ -46,8 +46,8 @@ const crashes = (error, times, retry) => ({
 })
 
 /**
- * Builds a test in which the handler of partition 0 fails for 18 s, and the default retries must last that long without a CRASH.
- * Stock kafkajs' retries do, because each one also waits for the long polls of the other two brokers.
+ * Builds a test in which the handler of partition 0 fails for 18 s. The default retries must not run out (CRASH) in that time.
+ * With stock kafkajs they last that long, because each retry also waits for the long polls of the other two brokers.
  */
 const outlastsOutage = partitions => ({
   cluster: { brokers: 3, partitions },
@@ -209,7 +209,7 @@ export default {
   'the options of a service are not mutated': {
     async run(sim) {
       const written = new Set()
-      // Record each property written to an options object, except `authenticationProvider`, which kafkajs itself adds to `sasl`.
+      // Record each write to an options object. Ignore `authenticationProvider`: kafkajs itself writes that to `sasl`.
       const defineProperty = (target, key, value) => {
         if (key !== 'authenticationProvider') written.add(key)
         return Reflect.defineProperty(target, key, value)

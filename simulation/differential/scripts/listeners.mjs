@@ -58,8 +58,7 @@ const discardsBufferAt = event => service => {
 
 /**
  * Builds a test of a service that buffers records, never commits, and discards its buffer at REBALANCING. The discarded records
- * must be delivered again. `disturb(sim, start)` produces the records, and calls `start()` for each member. Unless `isNewGroup`
- * is set, the partitions begin with committed offsets.
+ * must be delivered again. The callback `disturb` is the test's script: it produces records and starts members.
  */
 const discardsEarly = (disturb, { isNewGroup = false } = {}) => ({
   cluster: { partitions: 4 },
@@ -144,8 +143,8 @@ export default {
       first.onRequest = api => api === 'JoinGroup' && sim.sent === 0 && sim.fill(1)
       await start()
     }),
-    // Before it rejoins, this package sends a test JoinGroup (see `ProtocolProbe`) while it still consumes. That JoinGroup
-    // triggers the four records here, so unlike stock it may handle each of them both before and after the rebalance.
+    // The four records are produced at the next JoinGroup. With this package, that is the request of `ProtocolProbe`, which is
+    // sent while the member still consumes. So each record may be handled twice: before and after the rebalance.
     expect: { lost: 0, duplicates: atMost(1, 4) },
   },
   'a sink repeats few more records than with stock when pods join in quick succession': discardsEarly(

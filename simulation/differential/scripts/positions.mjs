@@ -19,7 +19,7 @@ const seeksTo = (offset, fromBeginning, autoCommit) => ({
     return { offsets: sim.offsets, committed: sim.committed }
   },
   // After a seek beyond the log's end, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The package
-  // must commit nothing, so the offset stays 1. docs/differences.md lists this difference in the row 'seek'.
+  // must leave the offset 1 that `run` committed above. docs/differences.md lists this difference in the row 'seek'.
   ...(offset > 0 && !autoCommit && { row: 'seek', expect: { committed: [1] } }),
 })
 
@@ -181,8 +181,8 @@ export default {
     stockFails: true,
     cluster: { partitions: 2 },
     async run(sim) {
-      // Each partition gets a batch of one record. Both handlers await the same promise, as if they shared a database write. So
-      // partition 1 is auto-committed just as the handler of partition 0 seeks back.
+      // Both handlers await the same promise, so partition 1 is auto-committed just as the handler of partition 0 seeks back.
+      // That commit must not include the record of partition 0.
       sim.send(0, 1)
       sim.send(1, 1)
       let highestCommit = 0

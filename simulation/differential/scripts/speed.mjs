@@ -33,10 +33,7 @@ const besideSlowPartition = options => ({
   expect: { waitMs: below(100) },
 })
 
-/**
- * Builds a test that the package handles at least as many records as stock kafkajs when ten partitions are consumed concurrently
- * and records take varying times (exponentially distributed, with a mean of 50 ms). `handler` is 'eachMessage' or 'eachBatch'.
- */
+/** Tests that the package is no slower than stock if records take varying times. `handler` is 'eachMessage' or 'eachBatch'. */
 const unevenWork = handler => ({
   cluster: { partitions: 10 },
   async run(sim) {

@@ -1,4 +1,4 @@
-// Tests of how real services use kafkajs. Each pattern works with stock, and the package's consume loop could easily break it.
+// Usage patterns of real services. They work with stock kafkajs, and the package's consume loop could easily break them.
 import { errors } from '../../kafka/protocol.mjs'
 import { at, atLeast, atMost, below, forever, quick, sleep, topic } from '../helpers.mjs'
 
@@ -171,7 +171,7 @@ export default {
               await heartbeat()
             }
           } catch (error) {
-            // Simulate a database rollback that takes 3 s: the batch's records were resolved, but never get into `written`.
+            // Simulate a database rollback of 3 s. The records are resolved but not written, so they must be delivered again.
             await sleep(3000)
             throw error
           }

@@ -85,7 +85,6 @@ export class ReportedGroup {
     if (leaderId === own) this.last = now
   }
 
-  /** Removes and returns the lines logged so far, without debug lines. */
   takeLines(): Line[] {
     return this.lines.splice(0).filter(({ level }) => level !== 'debug')
   }

@@ -14,7 +14,7 @@ export function closeLateConnections(cluster: KafkaJSCluster): void {
   let isDisconnected = false
   let callsInProgress = 0
   const { brokerPool } = cluster
-  /** kafkajs forgets its brokers at `disconnect()`. They are kept here, to close any that a running call reconnects. */
+  /** The brokers that kafkajs forgot at `disconnect()`. A running call may reconnect them, so they must be closed again. */
   const forgotten = new Set<KafkaJSBroker>()
   const disconnect = cluster.disconnect.bind(cluster)
   cluster.disconnect = () => {

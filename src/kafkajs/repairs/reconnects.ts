@@ -5,8 +5,7 @@ import type { KafkaJSConnection } from '../internals'
 const sizeBytes = 4
 
 /**
- * Works around a bug of kafkajs: a connection that reconnects keeps state of its previous socket. With this repair it
- * starts clean, and opens one socket at a time. Without it:
+ * Makes a kafkajs connection drop its old socket's state on a reconnect, and open one socket at a time. This fixes four bugs:
  * - The bytes of a response that was cut off stay in the buffer, so no later response can be decoded.
  * - Each caller that finds the connection closed opens its own socket, and the responses of these sockets get mixed.
  * - Each attempt to end a dead socket adds a listener to it, until Node prints a MaxListenersExceededWarning.
@@ -16,7 +15,7 @@ export function resetOnReconnect(connection: KafkaJSConnection): void {
   const connect = connection.connect.bind(connection)
   const disconnect = connection.disconnect.bind(connection)
   let opening: Promise<unknown> | null = null
-  /** A stand-in for a destroyed socket. Unlike a real one, it collects no listener each time kafkajs calls `end()` on it. */
+  /** Replaces a destroyed socket, which would leak a listener each time kafkajs calls `end()` on it. */
   const closed = {
     destroyed: true,
     destroy() {},

@@ -1,10 +1,7 @@
 import { maxDelayMs, now } from '../../timing'
 import type { KafkaJSConnection, ProtocolRequest } from '../internals'
 
-/**
- * The usual timeout for the first bytes of a response, after which the connection counts as dead and is closed. If a third
- * of the session timeout is shorter, that is used instead.
- */
+/** How long a response may take to begin before its connection is closed. Capped at a third of the session timeout. */
 const silenceMs = 5000
 /**
  * The response timeout while an OffsetCommit is in flight. It exceeds the 5 s for which a coordinator may wait for its
@@ -12,10 +9,7 @@ const silenceMs = 5000
  * and overwrite a newer commit that was sent on the next connection.
  */
 const commitMs = 6000
-/**
- * How long a timeout that was raised for a slow broker stays in force (`LearnedTimeouts`). It expires because the broker
- * may have been slow only once, and with a raised timeout a dead connection is noticed later.
- */
+/** How long a timeout stays raised for a slow broker. It must expire, because it delays noticing a dead connection. */
 const rememberMs = 30_000
 
 /**
@@ -38,8 +32,8 @@ class LearnedTimeouts {
   }
 
   /**
-   * Sets the timeout to twice the response time, if that exceeds the usual timeout or replaces a guess. A quick response
-   * does not lower a timeout that a slow response has set, because a broker may be slow for only some of its requests.
+   * Sets the timeout to twice the response time, if the response was slow or `timedOut` had only guessed the timeout. Other quick
+   * responses change nothing, because a broker may be slow for only some of its requests.
    */
   responded(apiName: string, afterMs: number, usualMs: number): void {
     if (2 * afterMs > usualMs || this.byApi.get(apiName)?.isGuess)
@@ -48,9 +42,9 @@ class LearnedTimeouts {
 }
 
 /**
- * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one request
- * after another waits on it for the whole `requestTimeout`. With this repair, a connection is closed when no bytes arrive
- * in time for its oldest request. The next request then opens a new socket.
+ * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one request after
+ * another waits on it for the whole `requestTimeout`. This repair closes a connection if a response is a few seconds overdue and
+ * no bytes arrive. The next request then opens a new socket.
  */
 export function closeSilentConnections(sessionMs: () => number): (connection: KafkaJSConnection) => void {
   const byBroker = new Map<string, LearnedTimeouts>()
@@ -112,10 +106,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
   }
 }
 
-/**
- * How long a healthy broker may delay its response on purpose, in ms. JoinGroup and SyncGroup wait for the other members,
- * and a Fetch waits for records. This time is added to the response timeout.
- */
+/** How long a healthy broker may hold a response back: JoinGroup and SyncGroup wait for other members, a Fetch for records. */
 function mayWaitMs({ request: { apiName }, requestTimeout = 0 }: ProtocolRequest): number {
   if (apiName === 'JoinGroup' || apiName === 'SyncGroup') return maxDelayMs
   return apiName === 'Fetch' ? Number(requestTimeout) : 0

@@ -3,9 +3,8 @@ import { describeError } from '../../errors'
 import type { KafkaJSConnection } from '../internals'
 
 /**
- * Works around a bug of kafkajs: when the service's function that fetches SASL tokens throws, the request that needed the
- * token fails with that error, which may stop the consumer without a restart. With this repair the failure counts as a
- * connection error, so the request is retried.
+ * Works around a bug of kafkajs: if the application's SASL token provider throws, the request that needed the token fails with
+ * that error, which may stop the consumer for good. Here the error becomes a connection error, so the request is retried.
  */
 export function retryTokenProviders(connection: KafkaJSConnection): void {
   const { sasl } = connection
@@ -20,8 +19,8 @@ export function retryTokenProviders(connection: KafkaJSConnection): void {
       },
     }),
   }
-  // The service may change the password in its `sasl` object later, so a proxy reads from that object instead of copying it.
-  // kafkajs also writes to `connection.sasl`. Those writes go to `overrides`, because the service's object may be frozen.
+  // The application may change the password in its `sasl` object later, so a proxy reads from that object instead of copying it.
+  // kafkajs also writes to `connection.sasl`. Those writes go to `overrides`, because the application's object may be frozen.
   connection.sasl = new Proxy(overrides, { get: (_, key) => Reflect.get(key in overrides ? overrides : sasl, key) })
 }
 

@@ -8,14 +8,11 @@ export interface Partition {
   readonly topic: string
   readonly id: number
   readonly subscribers: readonly Member[]
-  /** The subscriber that claims this partition with the highest generation. Null if none claims it, or if several tie. */
+  /** Of the subscribers that report this partition as theirs, the one with the newest generation. Null if none, or on a tie. */
   readonly owner: Member | null
   /** The members that list this partition as `owned`, and so may still be consuming it. */
   readonly holders: readonly Member[]
-  /**
-   * Whether even the owner must wait a round for the partition, because another member may still be consuming it. Either only
-   * other members list it as `owned`, or a member that has unsubscribed does so with a higher generation than the owner's.
-   */
+  /** Whether `owner` gets the partition only in the next rebalance, because another member may still be consuming it. */
   readonly ownerMustWait: boolean
   /** The racks of this partition's replicas. An empty string stands for a replica whose rack is unknown. */
   readonly racks: ReadonlySet<string>
@@ -34,7 +31,7 @@ export interface OracleGroup {
   readonly partitions: readonly Partition[]
   /** Whether racks affect the plan: some member's rack holds a replica, and partitions differ in their racks (KIP-881). */
   readonly racksMatter: boolean
-  /** The number of well-formed claims that are rejected because another member's claim has the same or a newer generation. */
+  /** How often a subscriber reports a partition as its own, but another does too, with the same or a newer generation. */
   readonly outdatedClaims: number
 }
 
@@ -73,7 +70,7 @@ export function readOracleGroup(request: PlanRequest): OracleGroup {
 }
 
 interface MemberClaims {
-  /** Partition ids by topic. `held` has those from `PlanMember.owned`; `all` also has those from `PlanMember.released`. */
+  /** Partition ids by topic. `held` are those that the member may still be consuming. `all` adds those that it has given up. */
   readonly held: ReadonlyMap<string, ReadonlySet<unknown>>
   readonly all: ReadonlyMap<string, ReadonlySet<unknown>>
   readonly generation: number

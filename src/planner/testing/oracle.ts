@@ -1,9 +1,9 @@
 /**
  * The test oracle: it checks that a plan is optimal, without sharing code with the planner.
  *
- * A plan is treated as a minimum-cost flow. Partitions flow from *rows* (a topic's partitions with the same replica racks)
- * through *cells* (one member's part of one topic) and members to a sink. Imbalance, rack mismatches, moves and unevenly spread
- * topics have a cost. The plan is optimal if no cycle of partition transfers lowers the total cost (Klein, 1967).
+ * A plan is treated as a flow in a graph: each partition flows from its row through a cell and a member to the sink. A *row* is
+ * the partitions of one topic whose replicas are in the same racks. A *cell* is one member's part of one topic. Each edge has a
+ * cost, and the plan is optimal if no cycle of partition transfers lowers the total cost (Klein, 1967).
  */
 import { isMismatch, type Member, type OracleGroup, type Partition } from './oracle-group'
 
@@ -28,8 +28,8 @@ export function findFlaws(group: OracleGroup, solution: Solution): string[] {
   const rowOf = ({ topic, racks }: Partition) => JSON.stringify([topic, ...[...racks].sort()])
   const load = new Map<Member, number>(members.map(member => [member, 0]))
   for (const member of solution) load.set(member, load.get(member)! + 1)
-  // Balance matters most, then racks, then moves, then the spread of topics. So each weight exceeds all that one cycle of
-  // transfers can save in the lesser goals. A cycle visits each member and row at most once, so `longest` bounds its length.
+  // The goals, by priority, are balance, racks, few moves and evenly spread topics. Each goal's weight exceeds what one cycle can
+  // save in all later goals. A cycle visits each member and row at most once, so `longest` bounds its length.
   const longest = members.length + new Set(group.partitions.map(rowOf)).size
   const move = 4 * (group.partitions.length + longest)
   const offRack = 2 * move * longest
@@ -140,10 +140,7 @@ function sumOfSquares(numbers: Iterable<number>): number {
   return sum
 }
 
-/**
- * Compares two plans' scores, and returns a negative number if `a` is better. Balance is compared by the sum of the members'
- * squared partition counts, which is lowest for the most even counts: 2 + 2 partitions give 8, and 3 + 1 give 10.
- */
+/** Negative if `a` is the better plan. Even loads have the lowest sum of squares: 2 + 2 partitions give 8, and 3 + 1 give 10. */
 export function compareScores(a: Score, b: Score): number {
   return (
     sumOfSquares(a.loads) - sumOfSquares(b.loads) ||

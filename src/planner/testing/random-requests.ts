@@ -9,7 +9,7 @@ const listOf = <T>(item: fc.Arbitrary<T>, length: number) => fc.array(item, { mi
 
 const replicaRacks = fc.uniqueArray(fc.constantFrom('r0', 'r0', 'r1', 'r1', 'r2', 'r2', null), { maxLength: 2 })
 
-/** Generates an arbitrary claim. It may be valid, repeat another claim, name an unsubscribed topic, or have a malformed id. */
+/** Generates a claim on a random partition. Its topic may be unknown or unsubscribed, and its id may be taken or malformed. */
 const strayClaim = fc.record({
   topic: fc.constantFrom(...topicNames, 'gone'),
   partitions: fc.tuple(fc.oneof({ weight: 6, arbitrary: fc.nat(9) }, fc.constantFrom(-1, 1.5, null, '0', 1e9))),
@@ -24,8 +24,7 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
   })
   const member = fc.record({
     change: fc.constantFrom('none', 'none', 'none', 'none', 'joins', 'leaves', 'resubscribes'),
-    // `interests` has a random number from 0 to 3 for each topic. The member subscribes to a topic if that number is below the
-    // group's `density` (1 to 4), so with a density of 4 it subscribes to all topics.
+    // A number from 0 to 3 for each topic. The member subscribes to the topics whose number is below the group's `density`.
     interests: listOf(fc.nat(3), maxTopics),
     isIdle: fc.nat(19).map(n => n === 19),
     rackId: fc.constantFrom(null, 'r0', 'r1', 'r2', 'elsewhere', ''),
@@ -72,7 +71,7 @@ export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartition
   })
 }
 
-/** Returns the claims of `member`. `owners` has a random number for each partition, which picks its claimant or nobody. */
+/** Returns the partitions that `member` claims. For each partition, a random number in `owners` picks one subscriber or none. */
 function randomClaims({ topics, members }: PlanRequest, member: PlanMember, owners: readonly number[]) {
   let next = 0
   return Object.entries(topics).map(([topic, spec]) => {

@@ -40,8 +40,8 @@ export class GroupConnection {
     groupId: string,
   ) {
     const kafkajs = clusterOf(settings, groupId)
-    // `repair` closes a connection whose broker is silent for a third of the session timeout. A tool has no session, so it passes
-    // half of `--timeout`. A hung broker is then given up early enough to try the other brokers.
+    // `repair` takes a session timeout, and closes a connection that is silent for a third of that time. A tool has no session.
+    // The value passed here drops a hung broker after a sixth of `--timeout`, which leaves time to try the other brokers.
     repair(kafkajs, () => settings.timeoutMs / 2)
     this.cluster = new Cluster(connectionsOf(kafkajs), settings.timeoutMs)
     this.cluster.open([offsetsTopic])

@@ -28,10 +28,7 @@ const refuse = (code: number) => async () => {
   throw createErrorFromCode(code)
 }
 
-/**
- * Returns a connection to a fake broker. Its describeGroups returns the `responses` one after another (an Error is
- * thrown), and then repeats the last one. `changes` replaces other methods of the broker.
- */
+/** Connects to a fake broker whose describeGroups returns or throws the `responses` in order, then repeats the last one. */
 function connection(responses: (object | Error)[], changes: Partial<Broker> = {}, timeoutMs = 4000) {
   const connection = new GroupConnection({ brokers: ['a:1'], timeoutMs }, 'g')
   let requests = 0
@@ -78,8 +75,8 @@ describe('readGroup', () => {
   test('retries while a new coordinator reports the group as Dead', async () => {
     expect(await readGroup(connection([dead, dead, stable]))).toMatchObject({ state: 'Stable' })
 
-    // readGroup distrusts the state Dead while a replica of __consumer_offsets is out of sync. Here the replicas are in sync the
-    // third time that readGroup checks, so it then accepts Dead, and fails before it gets the `stable` response.
+    // A new coordinator wrongly reports Dead while a replica of __consumer_offsets is out of sync, so readGroup asks again. Here
+    // the replicas are in sync at the third check. readGroup then believes Dead, and never gets to the `stable` response.
     const late = connection([...Array(7).fill(dead), stable], {}, 20_000)
     let checks = 0
     late.cluster.partitions = () => [{ ...partitions(2)[0]!, isr: ++checks < 3 ? [2] : [1, 2] }]

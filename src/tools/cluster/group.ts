@@ -23,22 +23,15 @@ import { CommandError } from '../command'
 import { type GroupConnection, offsetsTopic } from './connection'
 import { connectionReason, rootCause } from './failure'
 
-/** A snapshot of a consumer group, as read from the cluster. */
 export interface LiveGroup {
   readonly groupId: string
-  /**
-   * The group state as the broker names it. In any state but `Stable` and `Empty` the group is rebalancing, and the
-   * broker returns the members without their subscriptions and assignments.
-   */
+  /** The broker's name for the state. Unless it is `Stable` or `Empty`, members come without subscriptions and assignments. */
   readonly state: string
   /** The name of the group's assignor, such as `sticky`; possibly one of another client. Empty until the group has chosen one. */
   readonly protocol: string
   /** Sorted by member id. */
   readonly members: readonly LiveMember[]
-  /**
-   * The topics that the members subscribe to or are assigned, sorted by name. For a group without members, the topics
-   * for which it has committed offsets.
-   */
+  /** The subscribed or assigned topics, sorted by name. If the group has no members, the topics with committed offsets. */
   readonly topics: readonly LiveTopic[]
   /** The additional topics that the caller of `readGroup` asked for, without those that are in `topics`. Sorted by name. */
   readonly extraTopics: readonly LiveTopic[]
@@ -53,7 +46,7 @@ export interface LiveMember {
   readonly instanceId: string | null
   /** The client's address as the broker reports it, such as `/10.0.0.1`. */
   readonly host: string
-  /** The subscription bytes that the member sent in its last JoinGroup. `subscription` and `claims` are decoded from them. */
+  /** The encoded subscription from the member's last JoinGroup. It includes the partitions that the member owned (`claims`). */
   readonly metadata: Uint8Array
   readonly subscription: Subscription
   readonly claims: MemberClaims
@@ -62,15 +55,9 @@ export interface LiveMember {
 
 export interface LiveTopic {
   readonly topic: string
-  /**
-   * The number of partitions, or 0 if the topic does not exist. Without permission to describe the topic, the number is
-   * inferred from the highest partition id that any member is assigned.
-   */
+  /** The partition count, or 0 if the topic does not exist. Inferred from the assignments if access to the topic is denied. */
   readonly partitions: number
-  /**
-   * For each partition, the number of records that the group has yet to read, or null if the group has committed no
-   * offset for the partition. The whole list is null if the topic's offsets cannot be read.
-   */
+  /** Unread records per partition; null for one without a committed offset. The list is null if the offsets cannot be read. */
   readonly lag: readonly (number | null)[] | null
 }
 
@@ -140,8 +127,7 @@ async function readDetails(
   const own = new Set(members.flatMap(topicsOf))
   if (members.length === 0) for (const key of committed?.keys() ?? []) own.add(key.slice(0, key.lastIndexOf('-')))
   const names = new Set([...own, ...extraTopics])
-  // Topic names that Kafka does not allow are left out, because one of them would fail the whole Metadata request. If
-  // no name remains, no request is sent, because an empty list would return all topics of the cluster.
+  // An illegal topic name would fail the whole Metadata request, and an empty list would return all topics of the cluster.
   const legal = [...names].filter(name => legalName.test(name))
   const { brokers, topicMetadata } =
     legal.length === 0
@@ -176,20 +162,14 @@ async function readDetails(
   }
 }
 
-/**
- * Converts an OffsetFetch or ListOffsets response to pairs such as `['orders-3', 120]`. Partitions with the offset -1,
- * which means "no offset", are left out. Throws if the response has an error for any partition.
- */
+/** Converts a response to pairs such as `['orders-3', 120]`, leaving out -1 (no offset). Throws if any partition has an error. */
 const byPartition = (response: OffsetsResponse): [string, number][] =>
   [...byName(response)].flatMap(([name, { offset, error }]) => {
     if (error) throw error
     return Number(offset) < 0 ? [] : [[name, Number(offset)]]
   })
 
-/**
- * Reads the end offset of every partition in the metadata, with one ListOffsets request per partition leader. Returns
- * the `offsets` by `topic-partition`, and in `failures` the reason for each topic whose offsets could not all be read.
- */
+/** Asks the partition leaders for the end offsets, keyed like `orders-3`. `failures` has the reason for each failed topic. */
 async function readEndOffsets({ cluster }: GroupConnection, { brokers, topicMetadata }: MetadataResponse) {
   const failures = new Map<string, string>()
   const all = topicMetadata.flatMap(({ topic, partitionMetadata }) =>
@@ -259,17 +239,13 @@ const topicsOf = ({ subscription, assignment }: LiveMember): string[] => [
 /** Caps an inferred partition count. A faulty leader can assign partition two billion, which would exhaust the memory. */
 const maxPartitionCount = 200_000
 
-/**
- * Infers a topic's partition count from the assignments, as the highest assigned partition id plus one. It is used when
- * the user has no permission to read the topic's metadata.
- */
+/** Infers the partition count of a topic whose metadata the user may not read: the highest assigned partition id plus one. */
 function impliedPartitionCount(topic: string, members: readonly LiveMember[]): number {
   const lists = members.flatMap(({ assignment }) => assignment.partitions.filter(each => each.topic === topic))
   const highestId = lists.reduce((highest, { partitions }) => Math.max(highest, partitions.at(-1)!), -1)
   return Math.min(highestId + 1, maxPartitionCount)
 }
 
-/** Decodes the subscriptions and assignments in a DescribeGroups response. Sorts the members by id. */
 export function readMembers({ members, protocol }: GroupDescription): LiveMember[] {
   const names = new NameTable()
   const read = members.map(({ memberId, clientId, clientHost, memberMetadata, memberAssignment }): LiveMember => {

@@ -6,14 +6,14 @@ import { type Cost, countsOf, type Outcome, running, type Simulation, sharesOf, 
 /** The result of running a scenario with several strategies, as `--format json` prints it. */
 export interface Comparison {
   readonly steps: readonly ComparedStep[]
-  /** For each strategy, the numbers of moved and stopped partitions, summed over all steps. */
+  /** For each strategy, how many partitions moved and how many paused, summed over all steps. */
   readonly totals: readonly (Cost & { readonly strategy: Strategy })[]
   /** A legend of the columns, printed below the tables. */
   readonly note: string
 }
 
 export interface ComparedStep {
-  /** The number of the step. Step 0 is the start of the scenario. */
+  /** Step 0 is the start of the scenario. */
   readonly step: number
   /** What happens in this step, such as `c7 and c8 join`. For step 0, a description of the topics. */
   readonly what: string
@@ -28,10 +28,7 @@ interface Result extends Cost {
   readonly counts: readonly number[]
   /** The ids of the running consumers that got no partitions. */
   readonly idle: readonly string[]
-  /**
-   * The number of rebalance rounds in this step. It is usually 1, and 2 if cooperative-sticky moves a partition between
-   * two running consumers, because the old owner has to revoke the partition first.
-   */
+  /** The rounds in this step: usually 1, or 2 under cooperative-sticky if a consumer must first revoke a partition. */
   readonly rebalances: number
   /** The partitions that each consumer has after this step, by consumer id and topic. */
   readonly assignment: Record<string, PartitionsByTopic>

@@ -12,7 +12,7 @@ export function currentRequest(group: LiveGroup, strategy: Strategy): PlanReques
       memberId,
       instanceId,
       topics: subscription.topics,
-      // If the owned partitions in a member's last JoinGroup were unreadable, those in its next one will probably be too.
+      // If a member's last JoinGroup was unreadable, its next probably is too. The leader then takes it to own nothing.
       owned: claims.problem ? {} : partitionsByTopic(assignment.partitions),
       generation: claims.problem ? null : generation,
       rackId: subscription.rackId || null,

@@ -43,10 +43,7 @@ export interface MemberMove {
   readonly givesUp: PartitionsByTopic
 }
 
-/**
- * Applies the changes to a copy of the plan request, and plans the resulting group.
- * @throws CommandError if a change is impossible for this group, such as removing an unknown member.
- */
+/** Plans the group as it would be after `changes`. Throws a CommandError for an impossible one, such as an unknown member. */
 export function whatIf({ request, reasons, metadataProblems }: DryRunRequest, changes: Changes): WhatIf {
   const descriptions: string[] = []
   let staying = [...request.members]
@@ -96,7 +93,6 @@ function moveOf(member: PlanMember, isNew: boolean, { assignment, withheld }: Pl
   }
 }
 
-/** Finds the member whose id is `wanted`, or else the only one whose id starts with `wanted`. Otherwise it throws. */
 function findMember(members: readonly PlanMember[], wanted: string): PlanMember {
   const exact = members.find(({ memberId }) => memberId === wanted)
   if (exact) return exact

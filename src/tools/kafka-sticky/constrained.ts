@@ -25,9 +25,9 @@ class ConstrainedRound {
   /** How many members end with the higher quota: 1 if 7 partitions go to 3 members as 3, 2 and 2. */
   private readonly maxAtHigher: number
   private countAtHigher = 0
-  /** Indexes of the members that have fewer partitions than the lower quota. */
+  /** Indexes of the members that have fewer than `lowerQuota` partitions (the average per member, rounded down). */
   private belowQuota: number[] = []
-  /** Indexes of the members that have exactly the lower quota and can still get one more partition. */
+  /** Indexes of the members that have exactly `lowerQuota` partitions and can still get one more. */
   private mayGetOneMore: number[] = []
 
   constructor(private readonly group: KafkaGroup) {
@@ -81,9 +81,8 @@ class ConstrainedRound {
   }
 
   /**
-   * Gives each partition of `rest` to a member that is in the same rack as one of the partition's replicas, and whose
-   * quota allows another partition. Partitions with the fewest members in their racks go first. Returns the partitions
-   * for which no such member was found.
+   * Gives each partition of `rest` to a member that has room for it and shares a rack with one of its replicas. The partitions
+   * with the fewest members to choose from go first. Returns the partitions for which no member was found.
    */
   assignByRack(rest: readonly number[]): number[] {
     const racks = this.group.racks!
@@ -115,10 +114,7 @@ class ConstrainedRound {
     return left
   }
 
-  /**
-   * Assigns the partitions of `rest` in turn to the members below the lower quota. When every member has reached that
-   * quota, each remaining partition goes to a different member of `mayGetOneMore`.
-   */
+  /** Deals out `rest` in turn to the members in `belowQuota`. What is left goes to those in `mayGetOneMore`, one each. */
   assignRoundRobin(rest: readonly number[]): void {
     let position = 0
     for (const partition of rest) {
@@ -131,10 +127,7 @@ class ConstrainedRound {
     }
   }
 
-  /**
-   * Assigns the partition to the member at `belowQuota[position]`. Returns true if that member has thereby reached the
-   * lower quota and was removed from `belowQuota`.
-   */
+  /** Gives the partition to the member at `belowQuota[position]`. Returns true if the member thereby leaves `belowQuota`. */
   private assignBelowQuota(position: number, partition: number): boolean {
     const member = this.belowQuota[position]!
     this.give(partition, member)

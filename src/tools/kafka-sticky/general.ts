@@ -38,15 +38,11 @@ class GeneralState {
   private readonly subscribers: readonly ReadonlySet<number>[]
   /** For each member index, the most partitions that the member could get: all partitions of its subscribed topics. */
   private readonly maxSizes: readonly number[]
-  /** Indexes of the members that take part in balancing, ascending: all members, until `setFixedMembersAside` removes some. */
+  /** The ascending indexes of the members that take part in balancing. See `setFixedMembersAside` for those that do not. */
   private participants: readonly number[]
-  /**
-   * For each partition index, the member that reports having owned it in a generation before the newest, or NOBODY. If the
-   * partition has to move, `improve` tries this member first.
-   */
+  /** For each partition index, a member that owned it in an older generation, or NOBODY. `improve` prefers that member. */
   private readonly previousOwner: Int32Array
   private readonly movements: PartitionMovements
-  /** The cached result of `isBalanced()`. It is reset to undefined whenever a partition is assigned. */
   private balanced: boolean | undefined
 
   constructor(private readonly group: KafkaGroup) {
@@ -97,12 +93,11 @@ class GeneralState {
     }
   }
 
-  /** Whether the partition's topic has at least two subscribers, so that the partition can move between members. */
   isMovable(partition: number): boolean {
     return this.subscribersOf(partition).size >= 2
   }
 
-  /** Removes from `participants` each member that has all partitions of its topics and is their only subscriber. */
+  /** Excludes from balancing each member that is the only subscriber of all its topics, as it can neither give nor take. */
   setFixedMembersAside(): void {
     const withMovable = new Set(this.holder.filter((_, partition) => this.isMovable(partition)))
     this.participants = this.participants.filter(

@@ -14,18 +14,12 @@ interface KafkaMember {
   readonly generation: number
 }
 
-/**
- * The input of the algorithms that reproduce Java's StickyAssignor. Members, topics and partitions are referred to by
- * the indexes that `Group` in planner/group.ts gives them.
- */
+/** The input of the port of Java's StickyAssignor. Its indexes are those of `Group` in planner/group.ts. */
 export interface KafkaGroup extends Pick<Group, 'topics' | 'start'> {
   readonly members: readonly KafkaMember[]
   /** The member indexes in the order in which Java iterates a HashMap of the member ids. Java's result depends on this order. */
   readonly order: readonly number[]
-  /**
-   * For each partition index, the distinct racks of the partition's replicas. Null if the assignment ignores racks
-   * (KIP-881), for example because no member has a rack.
-   */
+  /** For each partition index, the distinct racks of its replicas. Null if racks are ignored, as when no member has one. */
   readonly racks: readonly (readonly string[])[] | null
   /** True if Java considers all subscriptions equal. Then the algorithm of constrained.ts is used, otherwise that of general.ts. */
   readonly isUniform: boolean
@@ -69,7 +63,7 @@ export function readKafkaGroup(group: Group, request: Pick<PlanRequest, 'topics'
   }
 }
 
-/** The partitions that a member had: those that it still consumes (`owned`) and those that it gave up to join (`released`). */
+/** The partitions that a member still consumes (`owned`), plus those that it revoked before it rejoined (`released`). */
 export const claimedBy = ({ owned, released }: Pick<PlanMember, 'owned' | 'released'>): TopicPartitions[] =>
   [owned, released].flatMap(claims =>
     Array.isArray(claims)
@@ -77,10 +71,7 @@ export const claimedBy = ({ owned, released }: Pick<PlanMember, 'owned' | 'relea
       : Object.entries(claims ?? {}).map(([topic, partitions]) => ({ topic, partitions })),
   )
 
-/**
- * Converts a member's claims to partition indexes. Claims on partitions that do not exist are dropped. This differs
- * from Java, which would assign such a partition or throw an exception.
- */
+/** Converts a member's claims to partition indexes. Drops nonexistent partitions, which Java would assign or throw on. */
 function numberClaims(member: PlanMember, { topics, start }: Group): number[] {
   const claims = new Set<number>()
   const find = finderOf(topics)
@@ -107,10 +98,7 @@ function looksUniform(subscriptions: readonly (readonly string[])[]): boolean {
   return true
 }
 
-/**
- * Finds the previous owner of each partition, as Java does. The member that claims it with the highest generation wins. In a tie
- * neither member wins, and the partition is added to `contested`.
- */
+/** Finds each partition's previous owner as Java does: the claim with the highest generation wins. In a tie nobody does. */
 function resolveClaims(members: readonly KafkaMember[], order: readonly number[], partitions: number) {
   const owned = new Int32Array(partitions).fill(NOBODY)
   const claimant = new Int32Array(partitions).fill(NOBODY)

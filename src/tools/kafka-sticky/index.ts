@@ -1,7 +1,4 @@
-/**
- * Offers the planner's strategies together with `kafka-sticky`, a port of Java's StickyAssignor that the tools use for
- * comparisons. Consumers do not load this module.
- */
+/** The planner, extended by the strategy `kafka-sticky` for the tools' comparisons. Consumers do not load this module. */
 import { plan as planAsConsumers, planBy } from '../../planner'
 import type { Group } from '../../planner/group'
 import type { PlanRequest as ConsumerRequest, Plan } from '../../planner/types'
@@ -10,10 +7,7 @@ import { assignConstrained } from './constrained'
 import { assignGeneral } from './general'
 import { readKafkaGroup } from './group'
 
-/**
- * The name of an assignment strategy. The first four are Kafka's protocol names. `kafka-sticky` is a port of Java's
- * StickyAssignor, which exists only for comparisons.
- */
+/** An assignment strategy, by its name in Kafka. `kafka-sticky` is a port of Java's StickyAssignor, only for comparisons. */
 export type Strategy = 'range' | 'roundrobin' | 'sticky' | 'cooperative-sticky' | 'kafka-sticky'
 
 /** All strategies, in the order in which `compare` and the lab's page show them. */
@@ -45,17 +39,16 @@ export function fewestMoves(request: PlanRequest, { report }: Plan): number {
 }
 
 /**
- * Reproduces the assignments of Java's StickyAssignor (Kafka 3.9 and 4.3), including their dependence on hash codes and these
- * bugs:
+ * Reproduces the assignments of Java's StickyAssignor (Kafka 3.9 and 4.3), including its dependence on hash codes and its bugs:
  * - A member can get a partition of a topic that it does not subscribe to. This happens if the member has an empty subscription
  *   and is first in Java's HashMap order, or if it claimed the partition in an older generation.
  * - If two members claim a partition with the same generation, nobody keeps it, not even a third member with a newer claim.
  *
  * Every subscription is assumed to carry a generation, as those of Java clients do since 3.4.
  *
- * In three cases in which Java can fail, this code deliberately differs:
+ * This code deliberately differs in three cases in which Java can fail:
  * - A claim on a partition that does not exist is dropped.
- * - A partition is not moved back to a previous owner that the balancing step has excluded (see `participants` in general.ts).
+ * - A partition is not moved back to a previous owner that takes no part in balancing (see `participants` in general.ts).
  * - Balancing stops when an assignment repeats, so that it cannot loop for ever.
  */
 function* kafkaSticky(planned: Group, request: PlanRequest): Work<Int32Array> {

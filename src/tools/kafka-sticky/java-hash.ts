@@ -1,7 +1,6 @@
 /**
- * Emulates the order in which Java iterates a HashMap or HashSet, because that order decides ties in Java's
- * StickyAssignor. One detail is not emulated: Java turns a hash bucket with eight or more keys into a tree, while this
- * code keeps the keys of every bucket in insertion order.
+ * Emulates the iteration order of Java's HashMap and HashSet, which decides ties in Java's StickyAssignor. Not emulated: Java
+ * turns a bucket with eight or more keys into a tree, while this code keeps every bucket in insertion order.
  */
 
 /** Computes Java's `String.hashCode()`: a signed 32-bit hash of the text's UTF-16 code units. */
@@ -16,11 +15,8 @@ export const partitionHashCode = (topic: string, partition: number): number =>
   (Math.imul(31, 31 + partition) + javaHashCode(topic)) | 0
 
 /**
- * Returns the keys in the order in which a Java HashMap with default settings would iterate them.
- *
- * @param keys the keys in the order in which they were inserted
- * @param peakSize the most keys that the map has ever held. It decides the number of buckets, because a HashMap never
- *   shrinks
+ * Reorders `keys` from insertion order to the iteration order of a Java HashMap with default settings.
+ * @param peakSize the most keys that the map has ever held. It decides the number of buckets, because a HashMap never shrinks.
  */
 export function hashOrder<Key>(keys: readonly Key[], hashCodeOf: (key: Key) => number, peakSize = keys.length): Key[] {
   let tableSize = 16

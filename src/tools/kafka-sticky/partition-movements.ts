@@ -10,8 +10,8 @@ export class PartitionMovements {
   /** For each moved partition, the member that had the partition before its first move. */
   private readonly origins = new Map<number, number>()
   /**
-   * The moved partitions, grouped by topic, original member and current member (see `pairKey`). Java keeps each group
-   * in a HashSet, whose iteration order depends on the largest size that it has had, so `peakSize` records that size.
+   * The moved partitions, grouped by topic, original member and current member. To pick the same partition as Java, `substitute`
+   * imitates the order of Java's HashSet. That order depends on the largest size that the set has had, `peakSize`.
    */
   private readonly byPair = new Map<string, { partitions: Set<number>; peakSize: number }>()
 

@@ -9,7 +9,7 @@ export interface Snapshot extends GroupReport {
   readonly at: number
 }
 
-/** The JSON response to `GET /live`, which the page that shows a live group (lab/view/live.tsx) requests repeatedly. */
+/** The JSON response to `GET /live`. The live page (lab/view/live.tsx) polls that URL. */
 export interface PollResponse {
   /** The last snapshot that was read successfully. It is out of date if `problem` is set. */
   readonly snapshot: Snapshot
@@ -19,16 +19,10 @@ export interface PollResponse {
   readonly nextInMs: number
 }
 
-/**
- * The timeout for each read of the group after the first. It is short so that the page stays current: `readGroup` waits
- * up to half of this time for a rebalance to end, and then returns the group as still rebalancing.
- */
+/** The timeout of every read but the first. It is short, so that waiting for a rebalance to end does not stall the page. */
 const SNAPSHOT_TIMEOUT_MS = 4_000
 
-/**
- * Reads a group from the cluster when a browser requests it. Each result is reused for `intervalMs`, so that more open
- * browser tabs do not cause more requests to the brokers.
- */
+/** Reads a group on request. Each result is reused for `intervalMs`, so that more browser tabs cause no more broker requests. */
 export class GroupPoller {
   private connection: GroupConnection | undefined
   private last: Snapshot | undefined

@@ -46,10 +46,7 @@ export const planCommand: Command = {
 
 const lineFeed = 10
 
-/**
- * Splits the input into lines, at line feeds only. node:readline is not used because it also splits at carriage
- * returns, which JSON allows as white space inside a request.
- */
+/** Splits at line feeds. node:readline would also split at carriage returns, which JSON allows inside a request. */
 async function* linesOf(input: Io['stdin']): AsyncGenerator<Uint8Array> {
   let parts: Uint8Array[] = []
   for await (const given of input) {

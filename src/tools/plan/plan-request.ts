@@ -44,7 +44,6 @@ export function planRequest(request: unknown): PlanAnswer {
   return responseTo(readRequest(typeof request === 'string' ? parseJson(request, 'request') : request))
 }
 
-/** Plans a validated request and builds the response. */
 export function responseTo({ request, reasons, metadataProblems }: DryRunRequest): PlanAnswer {
   const start = performance.now()
   const result = plan(request)
@@ -66,7 +65,7 @@ export function responseTo({ request, reasons, metadataProblems }: DryRunRequest
   }
 }
 
-/** Builds `{ memberId: { topic: partitions } }` with `Object.fromEntries`, as assigning to the key `__proto__` would fail. */
+/** Builds `{ memberId: { topic: partitions } }`. `Object.fromEntries` also copes with a member or topic named `__proto__`. */
 const byMember = (
   memberIds: readonly string[],
   listsOf: (memberId: string) => readonly TopicPartitions[],

@@ -104,10 +104,7 @@ function checkMember(member: unknown, field: string): asserts member is PlanMemb
   }
 }
 
-/**
- * Checks that a member's claims have the shape `{ topic: [...] }` or `[{ topic, partitions: [...] }]`. The partition
- * ids are not checked, because the planner reports invalid ones in `rejectedClaims` without failing the request.
- */
+/** Checks only the shape of a member's claims. The planner reports invalid partition ids itself, in `rejectedClaims`. */
 function checkClaims(claims: unknown, field: string): void {
   if (isNone(claims)) return
   if (isObject(claims)) {

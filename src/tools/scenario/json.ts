@@ -13,11 +13,7 @@ import {
   type Topic,
 } from './scenario'
 
-/**
- * Validates parsed JSON and converts it to a scenario.
- *
- * @throws StickyAssignorError that names the invalid field and the expected value.
- */
+/** Converts parsed JSON to a scenario. Throws a StickyAssignorError that names the invalid field and the expected value. */
 export function readScenario(value: unknown): Scenario {
   const fields = readFields(value, 'scenario', ['topics', 'consumers', 'owned', 'steps'])
   const topics = readTopics(fields.topics, 'topics')
@@ -113,10 +109,7 @@ function readOwned(value: unknown, topics: readonly Topic[], consumers: readonly
 
 const verbs = ['leave', 'crash', 'delete', 'topics', 'subscribe', 'restart', 'join'] as const
 
-/**
- * Reads one step of a scenario: the actions that together cause one rebalance. The actions of an object such as `{ join: 'c3',
- * leave: 'c1' }` are applied in the order of `verbs`. A list of such objects is applied in the list's order.
- */
+/** Reads a step such as `{ join: 'c3', leave: 'c1' }`, or a list of these. An object's actions apply in the order of `verbs`. */
 function readStep(value: unknown, field: string): Step {
   if (Array.isArray(value)) return value.flatMap((part, i) => readStep(part, `${field}[${i}]`))
   const fields = readFields(value, field, verbs)

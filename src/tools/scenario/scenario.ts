@@ -10,10 +10,7 @@ import { fieldError } from '../fields'
 export interface Topic {
   readonly topic: string
   readonly partitions: number
-  /**
-   * The racks of the brokers. Replicas are placed round-robin over this list: with the racks a, b, c and two replicas,
-   * partition 0 is in a and b, partition 1 in b and c, and so on.
-   */
+  /** The brokers' racks, used in turn: with a, b, c and two replicas, partition 0 is in a and b, and partition 1 in b and c. */
   readonly racks?: readonly string[] | undefined
   /** The number of replicas of each partition, 1 by default. It has an effect only if `racks` is given. */
   readonly replicas?: number | undefined
@@ -120,10 +117,7 @@ export function apply({ topics, consumers }: Group, action: Action): Group {
   }
 }
 
-/**
- * Returns the state of the group at the start (index 0) and after each step. If a step is impossible, such as the crash
- * of an unknown consumer, throws a StickyAssignorError that names the step.
- */
+/** Returns the group at the start (index 0) and after each step. Throws a StickyAssignorError if a step is impossible. */
 export function groupsOf(scenario: Scenario): Group[] {
   const groups = [startOf(scenario.start)]
   scenario.steps.forEach((step, index) => {

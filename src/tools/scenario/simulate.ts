@@ -1,7 +1,4 @@
-/**
- * Runs a scenario (scenario.ts) through the planner, once for each strategy. At every step the consumers claim what the
- * same strategy assigned to them in the previous step, as they would in a live group.
- */
+/** Runs a scenario through the planner, once for each strategy. At each step the consumers claim their previous assignment. */
 
 import type { Plan, TopicPartitions } from '../../planner/types'
 import { type PartitionsByTopic, sizeOf } from '../../report/topics'
@@ -32,7 +29,7 @@ export interface Cost {
 /** The result of one step of a scenario under one strategy. */
 export interface Outcome extends Cost {
   readonly strategy: Strategy
-  /** Usually one round; two if cooperative-sticky withholds partitions; none for a start whose assignment is given. */
+  /** Usually one round, or two if cooperative-sticky withholds partitions. Empty for an initial assignment given in `owned`. */
   readonly rounds: readonly Round[]
   readonly before: Owners
   readonly owners: Owners
@@ -57,7 +54,7 @@ export function simulate(scenario: Scenario, strategies: readonly Strategy[]): S
   return { scenario, groups, outcomes: new Map(strategies.map(strategy => [strategy, run(strategy)])) }
 }
 
-/** Returns the scenario's first assignment: `owned` if given, or else a planned one. The start counts as zero cost. */
+/** Returns the initial assignment: `owned` if given, or else a planned one. Its `Cost` is zero. */
 function begin(strategy: Strategy, group: Group, owned: Ownership | undefined): Outcome {
   const nothing = { strategy, before: new Map(), moved: 0, minimum: 0, stopped: 0 }
   if (!owned) {
@@ -70,7 +67,7 @@ function begin(strategy: Strategy, group: Group, owned: Ownership | undefined): 
 
 function rebalance(strategy: Strategy, group: Group, last: Outcome, step: Step): Outcome {
   const before = last.owners
-  // A consumer that leaves or crashes loses its claims even if it rejoins in the same step, because a new process forgets them.
+  // A consumer that leaves or crashes claims no partitions, even if it rejoins in the same step: it is a new process.
   const away = new Set(step.map(action => (action.do === 'leave' || action.do === 'crash' ? action.id : null)))
   const claims = new Map([...before].map(([topic, list]) => [topic, list.map(id => (away.has(id) ? null : id))]))
   const first = planRound(strategy, group, claims, last.rounds.at(-1)?.generation ?? 1)

@@ -2,10 +2,7 @@ import { PassThrough, Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { runProgram } from '../program'
 
-/**
- * Runs a command such as `plan --jsonl` inside the test process, and returns its exit status and output. The command
- * line is split at spaces. Each item of `input` is one chunk of standard input.
- */
+/** Runs a command line such as `plan --jsonl` inside the test process. Each item of `input` is one chunk of standard input. */
 export async function run(commandLine: string, ...input: (string | Buffer)[]) {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()]
   const written = [text(stdout), text(stderr)] as const
