@@ -31,8 +31,9 @@ export function comparison(stock: number, ours: number, [relation, bound]: Goal)
 /** Returns the first paragraph of a result page, which names the command, date, machine and versions of the measurement. */
 export function origin(script: string, argv: string[]): string {
   const { version } = require('kafkajs/package.json') as { version: string }
+  const kafka = /<kafka\.version>(.+?)</.exec(readFileSync(join(root, 'scripts/kafka/pom.xml'), 'utf8'))![1]
   return `Written by \`npm run ${script} -- ${argv.join(' ')}\` on ${new Date().toISOString().slice(0, 10)}.
-Broker, producer and consumers share ${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GB. Kafka 4.3.1, kafkajs ${version} on Node ${process.versions.node}.`
+Broker, producer and consumers share ${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GB. Kafka ${kafka}, kafkajs ${version} on Node ${process.versions.node}.`
 }
 
 /** Writes `results` into the file docs/`page`, replacing all text between the title and the hand-written section "Method". */

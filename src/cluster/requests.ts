@@ -72,6 +72,7 @@ export interface GroupMember {
   memberMetadata: Buffer
 }
 
+/** One member's encoded assignment, as the group leader sends it in SyncGroup. */
 export interface MemberAssignment {
   memberId: string
   memberAssignment: Buffer

@@ -248,7 +248,7 @@ export class Coordinator {
     return this.cluster.connect(address, {
       ...(which === 'join' && { maxIdleMs: joinIdleMs }),
       // `ProtocolProbe` sends a JoinGroup only to learn from the error which protocols the members offer. A group on the new
-      // consumer protocol (KIP-848) would accept that request as a new member, unless it has an unknown instance id.
+      // consumer protocol (KIP-848) would accept that request as a new member, so the probe sends a made-up instance id.
       instanceIdOf: memberId => (memberId?.startsWith(probeId) ? probeId : this.instanceId),
       // The group leader requests metadata of other members' topics on this connection, and must not create those topics.
       allowAutoTopicCreation: false,

@@ -102,7 +102,7 @@ export class Membership {
   stableAt = 0
   /**
    * When the member revoked all its partitions for an eager rebalance, by `now()`; Infinity after a cooperative rebalance.
-   * An eager rebalance makes the whole group wait for a running `eachBatch`, so the handler's grace period counts from this time.
+   * The whole group waits for a running `eachBatch` then, so 3 s after this time the handler's `heartbeat()` rejects, to end it.
    */
   revokedAllAt = Number.POSITIVE_INFINITY
   /** True if the membership was lost since the last round. The report of the next round then counts all partitions as gained. */

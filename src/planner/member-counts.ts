@@ -29,7 +29,10 @@ export class MemberCounts {
     private readonly grid: Grid,
     private readonly shares: Shares,
     private readonly candidates: Candidates,
-    /** For each row (a topic or part of one, see `Grid`), the partitions left to assign. Negative if members took too many. */
+    /**
+     * For each row (a topic, or those of its partitions that share their racks), the partitions left to assign. Members choose
+     * one at a time, so together they may take more than a row has. The count is then negative until `correctCounts` mends it.
+     */
     private readonly surplus: Int32Array,
   ) {
     this.own = new Int32Array(candidates.evenShare.length)

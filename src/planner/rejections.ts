@@ -9,8 +9,9 @@ interface Found {
   readonly claims: Set<unknown>
 }
 
+/** Collects the partitions that members claim to own but that the planner does not accept as theirs, for the plan's report. */
 export class Rejections {
-  /** By topic name, then by member and reason. A single map would have to copy the topic name into the key for each claim. */
+  /** The rejected claims by topic name, then by member and reason. One flat map would copy the topic name into each key. */
   private readonly found = new Map<string, Map<string, Found>>()
 
   constructor(private readonly members: readonly PlanMember[]) {}

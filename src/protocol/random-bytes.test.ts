@@ -62,7 +62,7 @@ function attempt<T>(read: () => T): T | null {
 }
 
 test('a subscription decodes as in the strict decoder, and has a problem exactly when the strict decoder throws', () => {
-  // All subscriptions share one NameTable, as they do on a leader, so a wrong cache entry would show in a later subscription.
+  // A NameTable caches decoded topic names. All runs share one, as on a leader, to catch a cache that returns the wrong name.
   const names = new NameTable()
   const property = fc.property(anyBytes(subscription), bytes => {
     const decoded = decodeSubscription(bytes, names)

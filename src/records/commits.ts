@@ -63,7 +63,10 @@ export class Commits {
     return now() - this.lastCommitAt >= overdueMs
   }
 
-  /** With `autoCommit`, queues a commit. To save requests, it waits for any OffsetCommit in flight, unless it `isUrgent`. */
+  /**
+   * Commits the positions that have changed. Does nothing if the service has set `autoCommit: false`. To save requests, the
+   * offsets are sent only after the OffsetCommit in flight has returned, unless `isUrgent` is true.
+   */
   autoCommit(isUrgent = false): void {
     if (this.run.service.autoCommit) this.lastCommitAt = now()
     this.commitResolved([...this.dirty], isUrgent)

@@ -15,7 +15,7 @@ let disableTimer: NodeJS.Timeout | undefined
 
 /** Implements `consumer.seek()`. A seek stays pending until this member has the partition and no handler is running for it. */
 export class Seeks {
-  /** Whether the service has called `seek()` in this run. If so, `ConsumeLoop` assumes that it stores offsets outside Kafka. */
+  /** Whether the service has called `seek()` in this run. A service that seeks and never commits needs no eager rebalance. */
   wereUsed = false
   private readonly pending = new Map<string, bigint>()
   /** For each partition, the target offset of the last seek that `update()` has carried out. */
