@@ -1,11 +1,12 @@
 /**
- * The internals of kafkajs that this package uses. For each kafkajs object, the property paths are listed under the type that
- * they must have. `src/consumer.ts` checks them before it takes over a consumer. If one is missing, the warning `eager-instead`
- * names it, and kafkajs runs its own consume loop. If a property of `connection` is missing, the only effect is that the
- * workarounds in `repairs/` are not applied to that connection.
- *
- * kafkajs' `Broker` and its connection pool are not listed: every request needs them, so no fallback is possible. If they or
- * `cluster.findGroupCoordinator` change, the consumer fails at its start.
+ * The internals of kafkajs that this package uses: for each kafkajs object, the property paths under the type that they must have.
+ * `src/consumer.ts` checks them before it takes over a consumer. If one is missing, the warning `eager-instead` names it, and
+ * kafkajs runs its own consume loop. The exceptions:
+ * - `connection` is checked for each new connection. If the check fails, the workarounds in `repairs/` are silently left out.
+ * - The fallback itself needs `cluster.findGroupCoordinator` and `cluster.disconnect`. Without them `kafka.consumer()` throws.
+ * - No request can be sent without what `connection.ts` calls: `createBroker`, `connectionPoolBuilder.build`, a connection's
+ *   `connect`, `send` and `isConnected`, and the request methods of kafkajs' `Broker`. There is no fallback for those.
+ * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and integration/static.test.ts fails.
  */
 export const assumptions = {
   modules: { function: ['Runner', 'Batch', 'Decoder', 'decodeMessages', 'protocolErrors.createErrorFromCode'] },
