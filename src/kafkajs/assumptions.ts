@@ -4,8 +4,8 @@
  * kafkajs runs its own consume loop. The exceptions:
  * - `connection` is checked for each new connection. If the check fails, the workarounds in `repairs/` are silently left out.
  * - The fallback itself needs `cluster.findGroupCoordinator` and `cluster.disconnect`. Without them `kafka.consumer()` throws.
- * - No request can be sent without what `connection.ts` calls: `createBroker`, `connectionPoolBuilder.build`, a connection's
- *   `connect`, `send` and `isConnected`, and the request methods of kafkajs' `Broker`. There is no fallback for those.
+ * - No request can be sent without what `connection.ts` calls: `createBroker`, `connectionPoolBuilder.build`, a pool's `pool`
+ *   and `send`, a connection's `connect`, `send` and `isConnected`, and the requests of `Broker`. Those have no fallback.
  * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and integration/static.test.ts fails.
  */
 export const assumptions = {

@@ -26,8 +26,9 @@ export interface Obstacle {
 
 /**
  * The consume loop of one `consumer.run()`. Its stages are: look up where to start reading (`positions`), fetch records into a
- * buffer per partition (`fetcher`), call the handler (`workers`), and commit. Any event that may create work, such as a response
- * or a timer, calls `wake()`. That schedules `update()`, in which each stage starts the work that is due.
+ * buffer per partition (`fetcher`), and call the handler (`workers`), after which the worker has `commits` commit the offset.
+ * Any event that may create work, such as a response or a timer, calls `wake()`. That schedules `update()`, in which each stage
+ * starts the work that is due. "One record" in docs/design.md follows a record through the files of this folder.
  */
 export class ConsumeLoop implements PartitionConsumer {
   readonly commits: Commits
