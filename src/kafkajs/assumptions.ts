@@ -7,6 +7,7 @@
  * - No request can be sent without what `connection.ts` calls: `createBroker`, `connectionPoolBuilder.build`, a pool's `pool`
  *   and `send`, a connection's `connect`, `send` and `isConnected`, and the requests of `Broker`. Those have no fallback.
  * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and integration/static.test.ts fails.
+ * - Properties that `internals.ts` marks as optional, such as `metadataMaxAge`, are not checked either.
  */
 export const assumptions = {
   modules: { function: ['Runner', 'Batch', 'Decoder', 'decodeMessages', 'protocolErrors.createErrorFromCode'] },
