@@ -26,9 +26,7 @@ export class RebalanceEvents {
 
   /** Emits the first GROUP_JOIN of a run, which has no REBALANCING before it. */
   started(): void {
-    const { inUse } = this
-    this.listed = new Set(inUse)
-    this.events.groupJoin(this.membership.lastRound!, inUse)
+    this.prepareGroupJoin(true)()
   }
 
   /**
@@ -76,16 +74,22 @@ export class RebalanceEvents {
   }
 
   private emitBoth(): void {
-    const { events, inUse, loop } = this
-    const round = this.membership.lastRound!
+    const emitGroupJoin = this.prepareGroupJoin(false)
     this.warnOfKeptRecords()
     this.emitRebalancing()
     this.isRebalancing = false
-    this.listed = new Set(inUse)
-    const emit = () => events.groupJoin(round, inUse)
     // GROUP_JOIN is emitted on the next tick. By then an async REBALANCING listener that awaits no I/O has finished, and no
     // I/O callback has had a chance to resume a handler between the two events.
-    process.nextTick(events.hasListeners('group_join') ? () => loop.seeks.duringGroupJoin(emit) : emit)
+    process.nextTick(emitGroupJoin)
+  }
+
+  /** Returns a function that emits GROUP_JOIN with the partitions that are in use now. `isFirst`: it is the first of this run. */
+  private prepareGroupJoin(isFirst: boolean): () => void {
+    const { events, inUse, loop } = this
+    const round = this.membership.lastRound!
+    this.listed = new Set(inUse)
+    const emit = () => events.groupJoin(round, inUse)
+    return events.hasListeners('group_join') ? () => loop.seeks.duringGroupJoin(emit, isFirst) : emit
   }
 
   private emitRebalancing(): void {

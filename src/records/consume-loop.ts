@@ -139,15 +139,17 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   /**
-   * Whether stock kafkajs might deliver uncommitted records again after a rebalance, so that the application could rely on it.
-   * This needs an offset to rewind to: a committed offset (assumed until it has been looked up), or the log's start with
-   * `fromBeginning`. `fromBeginning` does not count once the application has called `seek()`, as it then tracks offsets itself.
+   * Whether the service may count on a rebalance to deliver its uncommitted records again, as stock kafkajs does. Stock goes back
+   * to the committed offset, or without one to the start of the log if `fromBeginning` is set. A service whose GROUP_JOIN
+   * listener seeks a partition that has no committed offset does not count on that: it rewinds the partition itself.
    */
   get mayRelyOnRedelivery(): boolean {
     const { partitions, service } = this.run
     return [...partitions.values()].some(
-      ({ committed, lookup, topic }) =>
-        committed >= 0n || lookup === 'committed' || (service.fromBeginning(topic) && !this.seeks.wereUsed),
+      ({ committed, lookup, topic, name }) =>
+        committed >= 0n ||
+        lookup === 'committed' ||
+        (service.fromBeginning(topic) && !this.seeks.soughtAtJoin.has(name)),
     )
   }
 

@@ -15,8 +15,8 @@ let disableTimer: NodeJS.Timeout | undefined
 
 /** Implements `consumer.seek()`. A seek stays pending until this member has the partition and no handler is running for it. */
 export class Seeks {
-  /** Whether the service has called `seek()` in this run. A service that seeks and never commits needs no eager rebalance. */
-  wereUsed = false
+  /** The names of the partitions that a GROUP_JOIN listener has sought. The service stores their offsets outside Kafka. */
+  readonly soughtAtJoin = new Set<string>()
   private readonly pending = new Map<string, bigint>()
   /** For each partition, the target offset of the last seek that `update()` has carried out. */
   private readonly applied = new WeakMap<PartitionState, bigint>()
@@ -32,7 +32,7 @@ export class Seeks {
 
   /** Registers a `consumer.seek()` on the partition `name` (`topic-partition`). `update()` carries it out. */
   request(name: string, offset: bigint): void {
-    this.wereUsed = true
+    if (atGroupJoin.getStore()) this.soughtAtJoin.add(name)
     if (this.isOvertaken(name, offset) || this.isTooLate(name)) return
     this.pending.set(name, offset)
     this.run.wake()
@@ -95,9 +95,10 @@ export class Seeks {
    * harmless, because all handlers have stopped for the rebalance. Here, handlers keep running: the listener may read
    * offset 100, and seek when the handler is at 120. That seek would repeat 20 records, so `request()` ignores it.
    */
-  duringGroupJoin(emit: () => void): void {
-    const kept = [...this.run.partitions.values()].filter(({ lookup }) => lookup !== 'committed')
-    if (kept.length === 0) {
+  duringGroupJoin(emit: () => void, isFirst: boolean): void {
+    const kept = isFirst ? [] : [...this.run.partitions.values()].filter(({ lookup }) => lookup !== 'committed')
+    // The context slows promises. It is needed only for kept partitions, and without `autoCommit` for `soughtAtJoin`.
+    if (kept.length === 0 && this.run.service.autoCommit) {
       emit()
       return
     }

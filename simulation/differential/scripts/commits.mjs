@@ -100,14 +100,14 @@ export default {
     setTimeout(() => service.sent('JoinGroup').at(-1).link.reset(true), 2500)
   }),
 
-  'a service that seeks, has never committed and may discard its buffer is warned': {
+  'a service that has no offset to go back to, and may discard its buffer, is warned': {
     row: 'rebalance',
     cluster: { partitions: 4 },
     async run(sim) {
-      const services = await Promise.all([false, true].map(autoCommit => sim.start({ autoCommit }, quick)))
+      const services = await Promise.all(
+        [false, true].map(autoCommit => sim.start({ autoCommit }, { ...quick, fromBeginning: false })),
+      )
       await sleep(5000)
-      for (const { consumer, assigned } of services) consumer.seek(at(0, assigned[0]))
-      await sleep(1000)
       sim.fill(3)
       await sleep(2000)
       await sim.start({}, quick)

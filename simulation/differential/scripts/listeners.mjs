@@ -1,5 +1,5 @@
 // Tests of services whose REBALANCING and GROUP_JOIN listeners rely on the moments at which stock kafkajs emits these events.
-import { at, atMost, quick, range, sleep, topic } from '../helpers.mjs'
+import { at, atMost, below, quick, range, sleep, topic } from '../helpers.mjs'
 
 /**
  * Builds a test in which three members join one after another while records arrive. No record may be lost or repeated.
@@ -78,6 +78,20 @@ const discardsEarly = (disturb, { isNewGroup = false } = {}) => ({
   expect: { lost: 0, duplicates: atMost(1.3) },
 })
 
+async function joinsLater(sim, start, beforeJoin = () => {}) {
+  sim.fill(50)
+  const { consumer } = await start()
+  await sleep(7000)
+  await beforeJoin(consumer)
+  await start()
+}
+
+const seeksBackFirst = (sim, start) =>
+  joinsLater(sim, start, consumer => {
+    for (const id of range(4)) consumer.seek(at(49, id))
+    return sleep(7000)
+  })
+
 export default {
   'a handler that returns early between REBALANCING and GROUP_JOIN loses nothing': rebalances(service => {
     let isRebalancing = false
@@ -120,21 +134,10 @@ export default {
     await sleep(7000)
     await start()
   }),
-  'a sink in a new group loses nothing before its first commit': discardsEarly(
-    async (sim, start) => {
-      sim.fill(50)
-      await start()
-      await sleep(7000)
-      await start()
-    },
-    { isNewGroup: true },
-  ),
-  'a sink that has once called seek() loses nothing': discardsEarly(async (sim, start) => {
-    sim.fill(50)
-    const { consumer } = await start()
-    consumer.seek(at(0))
-    await sleep(7000)
-    await start()
+  'a sink in a new group loses nothing before its first commit': discardsEarly(joinsLater, { isNewGroup: true }),
+  'a sink that has called seek() loses nothing': discardsEarly(seeksBackFirst),
+  'a sink in a new group that seeks back after a failed write loses nothing': discardsEarly(seeksBackFirst, {
+    isNewGroup: true,
   }),
   'a sink whose first records come during a round loses nothing': {
     ...discardsEarly(async (sim, start) => {
@@ -156,6 +159,29 @@ export default {
       }
     },
   ),
+
+  'a service that seeks to its own offsets at GROUP_JOIN stays cooperative': {
+    cluster: { partitions: 4 },
+    async run(sim) {
+      sim.stream(50)
+      const stored = [0, 0, 0, 0]
+      const start = () => {
+        const service = sim.service().on('GROUP_JOIN', async ({ memberAssignment }) => {
+          await sleep(5)
+          for (const id of memberAssignment[topic] ?? []) service.consumer.seek(at(stored[id], id))
+        })
+        const eachMessage = ({ partition, message }) => (stored[partition] = Number(message.offset) + 1)
+        return service.start({ eachMessage, autoCommit: false })
+      }
+      const first = await start()
+      await sleep(15_000)
+      await start()
+      await sleep(10_000)
+      // A member asks for the committed offsets whenever it gains partitions, so after an eager rebalance it asks again.
+      return { offsetFetches: first.sent('OffsetFetch').length }
+    },
+    expect: { offsetFetches: below(2) },
+  },
 
   'pods that commit manually and have listeners start as fast as with stock': {
     cluster: { partitions: 6 },
