@@ -83,7 +83,7 @@ describe('the log of a group', () => {
     expect(group.takeLines()[0]).toMatchObject({
       fields: { moved: 6, kept: 6, noReaderMs: 700, left: 'orders-2' },
       message:
-        'orders-2 left: moved 6 of 12 partitions (least possible 6), which paused for at most 0.7 s, plus the session timeout if a member was killed',
+        'orders-2 left: moved 6 of 12 partitions (least possible 6), which paused for at most 0.7 s, or 10.7 s if a member was killed',
     })
   })
 

@@ -10,6 +10,9 @@ import type { Round } from './reporter'
 import { cooperativeName, holdsPartitions, strategyOf } from './subscription'
 import type { TopicWatch } from './topic-watch'
 
+/** The reason for the JoinGroup with which a cooperative member hands its revoked partitions over. */
+export const secondRound = 'revoked partitions were released'
+
 interface Joined extends JoinGroupResponse {
   readonly reason: string
   readonly startedAt: number
@@ -50,7 +53,7 @@ export class Rounds {
   private async join(): Promise<Joined> {
     const { membership } = this
     const { coordinator, subscription } = membership.group
-    const reason = membership.rejoinReason ?? 'revoked partitions were released'
+    const reason = membership.rejoinReason ?? secondRound
     membership.rejoinReason = null
     this.topicWatch.stop()
     membership.enter('joining')

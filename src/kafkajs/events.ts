@@ -3,6 +3,7 @@ import { describeError } from '../errors'
 import type { Group } from '../group/membership'
 import { listOf, type Partition } from '../group/partitions'
 import type { Round } from '../group/reporter'
+import { secondRound } from '../group/rounds'
 import type { BatchSummary, RecordEvents } from '../records/service'
 import type { Runner } from './internals'
 
@@ -34,7 +35,8 @@ export class Events implements RecordEvents {
     const fields = { ...this.member, error: reason }
     if (reason.includes('UNKNOWN_MEMBER_ID'))
       this.runner.logger.error('The coordinator is not aware of this member, re-joining the group', fields)
-    else this.runner.logger.warn('The group is rebalancing, re-joining', fields)
+    // The second round is part of the rebalance that has just been logged, so it gets no warning of its own.
+    else this.runner.logger[reason === secondRound ? 'debug' : 'warn']('The group is rebalancing, re-joining', fields)
   }
 
   rebalancing(): void {

@@ -93,8 +93,8 @@ function clients(memberIds: readonly string[]): string {
 
 function describePause({ noReaderMs, noReaderMsIfKilled }: FinishedRebalance): string {
   if (noReaderMs === null || noReaderMsIfKilled === null) return ''
-  const mayBeKilled = noReaderMsIfKilled > noReaderMs
-  return `, which paused for at most ${seconds(noReaderMs)}${mayBeKilled ? ', plus the session timeout if a member was killed' : ''}`
+  const ifKilled = noReaderMsIfKilled > noReaderMs ? `, or ${seconds(noReaderMsIfKilled)} if a member was killed` : ''
+  return `, which paused for at most ${seconds(noReaderMs)}${ifKilled}`
 }
 
 function problemFields(
