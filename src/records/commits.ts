@@ -205,8 +205,13 @@ export class Commits {
    * If there is none, returns the offset at which reading began.
    */
   committedOffset(state: PartitionState): bigint {
+    return this.hasCommitted(state) ? state.committed : state.initial
+  }
+
+  /** Whether the partition has a committed offset. First takes over the offset, if any, that a transaction has sent. */
+  hasCommitted(state: PartitionState): boolean {
     state.committed = this.run.service.takeTransactionOffset(state.partition) ?? state.committed
-    return state.committed < 0n ? state.initial : state.committed
+    return state.committed >= 0n
   }
 }
 

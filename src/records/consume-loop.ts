@@ -146,10 +146,10 @@ export class ConsumeLoop implements PartitionConsumer {
   get mayRelyOnRedelivery(): boolean {
     const { partitions, service } = this.run
     return [...partitions.values()].some(
-      ({ committed, lookup, topic, name }) =>
-        committed >= 0n ||
-        lookup === 'committed' ||
-        (service.fromBeginning(topic) && !this.seeks.soughtAtJoin.has(name)),
+      state =>
+        state.lookup === 'committed' ||
+        this.commits.hasCommitted(state) ||
+        (service.fromBeginning(state.topic) && !this.seeks.soughtAtJoin.has(state.name)),
     )
   }
 

@@ -18,8 +18,8 @@ export class Seeks {
   /** The names of the partitions that a GROUP_JOIN listener has sought. The service stores their offsets outside Kafka. */
   readonly soughtAtJoin = new Set<string>()
   private readonly pending = new Map<string, bigint>()
-  /** For each partition, the target offset of the last seek that `update()` has carried out. */
-  private readonly applied = new WeakMap<PartitionState, bigint>()
+  /** Each partition's `lastTurn` when its last seek was carried out. If that is unchanged, no handler has run since the seek. */
+  private readonly appliedAfterTurn = new WeakMap<PartitionState, number>()
   /** By partition name, the target of a seek that was undone by giving up the partition. `roundEnded()` repeats the seek. */
   private readonly undone = new Map<string, bigint>()
   /** For `isTooLate()`: by partition name, when GROUP_JOIN was last emitted while the partition was being revoked. */
@@ -42,13 +42,17 @@ export class Seeks {
     return this.pending.size > 0 && this.pending.has(name)
   }
 
-  /** Forgets the pending seek of a partition that the member gives up or loses, because another member may consume it next. */
+  /**
+   * Called when the member gives up or loses a partition. Its seek must not stay pending, because another member may consume the
+   * partition next. But an eager rebalance often gives the partition straight back, so the seek is kept for `roundEnded()`.
+   */
   drop(state: PartitionState): void {
-    const { name, position, committed } = state
+    const { name, position, committed, lastTurn } = state
+    // The restart at the committed offset would also undo an earlier seek to before that offset, if no handler has run since.
+    const isReplayDue = this.appliedAfterTurn.get(state) === lastTurn && position < committed
+    const offset = this.pending.get(name) ?? (isReplayDue ? position : undefined)
     this.pending.delete(name)
-    // After an eager rebalance the partition restarts at its committed offset, which would undo a seek to an earlier offset.
-    // So if the partition is still at the target of that seek, remember the target for `roundEnded()`.
-    if (this.applied.get(state) === position && position < committed) this.undone.set(name, position)
+    if (offset !== undefined) this.undone.set(name, offset)
   }
 
   /** Repeats the seeks in `undone` for the partitions that the member has got back. An evicted member repeats none. */
@@ -69,10 +73,10 @@ export class Seeks {
       state.moveTo(offset)
       state.stored = offset
       state.retryAt = 0
+      this.appliedAfterTurn.set(state, state.lastTurn)
       if (offset < 0n) state.lookup = this.lookupFor(state, offset)
       else {
         state.lookup = null
-        this.applied.set(state, offset)
         this.commits.moved(state)
       }
     }

@@ -92,6 +92,33 @@ const seeksBackFirst = (sim, start) =>
     return sleep(7000)
   })
 
+/** Starts two members on a topic with one partition, and returns both: first the partition's owner, then the other. */
+async function ownerAndOther(start) {
+  const services = [await start(), await start()]
+  await sleep(6200)
+  return services.sort((a, b) => b.assigned.length - a.assigned.length)
+}
+
+/**
+ * Builds a test in which the owner of a partition has committed all 100 records, pauses, and calls `seek(service)`. The other
+ * member leaves, which causes a rebalance. After `resume()` the owner must handle `handled` records again.
+ */
+const replays = (handled, seek) => ({
+  async run(sim) {
+    sim.send(0, 100)
+    sim.commit(0, 100)
+    const [owner, other] = await ownerAndOther(() => sim.start({ autoCommit: false }))
+    owner.consumer.pause([{ topic }])
+    seek(owner)
+    await other.consumer.disconnect()
+    await sleep(8000)
+    owner.consumer.resume([{ topic }])
+    await sleep(15_000)
+    return { handled: sim.handled.length }
+  },
+  expect: { handled },
+})
+
 export default {
   'a handler that returns early between REBALANCING and GROUP_JOIN loses nothing': rebalances(service => {
     let isRebalancing = false
@@ -193,23 +220,31 @@ export default {
     expect: { ms: atMost(1, 500) },
   },
 
-  'a seek that replays a paused partition survives an eager rebalance': {
+  'a seek that replays a paused partition survives an eager rebalance': replays(80, ({ consumer }) =>
+    consumer.seek(at(20)),
+  ),
+  'a seek to the earliest offset survives an eager rebalance': replays(100, ({ consumer }) => consumer.seek(at(-2))),
+  'a seek in a REBALANCING listener survives an eager rebalance': replays(80, service => {
+    service.on('REBALANCING', () => service.consumer.seek(at(20)))
+  }),
+
+  'a sink that has committed only through a transaction loses nothing': {
     async run(sim) {
-      sim.send(0, 100)
-      sim.commit(0, 100)
-      const start = () => sim.start({ autoCommit: false })
-      const services = [await start(), await start()]
-      await sleep(6200)
-      const [owner, other] = services.sort((a, b) => b.assigned.length - a.assigned.length)
-      owner.consumer.pause([{ topic }])
-      owner.consumer.seek(at(20))
+      const buffers = new Map()
+      const start = () => {
+        const service = sim.service({ fromBeginning: false }).on('REBALANCING', () => buffers.set(service, []))
+        buffers.set(service, [])
+        return service.start({ eachMessage: ({ message }) => buffers.get(service).push(message), autoCommit: false })
+      }
+      const [owner, other] = await ownerAndOther(start)
+      sim.send(0, 10)
+      await sleep(1000)
+      await owner.transact({ topics: [{ topic, partitions: [{ partition: 0, offset: '4' }] }] })
       await other.consumer.disconnect()
-      await sleep(8000)
-      owner.consumer.resume([{ topic }])
       await sleep(15_000)
-      return { handled: sim.handled.length }
+      return { buffered: buffers.get(owner).length }
     },
-    expect: { handled: 80 },
+    expect: { buffered: 6 },
   },
 
   'a late seek of a GROUP_JOIN listener does not rewind a revoked partition when it comes back': {
