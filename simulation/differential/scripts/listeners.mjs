@@ -56,6 +56,21 @@ const discardsBufferAt = event => service => {
   return { eachBatch, autoCommit: false }
 }
 
+/** Adds a service that discards its `buffer` at REBALANCING. The caller's handler fills that buffer. */
+function discardingService(sim, options) {
+  const service = Object.assign(sim.service(options), { buffer: [] })
+  return service.on('REBALANCING', () => (service.buffer = []))
+}
+
+/** Adds a service whose GROUP_JOIN listener waits `queryMs`, as for a database, and seeks each partition to `stored[id]`. */
+function seekingService(sim, stored, queryMs) {
+  const service = sim.service()
+  return service.on('GROUP_JOIN', async ({ memberAssignment }) => {
+    await sleep(queryMs)
+    for (const id of memberAssignment[topic] ?? []) service.consumer.seek(at(stored[id], id))
+  })
+}
+
 /**
  * Builds a test of a service that buffers records, never commits, and discards its buffer at REBALANCING. The discarded records
  * must be delivered again. The callback `disturb` is the test's script: it produces records and starts members.
@@ -64,16 +79,14 @@ const discardsEarly = (disturb, { isNewGroup = false } = {}) => ({
   cluster: { partitions: 4 },
   async run(sim) {
     if (!isNewGroup) for (const id of range(4)) sim.commit(id, 0)
-    const buffers = new Map()
     const start = () => {
-      const service = sim.service().on('REBALANCING', () => buffers.set(service, []))
-      buffers.set(service, [])
-      const eachMessage = ({ message }) => sleep(20).then(() => buffers.get(service).push(message))
+      const service = discardingService(sim)
+      const eachMessage = ({ message }) => sleep(20).then(() => service.buffer.push(message))
       return service.start({ eachMessage, autoCommit: false })
     }
     await disturb(sim, start)
     await sleep(30_000)
-    return { lost: sim.sent - [...buffers.values()].flat().length, duplicates: sim.duplicates }
+    return { lost: sim.sent - sim.services.flatMap(({ buffer }) => buffer).length, duplicates: sim.duplicates }
   },
   expect: { lost: 0, duplicates: atMost(1.3) },
 })
@@ -193,10 +206,7 @@ export default {
       sim.stream(50)
       const stored = [0, 0, 0, 0]
       const start = () => {
-        const service = sim.service().on('GROUP_JOIN', async ({ memberAssignment }) => {
-          await sleep(5)
-          for (const id of memberAssignment[topic] ?? []) service.consumer.seek(at(stored[id], id))
-        })
+        const service = seekingService(sim, stored, 5)
         const eachMessage = ({ partition, message }) => (stored[partition] = Number(message.offset) + 1)
         return service.start({ eachMessage, autoCommit: false })
       }
@@ -230,11 +240,9 @@ export default {
 
   'a sink that has committed only through a transaction loses nothing': {
     async run(sim) {
-      const buffers = new Map()
       const start = () => {
-        const service = sim.service({ fromBeginning: false }).on('REBALANCING', () => buffers.set(service, []))
-        buffers.set(service, [])
-        return service.start({ eachMessage: ({ message }) => buffers.get(service).push(message), autoCommit: false })
+        const service = discardingService(sim, { fromBeginning: false })
+        return service.start({ eachMessage: ({ message }) => service.buffer.push(message), autoCommit: false })
       }
       const [owner, other] = await ownerAndOther(start)
       sim.send(0, 10)
@@ -242,7 +250,7 @@ export default {
       await owner.transact({ topics: [{ topic, partitions: [{ partition: 0, offset: '4' }] }] })
       await other.consumer.disconnect()
       await sleep(15_000)
-      return { buffered: buffers.get(owner).length }
+      return { buffered: owner.buffer.length }
     },
     expect: { buffered: 6 },
   },
@@ -253,10 +261,7 @@ export default {
       sim.stream(100)
       const stored = [0, 0, 0, 0]
       const start = () => {
-        const service = sim.service().on('GROUP_JOIN', async ({ memberAssignment }) => {
-          await sleep(400)
-          for (const id of memberAssignment[topic] ?? []) service.consumer.seek(at(stored[id], id))
-        })
+        const service = seekingService(sim, stored, 400)
         // Partitions 2 and 3 will move to the second member. The handler of partition 3 is slow, so that the test covers both
         // cases: revoking a busy partition and revoking an idle one.
         const eachMessage = ({ partition, message }) =>

@@ -2,9 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'
 import { describeError, StickyAssignorError } from '../../errors'
 import { type Command, type Io, write } from '../command'
-import { parseJson } from '../fields'
-import { responseTo } from './plan-request'
-import { readRequest } from './read-request'
+import { planRequest } from './plan-request'
 
 const help = `Usage: kafkajs-sticky-assignor plan [--jsonl] < request.json
 
@@ -67,8 +65,8 @@ const isBlank = (line: Uint8Array): boolean => line.every(byte => byte === 32 ||
 /** Plans one JSON request. Returns the response as a line of JSON, which describes the error if `failed` is true. */
 function respond(bytes: Uint8Array): { text: string; failed: boolean } {
   try {
-    const request = readRequest(parseJson(bytes, 'request'))
-    return { text: `${JSON.stringify(responseTo(request))}\n`, failed: false }
+    const request = new TextDecoder().decode(bytes)
+    return { text: `${JSON.stringify(planRequest(request))}\n`, failed: false }
   } catch (error) {
     return { text: `${JSON.stringify({ error: errorFields(error) })}\n`, failed: true }
   }
