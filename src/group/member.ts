@@ -128,8 +128,8 @@ export class Member {
   }
 
   /**
-   * Delays the JoinGroup if `needsEagerRebalance()` is true, because each round then makes this member handle its uncommitted
-   * records again. With the delay, several members that start at about the same time cause one round instead of one each.
+   * Delays the JoinGroup of a member that rebalances eagerly and defers its commits, because each round repeats its uncommitted
+   * records. With the delay, several members that start at about the same time cause one round instead of one each.
    */
   private waitBetweenEagerRounds(): Promise<void> {
     const { membership, listener } = this

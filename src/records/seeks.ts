@@ -98,6 +98,8 @@ export class Seeks {
    * A service that keeps offsets in its own database reads them in such a listener, and seeks to them. With stock kafkajs that is
    * harmless, because all handlers have stopped for the rebalance. Here, handlers keep running: the listener may read
    * offset 100, and seek when the handler is at 120. That seek would repeat 20 records, so `request()` ignores it.
+   *
+   * @param isFirst true for the first GROUP_JOIN of a run. No handler has run yet, so none of its seeks is ignored.
    */
   duringGroupJoin(emit: () => void, isFirst: boolean): void {
     const kept = isFirst ? [] : [...this.run.partitions.values()].filter(({ lookup }) => lookup !== 'committed')
