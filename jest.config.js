@@ -16,9 +16,9 @@ module.exports = {
     {
       ...common,
       displayName: 'unit',
-      roots: ['<rootDir>/src', '<rootDir>/test', '<rootDir>/testkit', '<rootDir>/lab/model'],
+      roots: ['<rootDir>/src', '<rootDir>/test', '<rootDir>/lab/model'],
       testMatch: ['**/*.test.ts'],
-      testPathIgnorePatterns: ['/test/packaging/'],
+      testPathIgnorePatterns: ['/test/packaging/', '/test/simulation/'],
       // Looking up a global is slow in jest's sandbox. The inner loops of the planner and of fast-check use these globals, so
       // jest is told to pass them to each module as local variables.
       sandboxInjectedGlobals: ['Array', 'JSON', 'Map', 'Math', 'Number', 'Object', 'Set'],
@@ -33,8 +33,8 @@ module.exports = {
       displayName: 'integration',
       roots: ['<rootDir>/integration'],
       testMatch: ['**/*.test.ts'],
-      globalSetup: '<rootDir>/testkit/global-setup.ts',
-      setupFilesAfterEnv: ['<rootDir>/testkit/setup.ts'],
+      globalSetup: '<rootDir>/test/support/global-setup.ts',
+      setupFilesAfterEnv: ['<rootDir>/test/support/setup.ts'],
     },
   ],
 }

@@ -4,15 +4,15 @@
  * faults, and FULL=1 extends the faults to ten minutes.
  */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import { clusterOptions } from '../testkit/chaos/cluster'
-import { saveEvidence } from '../testkit/chaos/evidence'
-import { figureTable, problems } from '../testkit/chaos/figures'
-import { runChaos } from '../testkit/chaos/run'
-import { type KafkaNode, type RunningKafka, startKafka } from '../testkit/kafka'
-import type { Member } from '../testkit/member'
-import { startGroup } from '../testkit/shared-kafka'
-import { topicsReady } from '../testkit/topics'
-import { say, until } from '../testkit/wait'
+import { clusterOptions } from '../test/support/chaos/cluster'
+import { saveEvidence } from '../test/support/chaos/evidence'
+import { figureTable, problems } from '../test/support/chaos/figures'
+import { runChaos } from '../test/support/chaos/run'
+import { type KafkaNode, type RunningKafka, startKafka } from '../test/support/kafka'
+import type { Member } from '../test/support/member'
+import { startGroup } from '../test/support/shared-kafka'
+import { topicsReady } from '../test/support/topics'
+import { say, until } from '../test/support/wait'
 
 const racks = ['north', 'south', 'west']
 let kafka: RunningKafka

@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { build } from 'esbuild'
-import { startProgram } from '../testkit/program'
-import { root } from '../testkit/root'
-import { sharedKafka, startGroup } from '../testkit/shared-kafka'
-import { until } from '../testkit/wait'
-import { temporaryDirectory } from '../testkit/watchdog'
+import { startProgram } from '../test/support/program'
+import { root } from '../test/support/root'
+import { sharedKafka, startGroup } from '../test/support/shared-kafka'
+import { until } from '../test/support/wait'
+import { temporaryDirectory } from '../test/support/watchdog'
 
 const topic = 'bundled'
 

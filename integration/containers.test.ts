@@ -1,14 +1,14 @@
 /** Builds the project's Dockerfile, runs consumers as containers of that image, and kills, adds and stops some of them. */
 import { expect, test } from '@jest/globals'
 import { GenericContainer } from 'testcontainers'
-import { movedBetween, type Owners, stableOwners } from '../testkit/broker-view'
-import { docker } from '../testkit/kafka/container'
-import type { Ledger } from '../testkit/ledger'
-import { parseRecord, positionOf } from '../testkit/program'
-import { root } from '../testkit/root'
-import { sharedKafka, startGroup } from '../testkit/shared-kafka'
-import { now, until } from '../testkit/wait'
-import { removeOnExit } from '../testkit/watchdog'
+import { movedBetween, type Owners, stableOwners } from '../test/support/broker-view'
+import { docker } from '../test/support/kafka/container'
+import type { Ledger } from '../test/support/ledger'
+import { parseRecord, positionOf } from '../test/support/program'
+import { root } from '../test/support/root'
+import { sharedKafka, startGroup } from '../test/support/shared-kafka'
+import { now, until } from '../test/support/wait'
+import { removeOnExit } from '../test/support/watchdog'
 
 const { network } = sharedKafka
 const { NODE_IMAGE = '' } = process.env

@@ -1,8 +1,8 @@
 /** Rolling deploys from stock kafkajs to this package and back, under traffic. */
 import { expect, test } from '@jest/globals'
-import type { Group } from '../testkit/group'
-import type { AssignerChoice } from '../testkit/member'
-import { startGroup } from '../testkit/shared-kafka'
+import type { Group } from '../test/support/group'
+import type { AssignerChoice } from '../test/support/member'
+import { startGroup } from '../test/support/shared-kafka'
 
 const stock = 'kafkajs-roundrobin'
 const stockProtocol = 'RoundRobinAssigner'

@@ -1,13 +1,13 @@
 /** Tests groups that mix this package's consumers with Kafka's Java consumers. Both kinds of consumer take a turn as the leader. */
 import { beforeAll, describe, expect, test } from '@jest/globals'
 import { planRequest } from '../src/planner-entry'
-import type { Group } from '../testkit/group'
-import { groupFlags, runCommand } from '../testkit/inspect'
-import { javaMember, javaMissing } from '../testkit/java-member'
-import { partitionKeys } from '../testkit/ledger'
-import type { MemberConfig } from '../testkit/member'
-import { startGroup } from '../testkit/shared-kafka'
-import { until } from '../testkit/wait'
+import type { Group } from '../test/support/group'
+import { groupFlags, runCommand } from '../test/support/inspect'
+import { javaMember, javaMissing } from '../test/support/java-member'
+import { partitionKeys } from '../test/support/ledger'
+import type { MemberConfig } from '../test/support/member'
+import { startGroup } from '../test/support/shared-kafka'
+import { until } from '../test/support/wait'
 
 type Kind = 'ours' | 'java'
 

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals'
-import { installed, run } from '../testkit/cache'
-import { root } from '../testkit/root'
-import { sharedAdmin, sharedKafka } from '../testkit/shared-kafka'
-import { createTopics } from '../testkit/topics'
+import { installed, run } from '../test/support/cache'
+import { root } from '../test/support/root'
+import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
+import { createTopics } from '../test/support/topics'
 
 /**
  * The source of a program that uses this package with the kafkajs release installed at `path`. It handles two partitions

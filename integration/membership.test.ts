@@ -1,6 +1,6 @@
 /** Checks how many partitions move when members join, are killed, freeze for longer than their session timeout, and shut down. */
 import { expect, test } from '@jest/globals'
-import { startGroup } from '../testkit/shared-kafka'
+import { startGroup } from '../test/support/shared-kafka'
 
 test.each(['sticky', 'cooperative-sticky'])('%s: each change moves the fewest partitions, and logs it', async name => {
   const group = await startGroup({ topics: { [`membership-${name}`]: 12 }, assigners: [name], traffic: 120 })

@@ -5,10 +5,10 @@
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { SpanStatusCode } from '@opentelemetry/api'
-import { recordKey } from '../testkit/ledger'
-import { kafkajsMember } from '../testkit/member'
-import { startGroup } from '../testkit/shared-kafka'
-import { until } from '../testkit/wait'
+import { recordKey } from '../test/support/ledger'
+import { kafkajsMember } from '../test/support/member'
+import { startGroup } from '../test/support/shared-kafka'
+import { until } from '../test/support/wait'
 
 const traced = [process.execPath, '--require', join(__dirname, 'tracing.cjs'), kafkajsMember]
 

@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import type { Report } from '../src/tools/inspect/report'
-import { Group } from '../testkit/group'
-import { groupFlags, runCommand } from '../testkit/inspect'
-import type { RunningKafka } from '../testkit/kafka'
-import { keytoolMissing, passwords, saslSessionMs, startSecuredKafka } from '../testkit/secured'
-import { until } from '../testkit/wait'
+import { Group } from '../test/support/group'
+import { groupFlags, runCommand } from '../test/support/inspect'
+import type { RunningKafka } from '../test/support/kafka'
+import { keytoolMissing, passwords, saslSessionMs, startSecuredKafka } from '../test/support/secured'
+import { until } from '../test/support/wait'
 
 type User = keyof typeof passwords
 

@@ -1,9 +1,9 @@
-/** Tests the parts of static membership (KIP-345) that need a real broker or the Java client. simulation/ tests the rest. */
+/** Tests the parts of static membership (KIP-345) that need a real broker or the Java client. test/simulation/ tests the rest. */
 import { expect, test } from '@jest/globals'
-import { groupFlags, runCommand } from '../testkit/inspect'
-import { javaMember, javaMissing } from '../testkit/java-member'
-import { startGroup } from '../testkit/shared-kafka'
-import { until } from '../testkit/wait'
+import { groupFlags, runCommand } from '../test/support/inspect'
+import { javaMember, javaMissing } from '../test/support/java-member'
+import { startGroup } from '../test/support/shared-kafka'
+import { until } from '../test/support/wait'
 
 const withInstanceId = (groupInstanceId: string) => ({
   assigners: [{ name: 'cooperative-sticky', options: { groupInstanceId } }],

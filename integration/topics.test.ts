@@ -1,8 +1,8 @@
 /** Tests groups whose topics gain partitions, are deleted, or contain aborted transactions. */
 import { expect, test } from '@jest/globals'
 import { transactions } from '../scripts/versions/scenarios'
-import { startGroup } from '../testkit/shared-kafka'
-import { until } from '../testkit/wait'
+import { startGroup } from '../test/support/shared-kafka'
+import { until } from '../test/support/wait'
 
 test.each(['sticky', 'cooperative-sticky'])('%s: one topic grows, the other is deleted', async assigner => {
   const [grows, deleted] = [`grows-${assigner}`, `deleted-${assigner}`]

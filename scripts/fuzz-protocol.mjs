@@ -6,7 +6,7 @@
 import { parseArgs } from 'node:util'
 import { isMainThread, Worker } from 'node:worker_threads'
 import protocol from '../dist/protocol/index.js'
-import { createRandom } from '../simulation/runtime/random.mjs'
+import { createRandom } from '../test/simulation/runtime/random.ts'
 
 const { values: options } = parseArgs({
   options: { count: { type: 'string', default: '1000000' }, seed: { type: 'string', default: String(Date.now()) } },

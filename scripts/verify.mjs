@@ -36,13 +36,18 @@ await Promise.all([
 ])
 // The packaging and unit tests share one jest run, so that unit tests use the second core during the slow `npm pack`.
 await jest(['packaging', 'unit'])
-await step('fuzz', ['scripts/fuzz-protocol.mjs', `--count=${process.env.FULL ? 1_000_000 : 50_000}`])
-await step('simulated brokers', ['--test', 'simulation/kafka/group.test.mjs', 'simulation/kafka/log.test.mjs'])
+await step('fuzz', ['--import=tsx', 'scripts/fuzz-protocol.mjs', `--count=${process.env.FULL ? 1_000_000 : 50_000}`])
+await step('simulated brokers', [
+  '--import=tsx',
+  '--test',
+  'test/simulation/kafka/group.test.ts',
+  'test/simulation/kafka/log.test.ts',
+])
 // The simulation runs in the background at low CPU priority, while the tests below mostly wait for a browser or brokers.
 // Being slowed down cannot change its results, because it runs on a virtual clock.
 const background = { buffered: true, whenIdle: true }
-const simulated = step('simulation', ['simulation/simulate.mjs', '--suite'], background).then(() =>
-  step('mutation test', ['simulation/mutation-test.mjs'], background),
+const simulated = step('simulation', ['--import=tsx', 'test/simulation/simulate.ts', '--suite'], background).then(() =>
+  step('mutation test', ['--import=tsx', 'test/simulation/mutation-test.ts'], background),
 )
 await timed('waiting for browser and Kafka', () => ready)
 // presets.test.ts opens every predefined scenario of the lab's web page in the browser. Only `--full` runs that file, because

@@ -1,8 +1,8 @@
 /** Tests two calculations of the benchmarks, because the figures in the README depend on them. */
 import { expect, test } from '@jest/globals'
 import { longestPause } from '../bench/groups/pause'
-import { fewestMoves } from '../testkit/broker-view'
-import { Ledger } from '../testkit/ledger'
+import { fewestMoves } from './support/broker-view'
+import { Ledger } from './support/ledger'
 
 test.each([
   ['excludes time without a record', [0, 900], [5, 910], 10],

@@ -75,7 +75,7 @@ link_java() {
   ln -s /opt/java/bin/java "$root/usr/bin/java"
 }
 
-# Downloads Kafka's jars and prints their directory. testkit/kafka/java.ts uses the same cache.
+# Downloads Kafka's jars and prints their directory. test/support/kafka/java.ts uses the same cache.
 fetch_jars() {
   local jars
   jars=$project/.cache/kafka/jars-$(sha256sum <"$project/scripts/kafka/pom.xml" | cut -c1-12)

@@ -5,7 +5,7 @@
  */
 import { parseArgs } from 'node:util'
 import { confluent, platformatic } from '../../integration/long/leaving/clients'
-import { say } from '../../testkit/wait'
+import { say } from '../../test/support/wait'
 import { type Broker, withBroker } from '../live/broker'
 import { type Cell, comparison, comparisonHeads, figure, origin, select, table, writeResults } from '../live/page'
 import { type Contender, type Figures, measure } from './measure'

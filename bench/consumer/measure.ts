@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import { createTopics } from '../../testkit/topics'
-import { sleep } from '../../testkit/wait'
+import { createTopics } from '../../test/support/topics'
+import { sleep } from '../../test/support/wait'
 import { type Broker, ensureBacklog, withTraffic } from '../live/broker'
 import { Child } from '../live/child'
 import { startProxy } from './proxy'

@@ -1,9 +1,9 @@
 /** `npm run bench:groups` compares assignors by moves and pauses in rolling deploys and resized groups. See bench/README.md. */
 import { parseArgs } from 'node:util'
-import type { Group } from '../../testkit/group'
-import { javaMissing } from '../../testkit/java-member'
-import { startKafka } from '../../testkit/kafka'
-import { say } from '../../testkit/wait'
+import type { Group } from '../../test/support/group'
+import { javaMissing } from '../../test/support/java-member'
+import { startKafka } from '../../test/support/kafka'
+import { say } from '../../test/support/wait'
 import { origin, select, table, writeResults } from '../live/page'
 import { candidates, deploys } from './candidates'
 import { deployHeads, resize, resizeHeads, resizeSteps, rollingDeploy, startGroup } from './scenarios'

@@ -1,4 +1,4 @@
-import { type Ledger, partitionKey, recordKey } from '../../testkit/ledger'
+import { type Ledger, partitionKey, recordKey } from '../../test/support/ledger'
 
 /**
  * Returns the longest pause in ms of any of `partitions`, among the pauses that overlap the interval `from` to `to`. A pause

@@ -1,9 +1,9 @@
 /** Starts the broker for a benchmark, and produces the records that the measured consumers read. */
 import { randomBytes } from 'node:crypto'
 import { type Admin, CompressionTypes, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs'
-import { startKafka } from '../../testkit/kafka'
-import { createTopics } from '../../testkit/topics'
-import { now, sleep } from '../../testkit/wait'
+import { startKafka } from '../../test/support/kafka'
+import { createTopics } from '../../test/support/topics'
+import { now, sleep } from '../../test/support/wait'
 
 export interface Broker {
   address: string

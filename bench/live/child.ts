@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { root } from '../../testkit/root'
+import { root } from '../../test/support/root'
 
 const timeoutMs = 120_000
 

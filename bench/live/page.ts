@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
 import markdownTable from 'markdown-table'
-import { root } from '../../testkit/root'
+import { root } from '../../test/support/root'
 
 export type Cell = string | number
 

@@ -1,5 +1,5 @@
 /** The groups on which `npm run bench:planner` times the planners. Most start balanced, and then members leave or join. */
-import { rng } from '../../simulation/runtime/random.mjs'
+import { rng } from '../../test/simulation/runtime/random.ts'
 import { initialAssignment } from './initial-assignment.mjs'
 
 const range = (from, to) => Array.from({ length: to - from }, (_, i) => from + i)

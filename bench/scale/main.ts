@@ -5,8 +5,8 @@
  *                            [--settle-seconds 60] [--step-seconds 20] [--write]
  */
 import { parseArgs } from 'node:util'
-import { createTopics } from '../../testkit/topics'
-import { sleep } from '../../testkit/wait'
+import { createTopics } from '../../test/support/topics'
+import { sleep } from '../../test/support/wait'
 import { withBroker, withTraffic } from '../live/broker'
 import { comparison, comparisonHeads, type Goal, origin, table, writeResults } from '../live/page'
 import { measure, type Result, type Size, type Usage } from './measure'

@@ -1,5 +1,5 @@
-import { fewestMoves, movedBetween, type Owners } from '../../testkit/broker-view'
-import { now, say, sleep, until } from '../../testkit/wait'
+import { fewestMoves, movedBetween, type Owners } from '../../test/support/broker-view'
+import { now, say, sleep, until } from '../../test/support/wait'
 import type { Broker } from '../live/broker'
 import { Child } from '../live/child'
 

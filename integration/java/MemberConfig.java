@@ -5,7 +5,7 @@ import java.util.Properties;
 import org.apache.kafka.clients.consumer.ConsumerConfig;
 
 /**
- * The configuration that the test sends: those fields of MemberConfig in testkit/member.ts that a Java member uses. The
+ * The configuration that the test sends: those fields of MemberConfig in test/support/member.ts that a Java member uses. The
  * entries of `properties` override the defaults that `consumerProperties` sets.
  */
 record MemberConfig(
@@ -32,7 +32,7 @@ record MemberConfig(
         all.put(ConsumerConfig.MAX_POLL_RECORDS_CONFIG, "20");
         all.put(ConsumerConfig.REQUEST_TIMEOUT_MS_CONFIG, "5000");
         // The rebalance timeout (max.poll.interval.ms), session timeout and heartbeat interval match
-        // testkit/kafkajs-member.cjs.
+        // test/support/kafkajs-member.cjs.
         all.put(ConsumerConfig.MAX_POLL_INTERVAL_MS_CONFIG, "20000");
         if (!brokerAssigns()) {
             all.put(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, "6000");

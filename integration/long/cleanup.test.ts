@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test } from '@jest/globals'
-import { root } from '../../testkit/root'
-import { Unrecoverable, until } from '../../testkit/wait'
-import { spawnWatched } from '../../testkit/watchdog'
+import { root } from '../../test/support/root'
+import { Unrecoverable, until } from '../../test/support/wait'
+import { spawnWatched } from '../../test/support/watchdog'
 
 const serve = ['scripts/main.mjs', 'scripts/kafka/serve.ts']
 
@@ -29,7 +29,7 @@ test.each([
     return output.includes('export BROKERS')
   })
   const children = linesOf('pgrep', '-P', String(child.pid))
-  // `npm run kafka` starts at least three child processes: two producers, and the clean-up process of testkit/watchdog.ts.
+  // `npm run kafka` starts at least three child processes: two producers, and the clean-up process of test/support/watchdog.ts.
   expect(children.length).toBeGreaterThanOrEqual(3)
   const commandLines = linesOf('ps', '-ww', '-o', 'args=', '-p', children.join(','))
   const directories = commandLines.flatMap(line => line.match(`${tmpdir()}/kafka-\\w+`) ?? [])

@@ -2,14 +2,14 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { Kafka, logLevel } from 'kafkajs'
 import { javaHashCode } from '../../src/tools/kafka-sticky/java-hash'
-import type { Group } from '../../testkit/group'
-import { inspect } from '../../testkit/inspect'
-import { type KafkaNode, type RunningKafka, startKafka } from '../../testkit/kafka'
-import { startGroup } from '../../testkit/shared-kafka'
-import { topicsReady } from '../../testkit/topics'
-import { sleep, until } from '../../testkit/wait'
+import type { Group } from '../../test/support/group'
+import { inspect } from '../../test/support/inspect'
+import { type KafkaNode, type RunningKafka, startKafka } from '../../test/support/kafka'
+import { startGroup } from '../../test/support/shared-kafka'
+import { topicsReady } from '../../test/support/topics'
+import { sleep, until } from '../../test/support/wait'
 
-/** The members' session timeout in ms, as testkit/kafkajs-member.cjs sets it. */
+/** The members' session timeout in ms, as test/support/kafkajs-member.cjs sets it. */
 const sessionTimeout = 6000
 let kafka: RunningKafka
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { startGroup } from '../../testkit/shared-kafka'
-import { say } from '../../testkit/wait'
+import { startGroup } from '../../test/support/shared-kafka'
+import { say } from '../../test/support/wait'
 
 test.each(['sticky', 'cooperative-sticky'])('%s: 100 rebalances leak no sockets, timers or listeners', async name => {
   const group = await startGroup({ topics: { [`leaks-${name}`]: 12 }, assigners: [name] })

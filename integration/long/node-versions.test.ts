@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
-import { installed } from '../../testkit/cache'
-import { kafkajsMember } from '../../testkit/member'
-import { startGroup } from '../../testkit/shared-kafka'
+import { installed } from '../../test/support/cache'
+import { kafkajsMember } from '../../test/support/member'
+import { startGroup } from '../../test/support/shared-kafka'
 
 const others = ['20.20.2', '22.23.3', '24.21.0'].filter(version => version !== process.versions.node)
 

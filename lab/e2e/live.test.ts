@@ -2,9 +2,9 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { afterAll, expect } from '@jest/globals'
-import { Group } from '../../testkit/group'
-import { type RunningKafka, startKafka } from '../../testkit/kafka'
-import { until } from '../../testkit/wait'
+import { Group } from '../../test/support/group'
+import { type RunningKafka, startKafka } from '../../test/support/kafka'
+import { until } from '../../test/support/wait'
 import { browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
 let kafka: RunningKafka

@@ -1,8 +1,8 @@
 import type { Admin } from 'kafkajs'
-import { fewestMoves, type Owners, stableOwners } from '../../testkit/broker-view'
-import { Ledger, partitionKey } from '../../testkit/ledger'
-import { type LogRecord, type Program, positionOf, startProgram } from '../../testkit/program'
-import { sleep, Unrecoverable, until } from '../../testkit/wait'
+import { fewestMoves, type Owners, stableOwners } from '../../test/support/broker-view'
+import { Ledger, partitionKey } from '../../test/support/ledger'
+import { type LogRecord, type Program, positionOf, startProgram } from '../../test/support/program'
+import { sleep, Unrecoverable, until } from '../../test/support/wait'
 
 export const topic = 'orders'
 

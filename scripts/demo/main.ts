@@ -4,9 +4,9 @@
  */
 import { parseArgs } from 'node:util'
 import { Kafka, logLevel } from 'kafkajs'
-import { startKafka } from '../../testkit/kafka'
-import { chooseKafka, describeChoice } from '../../testkit/kafka/choose'
-import { createExampleTopic, startProgram } from '../../testkit/program'
+import { startKafka } from '../../test/support/kafka'
+import { chooseKafka, describeChoice } from '../../test/support/kafka/choose'
+import { createExampleTopic, startProgram } from '../../test/support/program'
 import { DemoGroup, topic } from './group'
 import { printHeader, printStep } from './table'
 

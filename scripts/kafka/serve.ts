@@ -1,7 +1,7 @@
 /** Runs a Kafka with the examples' topics and some traffic, until SIGINT or SIGTERM. */
-import { startKafka } from '../../testkit/kafka'
-import { chooseKafka, describeChoice } from '../../testkit/kafka/choose'
-import { createExampleTopic, type Program, startProgram } from '../../testkit/program'
+import { startKafka } from '../../test/support/kafka'
+import { chooseKafka, describeChoice } from '../../test/support/kafka/choose'
+import { createExampleTopic, type Program, startProgram } from '../../test/support/program'
 
 export async function main(): Promise<number> {
   const signalled = new Promise(resolve => {

@@ -3,9 +3,9 @@ import { deepEqual } from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import markdownTable from 'markdown-table'
 import { writeResults } from '../../bench/live/page'
-import { Group } from '../../testkit/group'
-import { startKafka } from '../../testkit/kafka'
-import { needsZooKeeper } from '../../testkit/kafka/process'
+import { Group } from '../../test/support/group'
+import { startKafka } from '../../test/support/kafka'
+import { needsZooKeeper } from '../../test/support/kafka/process'
 import { scenarios } from './scenarios'
 
 const versions = ['2.4.1', '2.8.2', '3.4.1', '3.9.1', '4.0.2', '4.4.0']

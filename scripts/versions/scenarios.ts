@@ -4,8 +4,8 @@
  */
 import { deepEqual, equal } from 'node:assert/strict'
 import { Kafka, logLevel } from 'kafkajs'
-import type { Group } from '../../testkit/group'
-import { until } from '../../testkit/wait'
+import type { Group } from '../../test/support/group'
+import { until } from '../../test/support/wait'
 
 const ours = 'cooperative-sticky'
 const stock = 'kafkajs-roundrobin'

@@ -8,7 +8,7 @@ import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, jest, test } from '@jest/globals'
-import { temporaryDirectory } from '../../testkit/watchdog'
+import { temporaryDirectory } from '../../test/support/watchdog'
 
 jest.setTimeout(300_000)
 

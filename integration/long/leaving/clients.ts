@@ -3,8 +3,8 @@
  * client. Tests pass the command line to `Group.addWith`.
  */
 import { delimiter, join } from 'node:path'
-import { installed } from '../../../testkit/cache'
-import { root } from '../../../testkit/root'
+import { installed } from '../../../test/support/cache'
+import { root } from '../../../test/support/root'
 
 const program = (name: string) => join(root, 'integration/long/leaving', name)
 /** Installs Node 22 and returns its folder. These members run on it, because @platformatic/kafka needs Node 22.22 or newer. */

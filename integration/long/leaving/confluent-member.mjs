@@ -1,6 +1,6 @@
 // A test member that consumes with @confluentinc/kafka-javascript. The command-line argument is the folder of that package.
 import { createRequire } from 'node:module'
-import { handle, report, serve } from '../../../testkit/member-process.cjs'
+import { handle, report, serve } from '../../../test/support/member-process.cjs'
 
 const { Kafka, ErrorCodes, logLevel } = createRequire(import.meta.url)(process.argv[2]).KafkaJS
 

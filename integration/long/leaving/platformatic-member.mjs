@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Consumer } from '@platformatic/kafka'
 import { cooperativeStickyAssigner } from 'kafkajs-sticky-assignor/platformatic'
-import { handle, report, serve } from '../../../testkit/member-process.cjs'
+import { handle, report, serve } from '../../../test/support/member-process.cjs'
 
 serve(({ brokers, clientId, groupId, topics }) => {
   let stream

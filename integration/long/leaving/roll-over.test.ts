@@ -1,7 +1,7 @@
 /** Tests the migration of docs/leaving-kafkajs.md: a rolling deploy from kafkajs to another client and back, under traffic. */
 import { test } from '@jest/globals'
-import type { Group } from '../../../testkit/group'
-import { startGroup } from '../../../testkit/shared-kafka'
+import type { Group } from '../../../test/support/group'
+import { startGroup } from '../../../test/support/shared-kafka'
 import { confluent, platformatic } from './clients'
 
 const pods = ['a', 'b', 'c']

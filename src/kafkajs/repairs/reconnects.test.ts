@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals'
 import type { KafkaJSConnection } from '../internals'
 import { resetOnReconnect } from './reconnects'
 
-// The rest of `resetOnReconnect` is tested by the describeGroup() scenarios in simulation/differential/scripts/failures.mjs.
+// The rest of `resetOnReconnect` is tested by the describeGroup() scenarios in test/simulation/differential/scripts/failures.ts.
 // This case is tested here because it needs a real `net.Socket`, which the simulation does not use.
 test('a dead connection that kafkajs ends again and again causes no MaxListenersExceededWarning', async () => {
   const Connection = require('kafkajs/src/network/connection')

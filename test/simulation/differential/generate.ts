@@ -1,0 +1,107 @@
+// @ts-nocheck
+// Generates the `spec` of a differential test from a seed: plain data that describes a consumer service and its topics' records.
+import { createRandom, mix } from '../runtime/random'
+
+/**
+ * Returns the spec of a random service. Its field `handler` is one of:
+ * - 'message': an eachMessage handler.
+ * - 'bulk': an eachBatch handler that processes the whole batch at once.
+ * - 'resolving': an eachBatch handler that processes and resolves one record at a time.
+ * - 'partial': like 'resolving', but the handler returns after four records.
+ * The field `commits` says how the service commits: see `commit` in handler.ts.
+ */
+export function generate(seed) {
+  const random = createRandom(mix(seed, 20))
+  const sometimes = (chance, values) => (random.chance(chance) ? random.pick(values) : undefined)
+  const handler = random.pick(['message', 'message', 'message', 'bulk', 'bulk', 'resolving', 'resolving', 'partial'])
+  const byPayload = handler === 'message' ? [] : ['uncommitted']
+  const commits = random.chance(0.55) ? 'auto' : random.pick(['manual', 'manual', 'transaction', 'never', ...byPayload])
+  const topics = { orders: random.int(1, 5), ...(random.chance(0.25) && { payments: random.int(1, 2) }) }
+  const kinds = { transactions: random.chance(0.3), compaction: random.chance(0.25), retention: random.chance(0.1) }
+  const partitions = Object.entries(topics).flatMap(([topic, length]) =>
+    Array.from({ length }, (_, id) => ({ topic, id, ...contents(random, kinds) })),
+  )
+  const second = commits !== 'never' &&
+    random.chance(0.25) && { afterMs: random.int(1, 2000), replaces: random.chance(0.4) }
+  // What the handler can do at a chosen record. It never seeks if another consumer joins later (`second`): the rebalance would
+  // undo an uncommitted seek, so the expected records would depend on timing.
+  const actions = ['throw', 'pause', 'pause and throw', 'slow', ...(second ? [] : ['seek', 'seek'])]
+  return {
+    assigner: sometimes(0.25, ['stickyAssignor', 'rangeAssignor', 'roundRobinAssignor']),
+    cluster: { brokers: random.pick([1, 1, 2, 3]), latency: random.pick([0.3, 1, 10]), partitions: topics.orders },
+    ...{ topics, partitions, handler, commits, second },
+    handlerMs: random.pick([0, 1, 5, 30, 120]),
+    consumer: {
+      fromBeginning: random.chance(0.6),
+      readUncommitted: random.chance(0.15),
+      maxWaitTimeInMs: random.pick([300, 1000, 5000]),
+      minBytes: sometimes(0.15, [500, 100_000]),
+      maxBytes: sometimes(0.25, [300, 2000, 10_000]),
+      maxBytesPerPartition: sometimes(0.4, [200, 1000, 3000]),
+      heartbeatInterval: sometimes(0.4, [500, 1000]),
+      maxInFlightRequests: sometimes(0.1, [1]),
+      // `factor: 0` turns off the jitter of kafkajs' retries, so that stock and the package get the same delays.
+      retry: { factor: 0, initialRetryTime: random.pick([50, 300]) },
+    },
+    run: {
+      autoCommit: commits === 'auto',
+      autoCommitInterval: sometimes(0.2, [50, 5000]),
+      autoCommitThreshold: sometimes(0.2, [1, 7]),
+      partitionsConsumedConcurrently: random.pick([1, 1, 2, 3, 8]),
+      eachBatchAutoResolve: handler === 'bulk' || (handler === 'resolving' && !second && random.chance(0.5)),
+    },
+    // An incident makes the handler throw, pause, seek or be slow once. It is triggered by an offset and not by a time, so that
+    // it hits the same record in the run with stock kafkajs and in the run with the package.
+    incidents: Array.from({ length: random.int(0, 3) }, () => {
+      const { topic, id } = random.pick(partitions)
+      const action = random.pick(actions)
+      return {
+        key: `${topic}-${id}`,
+        offset: random.int(0, 25),
+        action,
+        ms: random.int(10, 2000),
+        back: random.int(0, 12),
+      }
+    }),
+    /** If set, the test waits until all records are read, and then seeks to `back` offsets before the end of the partition. */
+    rewind: !second &&
+      random.chance(0.2) && { partition: random.int(0, partitions.length - 1), back: random.int(1, 10) },
+    /** Records that are sent one at a time, to measure how long a new record waits until it is handled. */
+    probes: Array.from({ length: 4 }, () => ({
+      partition: random.int(0, partitions.length - 1),
+      afterMs: Math.round(random.logUniform(1, 1500)),
+    })),
+  }
+}
+
+/**
+ * Generates the contents of one partition. `backlog` holds the batches that exist before the consumer starts, and `traffic` those
+ * that are produced after it has read the backlog. `obsolete` lists the offsets that compaction removes, `start` is the first
+ * offset that retention has left, and `committed` is the group's initial offset, or -1.
+ */
+function contents(random, { transactions, compaction, retention }) {
+  const batches = length => {
+    const open = new Set()
+    const end = producer => {
+      open.delete(producer)
+      return { count: 1, producer, marker: random.pick(['commit', 'abort']) }
+    }
+    const list = Array.from({ length }, () => {
+      const producer = transactions ? random.int(-1, 1) : -1
+      if (open.has(producer) && random.chance(0.5)) return end(producer)
+      if (producer >= 0) open.add(producer)
+      return { count: random.int(1, 6), size: random.pick([1, 40, 200]), producer }
+    })
+    return [...list, ...[...open].map(end)]
+  }
+  const backlog = batches(random.pick([0, 1, 4, 10]))
+  const end = backlog.reduce((n, { count }) => n + count, 0)
+  return {
+    backlog,
+    traffic: batches(random.int(0, 3)).map(batch => ({ ...batch, afterMs: random.int(1, 200) })),
+    obsolete: Array.from({ length: end }, (_, offset) => offset).filter(() => compaction && random.chance(0.5)),
+    keepsEmpty: compaction && random.chance(0.3),
+    start: retention ? random.int(0, end) : 0,
+    committed: random.chance(0.3) ? random.int(0, end) : -1,
+  }
+}

@@ -1,0 +1,219 @@
+// @ts-nocheck
+// Tests of the offset at which a consumer starts or continues a partition: after retention, compaction, added partitions and seeks.
+import { at, quick, range, sleep, topic } from '../helpers'
+
+const latest = { ...quick, fromBeginning: false }
+
+/**
+ * Builds a test of `seek()` to `offset` in a partition with three records, of which the first is committed. A fourth record
+ * arrives after the seek. The handled records and the committed offset must be the same as with stock kafkajs.
+ */
+const seeksTo = (offset, fromBeginning, autoCommit) => ({
+  async run(sim) {
+    sim.fill(3)
+    sim.commit(0, 1)
+    const { consumer } = await sim.start({ autoCommit }, { ...quick, fromBeginning })
+    consumer.seek(at(offset))
+    await sleep(3000)
+    sim.send()
+    await sleep(1000)
+    return { offsets: sim.offsets, committed: sim.committed }
+  },
+  // After a seek beyond the log's end, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The package
+  // must leave the offset 1 that `run` committed above. docs/differences.md lists this difference in the row 'seek'.
+  ...(offset > 0 && !autoCommit && { row: 'seek', expect: { committed: [1] } }),
+})
+
+const specialSeeks = [-1, -2, 99].flatMap(offset =>
+  [true, false].flatMap(fromBeginning =>
+    [true, false].map(autoCommit => [
+      `seek() to ${offset} with fromBeginning ${fromBeginning} and autoCommit ${autoCommit}`,
+      seeksTo(offset, fromBeginning, autoCommit),
+    ]),
+  ),
+)
+
+/**
+ * Builds a test of a service that stores its offsets in a database. Its GROUP_JOIN listener reads them, which takes `queryMs`,
+ * and seeks to them. A second member joins while the first is handling records, and no record may be handled twice.
+ */
+const seeksAtJoin = ({ queryMs, handlerMs, records }) => ({
+  cluster: { partitions: 4 },
+  async run(sim) {
+    sim.fill(records)
+    const stored = [0, 0, 0, 0]
+    const eachMessage = ({ partition, message }) =>
+      sleep(handlerMs).then(() => (stored[partition] = Number(message.offset) + 1))
+    for (const _ of range(2)) {
+      const service = sim.service(quick).on('GROUP_JOIN', async ({ memberAssignment }) => {
+        const offsets = [...stored]
+        if (queryMs) await sleep(queryMs)
+        for (const partition of memberAssignment[topic] ?? []) service.consumer.seek(at(offsets[partition], partition))
+      })
+      await service.start({ autoCommit: false, eachMessage, partitionsConsumedConcurrently: 4 })
+      await sleep(1000)
+    }
+    await sleep(15_000)
+    return { stored, duplicates: sim.duplicates }
+  },
+  expect: { stored: Array(4).fill(records), duplicates: 0 },
+})
+
+/**
+ * Builds a test with `fromBeginning: false` in which the topic grows from 2 to 6 partitions. Each partition gets two records
+ * before any member notices the growth. All 12 must be handled, but none of the older records from before the members started.
+ * The optional `afterwards(start, sim)` changes the group just after the growth.
+ */
+const grows = afterwards => ({
+  row: 'no skipped records',
+  cluster: { partitions: 2 },
+  async run(sim) {
+    const start = () => sim.start({}, { ...latest, metadataMaxAge: 10_000 })
+    sim.fill(5)
+    await start()
+    await start()
+    await sleep(3000)
+    sim.createTopic(topic, 6)
+    sim.fill(2)
+    await afterwards?.(start, sim)
+    await sleep(30_000)
+    return { handled: sim.handled.length, committed: sim.committed }
+  },
+  expect: { handled: 12, committed: [7, 7, 2, 2, 2, 2] },
+})
+
+export default {
+  'a consumer whose committed offset retention has deleted continues at the oldest record and logs it': {
+    row: 'no skipped records',
+    async run(sim) {
+      sim.fill(3)
+      sim.commit(0, 0)
+      sim.cluster.partitions[0].start = 1
+      const service = await sim.start({}, latest)
+      await sleep(3000)
+      return { offsets: sim.offsets, isLogged: service.hasLogged(/out of range|retention/i) }
+    },
+    expect: { offsets: [1, 2], isLogged: true },
+  },
+
+  'a batch that compaction has emptied is skipped': {
+    row: 'no skipped records',
+    async run(sim) {
+      sim.fill(1, { batches: 3, size: 900 })
+      sim.cluster.partitions[0].compact(offset => offset === 0, { keepsEmpty: true })
+      await sim.start({}, { maxBytesPerPartition: 1000 })
+      await sleep(1000)
+      return { offsets: sim.offsets }
+    },
+    expect: { offsets: [1, 2] },
+  },
+
+  'new partitions begin at their first record': grows(),
+  'new partitions begin at their first record, also for a member that starts later': grows(start => start()),
+  'new partitions begin at their first record, also when the leader leaves': grows((_, sim) =>
+    sim.services[0].consumer.disconnect(),
+  ),
+
+  'records that are produced as soon as run() has resolved are not skipped': {
+    row: 'no skipped records',
+    cluster: { brokers: 3, partitions: 3, latency: 10 },
+    async run(sim) {
+      sim.fill(5)
+      await sim.start({}, latest)
+      sim.fill(1)
+      await sleep(3000)
+      return { offsets: sim.offsets }
+    },
+    expect: { offsets: [5, 5, 5] },
+  },
+
+  ...Object.fromEntries(specialSeeks),
+  'seek() to -1 without autoCommit goes to the end of a log that retention has shortened': {
+    async run(sim) {
+      sim.fill(5)
+      sim.cluster.partitions[0].start = 1
+      const { consumer } = await sim.start({ autoCommit: false }, latest)
+      consumer.seek(at(-1))
+      await sleep(3000)
+      sim.send()
+      await sleep(1000)
+      return { offsets: sim.offsets }
+    },
+    expect: { offsets: [5] },
+  },
+
+  'seek() at GROUP_JOIN repeats no long job': seeksAtJoin({ queryMs: 0, handlerMs: 3000, records: 3 }),
+  'seek() at GROUP_JOIN repeats no record': seeksAtJoin({ queryMs: 0, handlerMs: 10, records: 500 }),
+  'seek() at GROUP_JOIN after a query repeats no long job': seeksAtJoin({ queryMs: 3, handlerMs: 3000, records: 3 }),
+  'seek() at GROUP_JOIN after a query repeats no record': seeksAtJoin({ queryMs: 3, handlerMs: 2, records: 1500 }),
+
+  'seek() takes effect when its partition was lost and regained under a running handler': {
+    async run(sim) {
+      sim.fill(10)
+      const eachMessage = () => sim.now < 1000 && sleep(20_000)
+      const { consumer, name } = await sim.start({ eachMessage }, quick)
+      await sleep(1000)
+      sim.network.cuts.set(name, 10_000)
+      await sleep(17_000)
+      consumer.seek(at(8))
+      await sleep(15_000)
+      return { offsets: sim.offsets }
+    },
+    expect: { offsets: [0, 8, 9] },
+  },
+
+  'a pending seek() is dropped when its partition is lost': {
+    stockFails: true,
+    async run(sim) {
+      sim.fill(10)
+      const { consumer, name } = await sim.start({ eachMessage: () => sim.now < 1000 && sleep(20_000) }, quick)
+      await sleep(1000)
+      consumer.seek(at(2))
+      sim.network.cuts.set(name, 10_000)
+      // Commit offset 8, as if another member had consumed the partition while this one was cut off and evicted.
+      sim.commit(0, 8)
+      await sleep(30_000)
+      return { offsets: sim.offsets }
+    },
+    expect: { offsets: [0, 8, 9] },
+  },
+
+  'a record whose handler seeks back to it is not committed': {
+    stockFails: true,
+    cluster: { partitions: 2 },
+    async run(sim) {
+      // Both handlers await the same promise, so partition 1 is auto-committed just as the handler of partition 0 seeks back.
+      // That commit must not include the record of partition 0.
+      sim.send(0, 1)
+      sim.send(1, 1)
+      let highestCommit = 0
+      sim.onCommit = ({ key, offset }) => key === 'orders-0' && (highestCommit = Math.max(highestCommit, offset))
+      let write = null
+      const eachMessage = async ({ partition }) => {
+        await (write ??= sleep(100).finally(() => (write = null)))
+        if (partition === 0) consumer.seek(at(0))
+      }
+      const { consumer } = await sim.start({ eachMessage, autoCommitThreshold: 1, partitionsConsumedConcurrently: 2 })
+      await sleep(1000)
+      return { highestCommit, other: sim.committed[1] }
+    },
+    expect: { highestCommit: 0, other: 1 },
+  },
+
+  'resolveOffset() takes effect after the handler has returned': {
+    async run(sim) {
+      sim.fill(2, { batches: 3 })
+      const firsts = []
+      const eachBatch = async ({ batch, pause, resolveOffset }) => {
+        firsts.push(batch.firstOffset())
+        sleep(200)
+          .then(() => resolveOffset(batch.lastOffset()))
+          .then(pause())
+      }
+      await sim.start({ eachBatch, eachBatchAutoResolve: false }, { ...quick, maxBytesPerPartition: 100 })
+      await sleep(5000)
+      return { firsts }
+    },
+    expect: { firsts: ['0', '2', '4'] },
+  },
+}

@@ -1,0 +1,147 @@
+// @ts-nocheck
+// Generates a random scenario from a seed: its settings, and a list of timed steps such as starting a member or killing a broker.
+// The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
+import { createRandom, mix } from '../runtime/random'
+
+const membershipSteps = ['start', 'start', 'stop', 'stop', 'restart']
+/** The steps that call `consumer.pause()` and `consumer.seek()`. They also occur in scenarios without faults. */
+const apiSteps = ['pause', 'seek']
+const faultSteps =
+  'kill kill freeze freeze reset cut broker broker coordinator coordinator leader leader grow throw deleteTopic describe omitOffsets'.split(
+    ' ',
+  )
+
+export function randomScenario(seed, { assigner, faults, ms, statics }) {
+  const random = createRandom(mix(seed, 3))
+  const config = settings(random, { assigner, ms })
+  // Each scenario draws its steps from a random subset of all kinds ("swarm testing"). With fewer kinds, each one occurs often
+  // enough in a scenario to coincide with the others.
+  const kinds = [...membershipSteps, ...apiSteps.filter(() => random.chance(0.2))]
+  // A consumer with stock kafkajs restarts forever when its topic is deleted, so scenarios with such members delete no topic.
+  const hasStock = ['stock', 'mixed', 'changeover'].includes(assigner)
+  if (faults === 'all')
+    kinds.push(...faultSteps.filter(kind => random.chance(0.3) && !(hasStock && kind === 'deleteTopic')))
+  if (statics && faults === 'all')
+    kinds.push('killAndRestart', 'killAndRestart', ...['duplicateInstance'].filter(() => random.chance(0.3)))
+  // kafkajs notices added partitions and deleted topics only at a metadata refresh, so force one at least every 10 s.
+  if (kinds.includes('grow') || kinds.includes('deleteTopic'))
+    config.metadataMaxAge = Math.min(config.metadataMaxAge, 10_000)
+  // These settings avoid two bugs of stock kafkajs with racks. It keeps fetching from a dead replica until `metadataMaxAge` has
+  // passed. And it never reads a partition if `maxWaitTimeInMs` exceeds `metadataMaxAge`.
+  if (config.racks && hasStock) Object.assign(config, { metadataMaxAge: 3000, maxWait: 250 })
+  // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch when the handler returns early in a rebalance. That
+  // would be reported as lost records, so the option is turned off if the group has stock members.
+  if (hasStock) config.autoResolve = false
+  // A run fails if a partition that keeps its owner in a rebalance stalls for longer than this. The limit grows with the network
+  // latency, because the partition may wait for a handler that awaits a commit after each record.
+  if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
+  const steps = []
+  const add = (at, what, more = {}) => steps.push({ at: Math.round(at), do: what, ...more })
+  let count = 0
+  const subscriptionsDiffer = !hasStock && config.topics.length > 1 && random.chance(0.2)
+  const start = at => {
+    const more = { who: count++ }
+    // The first member subscribes to all topics, so that each has a consumer at the start.
+    if (subscriptionsDiffer && more.who > 0)
+      more.topics = config.topics.map(([name]) => name).filter(() => random.chance(0.6))
+    if (more.topics?.length === 0) delete more.topics
+    if (assigner === 'mixed') more.assigners = mixed(random)
+    // 'changeover' simulates a migration to the package or a rollback: each member is either stock kafkajs or cooperative.
+    if (assigner === 'changeover') more.assigners = [random.pick(['stock', 'cooperative'])]
+    if (config.racks) more.rack = `rack${random.int(0, config.racks - 1)}`
+    if (statics) more.instance = `pod${more.who}`
+    if (statics && random.chance(0.1)) more.onStop = random.pick(['leave', 'remain'])
+    add(at, 'start', more)
+  }
+  for (let i = random.int(1, 4); i > 0; i--)
+    start(random.chance(0.5) ? random.between(0, 200) : random.between(0, 8000))
+  const gap = random.logUniform(300, 15_000)
+  const next = () => (random.chance(0.3) ? random.logUniform(1, 1000) : gap * random.between(0.2, 2))
+  for (let at = random.between(500, Math.min(12_000, config.durationMs / 3)); at < config.durationMs; at += next()) {
+    const kind = random.pick(kinds)
+    if (kind === 'start') start(at)
+    else if (['restart', 'killAndRestart', 'duplicateInstance'].includes(kind))
+      add(at, kind, { who: random.int(0, 99), ms: random.logUniform(1, 5000), as: count++ })
+    else if (kind === 'broker') {
+      const broker = random.int(1, config.brokers)
+      const loseMs = random.chance(0.3) ? random.logUniform(1, 1000) : 0
+      const how = random.pick([{ clean: true }, { clean: true }, {}, { silent: true }, { frozen: true }])
+      add(at, 'brokerStop', { broker, ...how, failOverMs: random.logUniform(300, 9000), loseMs })
+      add(at + random.logUniform(200, 30_000), 'brokerStart', { broker })
+    } else add(at, kind, details(kind, random, config))
+  }
+  const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
+  // The name is a command line: with these options and `--seed`, simulate.ts generates the same scenario again.
+  const name = `--assigner ${assigner} --faults ${faults}${ms ? ` --ms ${ms}` : ''}${statics ? ' --statics' : ''}`
+  return { name, seed, config, steps: inTime.sort((a, b) => a.at - b.at) }
+}
+
+function settings(random, { assigner, ms }) {
+  const sessionTimeout = random.pick([6000, 10_000, 10_000, 30_000])
+  const brokers = random.int(1, 3)
+  const topics = Array.from({ length: random.int(1, 3) }, (_, i) => [`t${i}`, random.int(1, 8)])
+  const partitions = topics.reduce((n, [, count]) => n + count, 0)
+  return {
+    assigner,
+    brokers,
+    topics,
+    racks: brokers === 3 && random.chance(0.3) ? 3 : 0,
+    sessionTimeout,
+    rebalanceTimeout: random.pick([sessionTimeout, 10_000, 60_000]),
+    heartbeatInterval: random.pick([500, 1000, 3000]),
+    maxWait: random.pick([250, 500, 5000]),
+    metadataMaxAge: random.pick([3000, 10_000, 300_000]),
+    initialDelay: random.pick([0, 100, 3000]),
+    each: random.pick(['message', 'batch']),
+    autoCommit: random.chance(0.7),
+    autoCommitInterval: random.pick([null, null, 500, 5000]),
+    autoCommitThreshold: random.pick([null, null, 10]),
+    autoResolve: random.chance(0.7),
+    commitsUncommitted: random.chance(0.5),
+    concurrency: random.pick([1, 1, 3, 8]),
+    handlerMs: random.logUniform(0.5, 10),
+    slowProbability: random.chance(0.4) ? 0.003 : 0,
+    slowMs: random.logUniform(100, 4000),
+    callbacks: assigner !== 'stock' && random.chance(0.5),
+    callbackMs: random.logUniform(0.1, 300),
+    seeksBack: random.chance(0.1),
+    transactions: random.chance(0.2),
+    retries: random.pick([5, 5, 12]),
+    cost: random.chance(0.5) ? null : [random.logUniform(0.01, 1), random.logUniform(5, 500)],
+    latency: random.pick([
+      [0.1, 1],
+      [0.2, 5],
+      [2, 40],
+    ]),
+    options: random.chance(0.3) ? { heartbeatIntervalMs: random.pick([100, 500, 2000]) } : {},
+    producedEveryMs: partitions * random.logUniform(100, 1500),
+    durationMs: ms ? Number(ms) : random.int(30, 90) * 1000,
+  }
+}
+
+/** Random names for a member's `partitionAssigners`. All lists include 'stock', so that the members share a protocol. */
+function mixed(random) {
+  if (random.chance(0.3)) return ['stock']
+  const list = ['cooperative', 'sticky', 'range', 'roundrobin'].filter(() => random.chance(0.4))
+  list.splice(random.int(0, list.length), 0, 'stock')
+  return list
+}
+
+/** Draws a step's parameters. `who`, `part` and `topic` are indexes into the members, partitions and topics, and wrap around. */
+function details(kind, random, { sessionTimeout, brokers }) {
+  const who = random.int(0, 99)
+  const part = random.int(0, 99)
+  const broker = random.int(1, brokers)
+  const details = {
+    freeze: () => ({ who, ms: random.logUniform(50, 2.5 * sessionTimeout) }),
+    cut: () => ({ who, broker: random.int(0, brokers), ms: random.logUniform(50, 2 * sessionTimeout) }),
+    coordinator: () => ({ broker, loseMs: random.chance(0.2) ? random.logUniform(1, 1000) : 0 }),
+    leader: () => ({ part, broker }),
+    grow: () => ({ topic: random.int(0, 99), by: random.int(1, 4) }),
+    deleteTopic: () => ({ topic: random.int(0, 99) }),
+    pause: () => ({ who, part, ms: random.logUniform(10, 10_000) }),
+    seek: () => ({ part, back: random.int(0, 50) }),
+    omitOffsets: () => ({ ms: random.logUniform(50, 1000) }),
+  }
+  return details[kind]?.() ?? { who }
+}

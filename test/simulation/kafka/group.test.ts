@@ -1,0 +1,68 @@
+// @ts-nocheck
+// Tests that the simulated coordinator follows three rules that were observed on a real Kafka 4.x broker. They need tests of
+// their own, because all scenarios would still pass if the simulation got these rules wrong.
+import assert from 'node:assert/strict'
+import { beforeEach, test } from 'node:test'
+import { Clock } from '../runtime/clock'
+import { createRandom } from '../runtime/random'
+import { Coordinator } from './coordinator'
+import { errors } from './protocol'
+
+let clock
+let group
+beforeEach(() => {
+  clock = new Clock(1)
+  group = new Coordinator({ clock, random: createRandom(1), log: () => {}, initialDelay: 0 })
+})
+const advance = ms => clock.runUntil(clock.now + ms)
+
+const offer = (...names) => names.map(name => ({ name, metadata: Buffer.from(name) }))
+/** Sends a JoinGroup, and repeats it after MEMBER_ID_REQUIRED. The returned object gets the final response as `last`. */
+function join(clientId, protocols, more = {}) {
+  const member = {}
+  const request = { clientId, memberId: '', instanceId: null, sessionTimeout: 6000, rebalanceTimeout: 6000, protocols }
+  const send = memberId =>
+    group.join({ ...request, memberId, ...more }, response => {
+      if (response.error === errors.memberIdRequired) send(response.memberId)
+      else member.last = response
+    })
+  send(more.memberId ?? '')
+  return member
+}
+/** Completes the rebalance of a group with one member. */
+async function complete(member) {
+  await advance(10)
+  group.sync({ ...member.last, assignments: new Map() }, () => {})
+  await advance(20)
+}
+
+test('JoinGroup v5 does not tell a restarted static leader that it leads', async () => {
+  const pod = join('a', offer('x'), { instanceId: 'pod' })
+  await complete(pod)
+  const back = join('a', offer('x'), { instanceId: 'pod' })
+  assert.notEqual(back.last.memberId, pod.last.memberId)
+  assert.equal(back.last.leader, pod.last.memberId)
+  assert.deepEqual(back.last.members, [])
+})
+
+test('the group uses the protocol that all members offer and most put first', async () => {
+  const members = [
+    join('a', offer('cooperative-sticky', 'RoundRobinAssigner')),
+    join('b', offer('cooperative-sticky', 'RoundRobinAssigner')),
+    join('c', offer('RoundRobinAssigner', 'cooperative-sticky')),
+  ]
+  await advance(10)
+  assert.deepEqual(
+    members.map(m => m.last.protocol),
+    Array(3).fill('cooperative-sticky'),
+  )
+})
+
+test('after a failover only the chosen protocol of each member is known', async () => {
+  const member = join('a', offer('cooperative-sticky', 'RoundRobinAssigner'))
+  await complete(member)
+  group.failOver(100)
+  await advance(100)
+  assert.equal(group.heartbeat(member.last), 0)
+  assert.equal(join('b', offer('RoundRobinAssigner')).last.error, errors.inconsistentProtocol)
+})

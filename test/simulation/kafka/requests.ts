@@ -1,0 +1,161 @@
+// @ts-nocheck
+// The request handlers of the simulated brokers, one for each Kafka API. protocol.ts defines the fields of requests and responses.
+import { Fetch } from './fetch'
+import { joinError, noBytes } from './group'
+import { apis, errors, partitionsOf } from './protocol'
+
+const stateNames = {
+  empty: 'Empty',
+  preparing: 'PreparingRebalance',
+  completing: 'CompletingRebalance',
+  stable: 'Stable',
+}
+const versionRanges = [...new Set(apis.map(({ key }) => key))].map(key => {
+  const versions = apis.filter(api => api.key === key).map(({ version }) => version)
+  return { key, min: Math.min(...versions), max: Math.max(...versions) }
+})
+
+const mapPartitions = (topics, map) =>
+  topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(partition => map(topic, partition)) }))
+const coordinatorError = broker => broker.groupError || (broker.cluster.group.loading ? errors.loadInProgress : 0)
+
+/** Each handler gets the decoded request and a context from broker.ts, and calls the context's `respond`, at once or later. */
+export const handlers = {
+  ApiVersions: (_, { respond }) => respond({ apis: versionRanges }),
+  SaslHandshake: ({ mechanism }, { respond }) => respond({ mechanisms: [mechanism] }),
+
+  SaslAuthenticate(_, { cluster, log, respond }) {
+    const error = cluster.refusals.authentication
+    const message = error ? 'Invalid username or password' : null
+    log('', error)
+    respond({ error, message, authBytes: noBytes, lifetimeMs: cluster.saslLifetime })
+  },
+
+  Metadata(request, { broker, cluster, log, respond }) {
+    const { alive } = broker.image
+    const leaders = cluster.clock.now < broker.emptyMetadataUntil ? new Map() : broker.image.topics
+    const names = request.topics ?? [...leaders.keys()]
+    log(`${names.map(t => `${t} led by ${leaders.get(t) ?? 'nobody'}`).join('; ')}; brokers ${alive}`)
+    const topics = names.map(topic => {
+      const partitions = leaders.get(topic)?.map((leader, id) => {
+        const replicas = cluster.partition(topic, id)?.replicas ?? [leader]
+        const isr = replicas.filter(b => alive.includes(b))
+        const offline = replicas.filter(b => !alive.includes(b))
+        const error = alive.includes(leader) ? 0 : errors.leaderNotAvailable
+        return { error, id, leader: error ? -1 : leader, replicas, isr, offline }
+      })
+      return { error: partitions ? 0 : errors.unknownTopicOrPartition, topic, partitions }
+    })
+    respond({ brokers: alive.map(id => cluster.brokers[id - 1]), clusterId: 'sim', controller: alive[0], topics })
+  },
+
+  ListOffsets(request, { broker, cluster, respond }) {
+    const latest = request.readCommitted ? 'stable' : 'end'
+    const topics = mapPartitions(request.topics, (topic, { partition, timestamp }) => {
+      const error = broker.leaderError(topic, partition)
+      const offset = error ? -1 : cluster.partition(topic, partition)[timestamp === -1 ? latest : 'start']
+      return { partition, error, timestamp: -1, offset }
+    })
+    respond({ topics })
+  },
+
+  Fetch: (request, context) => new Fetch(request, context).tryComplete(),
+
+  FindCoordinator(_, { broker: { image }, cluster, respond }) {
+    if (image.alive.includes(image.coordinator)) respond({ coordinator: cluster.brokers[image.coordinator - 1] })
+    else respond({ error: errors.coordinatorNotAvailable, coordinator: { id: -1, host: '', port: -1 } })
+  },
+
+  JoinGroup(request, { broker, cluster: { group, unknownJoin }, clientId, link, log, respond }) {
+    const { memberId, instanceId, protocols } = request
+    log(`as ${memberId || 'new'} with ${protocols.map(p => p.name)}`)
+    link.process.member?.onJoinRequest()
+    const joined = response => {
+      log(`as ${response.memberId} generation ${response.generation}`, response.error)
+      respond(response)
+    }
+    const isUnknown = memberId && instanceId && !group.staticMembers.has(instanceId)
+    const error = coordinatorError(broker)
+    if (error) joined(joinError(error, memberId))
+    else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
+    // The package finds out a group's protocols by sending a JoinGroup with made-up ids (src/group/protocol-probe.ts).
+    // `cluster.unknownJoin` simulates non-Apache brokers that accept it, close the socket, ignore it, or return a given error.
+    else if (unknownJoin === 'accepts') group.join({ ...request, clientId, memberId: '' }, joined)
+    else if (unknownJoin === 'closes') link.reset(false)
+    else if (unknownJoin !== 'ignores') joined(joinError(unknownJoin, memberId))
+  },
+
+  SyncGroup(request, { broker, cluster, log, respond }) {
+    const assignments = new Map(request.assignments.map(({ id, bytes }) => [id, bytes]))
+    const synced = response => {
+      log(`generation ${request.generation}: ${partitionsOf(response.assignment).join(' ')}`, response.error)
+      respond(response)
+    }
+    const error = coordinatorError(broker)
+    if (error) synced({ error, assignment: noBytes })
+    else cluster.group.sync({ ...request, assignments }, synced)
+  },
+
+  Heartbeat(request, { broker, cluster, link, log, respond }) {
+    const error = broker.groupError || cluster.group.heartbeat(request)
+    if (error) log(`generation ${request.generation}`, error)
+    if (cluster.clock.now >= cluster.heartbeatsWaitUntil) respond({ error })
+    else cluster.clock.at(cluster.heartbeatsWaitUntil, null, link.id, () => respond({ error }))
+  },
+
+  LeaveGroup(request, { broker, cluster, log, respond }) {
+    const error = coordinatorError(broker)
+    const members = error ? [] : request.members.map(member => ({ ...member, error: cluster.group.leave(member) }))
+    log(members.map(m => m.memberId).join(' '), error || members[0]?.error)
+    respond({ error, members })
+  },
+
+  DescribeGroups(_, { broker, cluster: { group }, log, respond }) {
+    const error = coordinatorError(broker)
+    const describe = member => ({ ...member, clientId: 'client', host: '/', metadata: member.protocols[0].metadata })
+    const [state, members] = error ? ['', []] : [stateNames[group.state], group.all.map(describe)]
+    log(group.state, error)
+    respond({ groups: [{ error, id: 'group', state, type: 'consumer', protocol: group.protocol ?? '', members }] })
+  },
+
+  OffsetCommit(request, { broker, cluster, link, log, respond }) {
+    const { clock, group, random, refusals } = cluster
+    const existing = request.topics.filter(t => cluster.topics.has(t.topic))
+    const error = coordinatorError(broker) || refusals.commit || group.commit({ ...request, topics: existing })
+    const offsets = request.topics.flatMap(t => t.partitions.map(p => `${t.topic}-${p.partition}@${p.offset}`))
+    log(`generation ${request.generation}: ${offsets.join(' ')}`, error)
+    const topics = mapPartitions(request.topics, (topic, { partition }) => ({
+      partition,
+      error: error || (cluster.topics.has(topic) ? 0 : errors.unknownTopicOrPartition),
+    }))
+    // Kafka responds only after it has written the offsets to __consumer_offsets. A delay of 0.2 to 10 ms simulates that write.
+    clock.at(clock.now + random.logUniform(0.2, 10), null, link.id, () => respond({ topics }))
+  },
+
+  OffsetFetch({ topics }, { broker, cluster: { group, random, clock }, log, respond }) {
+    const error = coordinatorError(broker)
+    if (clock.now < group.offsets.incompleteUntil)
+      topics = topics
+        .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(() => random.chance(0.5)) }))
+        .filter(t => t.partitions.length > 0)
+    log(topics.map(t => `${t.topic} ${t.partitions}`).join(' '), error)
+    const committed = (topic, id) => ({ partition: id, offset: group.offsets.get(`${topic}-${id}`), metadata: '' })
+    respond({ error, topics: error ? [] : mapPartitions(topics, committed) })
+  },
+
+  InitProducerId: (_, { respond }) => respond({ producerId: 1 }),
+  AddOffsetsToTxn: (_, { respond }) => respond({}),
+
+  TxnOffsetCommit({ id, topics }, { cluster: { transactions }, respond }) {
+    transactions.set(id, [...(transactions.get(id) ?? []), ...topics])
+    respond({ topics })
+  },
+
+  EndTxn({ id, commits }, { cluster: { transactions, group }, log, respond }) {
+    const topics = transactions.get(id) ?? []
+    log(`${commits ? 'commits' : 'aborts'} ${JSON.stringify(topics)}`)
+    if (commits) group.offsets.commit(id, topics)
+    transactions.delete(id)
+    respond({})
+  },
+}

@@ -1,0 +1,36 @@
+// @ts-nocheck
+import { fork } from 'node:child_process'
+
+// Each worker process keeps one CPU core busy. V8's background threads would take CPU time from the other workers, so they are
+// turned off. The larger young generation (64 MB) makes garbage collections rarer.
+const execArgv = [...process.execArgv, '--max-semi-space-size=64', '--single-threaded']
+
+/**
+ * Runs `tasks` (an iterable; see tasks.ts) in `jobs` worker processes, and calls `onResult(task, result)` after each task.
+ * Starts no further task once `shouldStop()` returns true. If a task gets stuck in an endless loop, the watchdog in worker.ts
+ * kills that worker process; the task then counts as a violation, and a new worker is started.
+ */
+export async function runAll(tasks, { module, jobs, onResult, shouldStop }) {
+  const queue = tasks[Symbol.iterator]()
+  const work = async () => {
+    let worker
+    for (const task of queue) {
+      if (shouldStop()) break
+      if (!worker || worker.signalCode) worker = fork(require.resolve('./worker'), { execArgv })
+      onResult(task, await request(worker, { task, module }))
+    }
+    if (worker?.connected) worker.disconnect()
+  }
+  await Promise.all(Array.from({ length: jobs }, work))
+}
+
+function request(worker, message) {
+  return new Promise((resolve, reject) => {
+    worker.once('message', resolve).once('exit', (code, signal) => {
+      if (!signal) return reject(new Error(`a worker has exited with status ${code}`))
+      const kind = signal === 'SIGTERM' ? 'stock kafkajs: hangs' : 'hangs'
+      resolve({ violations: [{ kind, text: 'the event loop is blocked' }], hash: 0, hours: 0, events: 0, records: 0 })
+    })
+    worker.send(message)
+  }).finally(() => worker.removeAllListeners('exit'))
+}

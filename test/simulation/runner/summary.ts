@@ -1,0 +1,35 @@
+// @ts-nocheck
+/** Adds up the results of many runs. `toString()` lists each kind of violation, with the seeds that reproduce it. */
+export class Summary {
+  runs = 0
+  total = { hours: 0, events: 0, records: 0 }
+  /** `violations[kind][seed]` is the message of the first violation of that kind in the run with that seed. */
+  violations = {}
+  /** How many runs showed each allowed difference from stock kafkajs. The keys are the row names of docs/differences.md. */
+  documented = {}
+
+  add({ seed }, result) {
+    this.runs++
+    for (const key in this.total) this.total[key] += result[key]
+    for (const row of result.rows ?? []) this.documented[row] = (this.documented[row] ?? 0) + 1
+    for (const { kind, text } of result.violations) (this.violations[kind] ??= {})[seed] ??= text
+  }
+
+  /** Whether any run failed. Violations by members that run stock kafkajs (without this package) are only printed. */
+  get failed() {
+    return Object.keys(this.violations).some(kind => !kind.startsWith('stock kafkajs'))
+  }
+
+  toString() {
+    const { hours, events, records } = this.total
+    const lines = [`${this.runs} runs, ${hours.toFixed(2)} virtual hours, ${events} events, ${records} records`]
+    const documented = Object.entries(this.documented).map(([row, runs]) => `${row} ${runs}`)
+    if (documented.length > 0) lines.push(`  documented differences: ${documented.sort().join(', ')}`)
+    for (const [kind, texts] of Object.entries(this.violations)) {
+      const seeds = Object.keys(texts)
+      lines.push(`  ${kind}: ${seeds.length} seeds: ${seeds.slice(0, 12).join(' ')}`)
+      lines.push(`    e.g. seed ${seeds[0]}: ${texts[seeds[0]]}`)
+    }
+    return lines.join('\n')
+  }
+}

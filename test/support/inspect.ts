@@ -1,0 +1,30 @@
+/** Runs the package's built command-line tool (`kafkajs-sticky-assignor inspect` and others) in a child process. */
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import type { Report } from '../../src/tools/inspect/report'
+import type { Group } from './group'
+import { root } from './root'
+
+interface Outcome {
+  status: number
+  stdout: string
+  stderr: string
+}
+
+export function runCommand(args: string[], env: NodeJS.ProcessEnv = {}): Promise<Outcome> {
+  const command = [join(root, 'dist/tools/main.js'), ...args]
+  return new Promise(resolve => {
+    execFile(process.execPath, command, { env: { ...process.env, ...env } }, (error, stdout, stderr) =>
+      resolve({ status: error ? Number(error.code) : 0, stdout, stderr }),
+    )
+  })
+}
+
+export const groupFlags = ({ kafka, groupId }: Group) => ['--brokers', kafka.brokers.join(','), '--group', groupId]
+
+/** Returns the JSON report of `inspect`. Throws if the command fails or writes to stderr. */
+export async function inspect(group: Group, ...flags: string[]): Promise<Report> {
+  const { status, stdout, stderr } = await runCommand(['inspect', ...groupFlags(group), '--format', 'json', ...flags])
+  if (status !== 0 || stderr !== '') throw new Error(`inspect exited with ${status}: ${stderr}`)
+  return JSON.parse(stdout) as Report
+}
