@@ -3,12 +3,17 @@
 // Run it with: BROKERS=host:port node examples/pino.js
 const { Kafka } = require('kafkajs')
 const pino = require('pino')
-const { createPinoLogCreator, cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
+const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
 const logger = pino({ base: { service: 'orders' } })
+const kafkajsLogger = logger.child({ from: 'kafkajs' })
 const kafka = new Kafka({
   brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(','),
-  logCreator: createPinoLogCreator(logger.child({ from: 'kafkajs' })),
+  // kafkajs' level labels are pino's method names in upper case. pino writes its own timestamp.
+  logCreator:
+    () =>
+    ({ namespace, label, log: { message, timestamp, ...fields } }) =>
+      kafkajsLogger[label.toLowerCase()]({ namespace, ...fields }, message),
 })
 const consumer = kafka.consumer({
   groupId: 'with-pino',

@@ -5,7 +5,7 @@ import { type AssignorOptions, validateOptions } from './options'
 import type { Strategy } from './planner/types'
 
 /** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
-export interface PartitionAssigner {
+export interface Assignor {
   (config: AssignerConfig): Assigner
   /** The status of the newest consumer that uses this assigner, for health probes (docs/health.md). */
   status(): ConsumerStatus
@@ -17,7 +17,7 @@ export interface PartitionAssigner {
  */
 export interface AssignorFactory {
   (config: AssignerConfig): Assigner
-  (options?: AssignorOptions): PartitionAssigner
+  (options?: AssignorOptions): Assignor
 }
 
 /**
@@ -57,8 +57,8 @@ export const roundRobinAssignor = factory('roundRobinAssignor', 'roundrobin')
 
 function factory(name: string, strategy: Strategy): AssignorFactory {
   function create(config: AssignerConfig): Assigner
-  function create(options?: AssignorOptions): PartitionAssigner
-  function create(argument?: AssignorOptions | AssignerConfig): PartitionAssigner | Assigner {
+  function create(options?: AssignorOptions): Assignor
+  function create(argument?: AssignorOptions | AssignerConfig): Assignor | Assigner {
     if (isAssignerConfig(argument)) return consumerOf(argument).assigner(strategy, {})
     const options = validateOptions(name, argument)
     let consumer: Consumer | null = null

@@ -3,7 +3,6 @@
 const { hostname } = require('node:os')
 const { Kafka, logLevel } = require('kafkajs')
 const pino = require('pino')
-const { createPinoLogCreator } = require('kafkajs-sticky-assignor')
 
 const env = process.env
 const name = env.NAME ?? hostname()
@@ -19,7 +18,10 @@ exports.kafka = new Kafka({
   brokers: (env.BROKERS ?? '127.0.0.1:9092').split(','),
   // kafkajs logs through pino too, but only warnings and errors: this package's own lines already describe each rebalance.
   logLevel: logLevel.WARN,
-  logCreator: createPinoLogCreator(logger),
+  logCreator:
+    () =>
+    ({ namespace, label, log: { message, timestamp, ...fields } }) =>
+      logger[label.toLowerCase()]({ namespace, ...fields }, message),
   // Retries are few and short, so that the client soon gives up on a dead broker, restarts and finds the live brokers.
   retry: { retries: 5, initialRetryTime: 100, maxRetryTime: 1000 },
 })

@@ -12,7 +12,7 @@ import {
   describeProblem,
   encodeAssignment,
   NameTable,
-  type TopicPartitions,
+  type PartitionList,
 } from '../protocol'
 import { tracePlan } from '../report/channels'
 import { list } from '../report/log-lines'
@@ -251,8 +251,8 @@ function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<S
 /** Encodes one member's assignment. An empty one is encoded too, because Java consumers throw on zero bytes. */
 function entryOf(
   memberId: string,
-  partitions: readonly TopicPartitions[],
-  added: readonly TopicPartitions[] = [],
+  partitions: readonly PartitionList[],
+  added: readonly PartitionList[] = [],
 ): MemberAssignment {
   return { memberId, memberAssignment: toBuffer(encodeAssignment({ partitions, added })) }
 }

@@ -1,5 +1,5 @@
 import { byTopic, nameOf } from '../cluster/requests'
-import type { TopicPartitions } from '../protocol'
+import type { PartitionList } from '../protocol'
 
 /**
  * The phase of a partition on this member:
@@ -65,7 +65,7 @@ export class Partitions {
   }
 
   /** Applies an assignment, and returns the gained partitions. Omitted partitions start draining; listed ones stop draining. */
-  assign(assignment: readonly TopicPartitions[], generation: number): readonly Partition[] {
+  assign(assignment: readonly PartitionList[], generation: number): readonly Partition[] {
     const named = new Set<Partition>()
     const gained: Partition[] = []
     for (const { topic, partitions } of assignment)
@@ -105,7 +105,7 @@ export class Partitions {
   }
 }
 
-export const listOf = (partitions: readonly Partition[]): TopicPartitions[] =>
+export const listOf = (partitions: readonly Partition[]): PartitionList[] =>
   byTopic(
     partitions.toSorted((a, b) => a.id - b.id),
     ({ id }) => id,

@@ -1,5 +1,5 @@
 import { describeError } from '../errors'
-import type { TopicPartitions } from '../protocol'
+import type { PartitionList } from '../protocol'
 import { publishRebalance, publishState } from '../report/channels'
 import { type GroupTiming, RebalanceTotals } from '../report/finished-rebalance'
 import { assignmentLine, rebalanceLine, roundLine } from '../report/log-lines'
@@ -42,7 +42,7 @@ export type PartitionsCallbackName = 'onPartitionsAssigned' | 'onPartitionsRevok
 interface PartitionsChange {
   readonly memberId: string
   readonly generation: number
-  readonly partitions: readonly TopicPartitions[]
+  readonly partitions: readonly PartitionList[]
 }
 
 /** One JoinGroup and SyncGroup exchange, as this member saw it. */
@@ -59,8 +59,8 @@ export interface Round extends GroupTiming {
   readonly joinMs: number
   readonly afterLoss: boolean
   /** `before` is this member's assignment from the previous round, and `assigned` is its assignment from this round. */
-  readonly before: readonly TopicPartitions[]
-  readonly assigned: readonly TopicPartitions[]
+  readonly before: readonly PartitionList[]
+  readonly assigned: readonly PartitionList[]
   /** The report on the assignment that this member has computed for the whole group. Null unless it is the leader. */
   readonly plan: GroupPlanReport | null
 }

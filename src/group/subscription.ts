@@ -6,7 +6,7 @@ import {
   encodeCooperativeUserData,
   encodeStickyUserData,
   encodeSubscription,
-  type TopicPartitions,
+  type PartitionList,
 } from '../protocol'
 import { stockName } from '../report/rebalance-report'
 import { listOf, type Partitions } from './partitions'
@@ -23,7 +23,7 @@ export class Subscription {
    * The last assignment and its generation, which this member reports when it rejoins. Both are set together, after SyncGroup.
    * With a new generation beside an old assignment, the leader would take that assignment for current (KAFKA-13419, KAFKA-14639).
    */
-  last: { readonly generation: number; readonly partitions: readonly TopicPartitions[] } | null = null
+  last: { readonly generation: number; readonly partitions: readonly PartitionList[] } | null = null
 
   constructor(
     private readonly partitions: Partitions,
@@ -54,13 +54,13 @@ export class Subscription {
     return { name, metadata: toBuffer(metadata) }
   }
 
-  subscribed(partitions: readonly TopicPartitions[]): TopicPartitions[] {
+  subscribed(partitions: readonly PartitionList[]): PartitionList[] {
     const topics = new Set(this.topics)
     return partitions.filter(({ topic }) => topics.has(topic))
   }
 
   /** The last assignment, without partitions that no longer exist. */
-  private get past(): TopicPartitions[] {
+  private get past(): PartitionList[] {
     return (this.last?.partitions ?? []).map(({ topic, partitions }) => ({
       topic,
       partitions: partitions.filter(id => this.exists(topic, id)),
@@ -81,7 +81,7 @@ export class Subscription {
  * Encodes the subscription's userData. `released` is the member's last assignment if it holds no partitions now (it rebalances
  * eagerly, was stopped or lost its membership), and is empty otherwise.
  */
-function userDataOf(name: string, released: readonly TopicPartitions[], generation: number | null): Uint8Array | null {
+function userDataOf(name: string, released: readonly PartitionList[], generation: number | null): Uint8Array | null {
   // Even `range` and `roundrobin`, which plan without the previous partitions, send them: the leader counts how many moved.
   if (released.length > 0) return encodeStickyUserData(released, generation)
   return name === cooperativeName ? encodeCooperativeUserData(generation) : null

@@ -1,5 +1,5 @@
 import type { Broker, GroupConfig, MetadataResponse, Offsets } from '../cluster/requests'
-import type { TopicPartitions } from '../protocol'
+import type { PartitionList } from '../protocol'
 import type { Batch } from '../records/service'
 import type { KafkaJSLogger } from './assigner-types'
 
@@ -49,11 +49,11 @@ export interface ConsumerGroup extends GroupConfig {
   rackId: string
   autoCommitInterval: number | null
   autoCommitThreshold: number | null
-  subscriptionState: { assign(partitions: TopicPartitions[]): void; isPaused(topic: string, id: number): boolean }
+  subscriptionState: { assign(partitions: PartitionList[]): void; isPaused(topic: string, id: number): boolean }
   getNodeIds(): string[]
   seek(target: { topic: string; partition: number; offset: string }): void
-  pause(partitions: TopicPartitions[]): void
-  resume(partitions: TopicPartitions[]): void
+  pause(partitions: PartitionList[]): void
+  resume(partitions: PartitionList[]): void
 }
 
 export interface KafkaJSBatch extends Batch {

@@ -2,7 +2,7 @@ import { type Claims, isWithheld } from './claims'
 import type { Group } from './group'
 import type { Racks } from './racks'
 import { reasonsFor } from './reasons'
-import type { Plan, PlanReport, TopicPartitions } from './types'
+import type { PartitionList, Plan, PlanReport } from './types'
 import { forEach, runAtOnce, type Work } from './work'
 
 /** A plan that is stored as one member index per partition. A member's list with topic names is built only when requested. */
@@ -28,18 +28,18 @@ export class NumberedPlan implements Plan {
     this.planned = yield* listByMember(this.group, this.plan)
   }
 
-  assignment(memberId: string): TopicPartitions[] {
+  assignment(memberId: string): PartitionList[] {
     this.planned ??= runAtOnce(listByMember(this.group, this.plan))
     return this.named(memberId, this.planned, (p, m) => !isWithheld(this.claims, p, m))
   }
 
-  withheld(memberId: string): TopicPartitions[] {
+  withheld(memberId: string): PartitionList[] {
     if (this.report.withheld === 0) return []
     this.planned ??= runAtOnce(listByMember(this.group, this.plan))
     return this.named(memberId, this.planned, (p, m) => isWithheld(this.claims, p, m))
   }
 
-  revoked(memberId: string): TopicPartitions[] {
+  revoked(memberId: string): PartitionList[] {
     this.owned ??= runAtOnce(listByMember(this.group, this.claims.owner))
     return this.named(memberId, this.owned, (p, m) => this.plan[p] !== m || isWithheld(this.claims, p, m))
   }
@@ -53,12 +53,12 @@ export class NumberedPlan implements Plan {
     memberId: string,
     listOf: (m: number) => Int32Array,
     test: (p: number, m: number) => boolean,
-  ): TopicPartitions[] {
+  ): PartitionList[] {
     this.numbers ??= new Map(this.memberIds.map((id, m) => [id, m]))
     const m = this.numbers.get(memberId)
     if (m === undefined) return []
     const { topics, start } = this.group
-    const result: TopicPartitions[] = []
+    const result: PartitionList[] = []
     let ids: number[] = []
     let end = 0
     let t = -1

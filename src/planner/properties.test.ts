@@ -9,7 +9,7 @@ import { expectValid } from './testing/expect-best-plan'
 import { assignments, nextRequest, text } from './testing/notation'
 import { type Member, type OracleGroup, readOracleGroup } from './testing/oracle-group'
 import { forAllRequests, requestsUpTo } from './testing/random-requests'
-import type { Claims, PlanMember, PlanRequest, TopicPartitions } from './types'
+import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest } from './types'
 
 const runs = process.env.FULL ? 3200 : 320
 
@@ -19,8 +19,8 @@ function shuffle(request: PlanRequest): PlanRequest {
   let seed = 0
   const mixed = <T>(list: readonly T[]): T[] =>
     fc.sample(fc.shuffledSubarray([...list], { minLength: list.length }), { numRuns: 1, seed: seed++ })[0]!
-  const claims = (given: Claims | undefined): TopicPartitions[] =>
-    mixed(given as TopicPartitions[]).map(({ topic, partitions }) => ({ topic, partitions: mixed(partitions) }))
+  const claims = (given: ClaimedPartitions | undefined): PartitionList[] =>
+    mixed(given as PartitionList[]).map(({ topic, partitions }) => ({ topic, partitions: mixed(partitions) }))
   return {
     ...request,
     topics: Object.fromEntries(mixed(Object.entries(request.topics))),

@@ -1,7 +1,7 @@
 import { canonicalPartitions } from './canonical'
 import { NameTable } from './names'
 import { Reader } from './reader'
-import type { Assignment, TopicPartitions } from './types'
+import type { Assignment, PartitionList } from './types'
 import { Writer } from './writer'
 
 /**
@@ -23,7 +23,7 @@ export function decodeAssignment(bytes: Uint8Array | null | undefined, names = n
 const addedMarker = 0x4e50
 
 /** Returns the partitions that the leader marked as new in their topic. The member reads those from their first record. */
-export function decodeAddedPartitions(bytes: Uint8Array): readonly TopicPartitions[] {
+export function decodeAddedPartitions(bytes: Uint8Array): readonly PartitionList[] {
   const assignment = new Reader(bytes, new NameTable())
   assignment.version()
   assignment.topicPartitions('partitions')
@@ -36,15 +36,15 @@ export function encodeAssignment({
   partitions,
   added = [],
 }: {
-  readonly partitions: readonly TopicPartitions[]
-  readonly added?: readonly TopicPartitions[]
+  readonly partitions: readonly PartitionList[]
+  readonly added?: readonly PartitionList[]
 }): Uint8Array<ArrayBuffer> {
   const writer = withPartitions(3, partitions)
   writer.nullableBytes(added.length > 0 ? withPartitions(addedMarker, added).written : null)
   return writer.written
 }
 
-function withPartitions(header: number, partitions: readonly TopicPartitions[]): Writer {
+function withPartitions(header: number, partitions: readonly PartitionList[]): Writer {
   const writer = new Writer()
   writer.int16(header)
   writer.topicPartitions(canonicalPartitions(partitions))

@@ -1,4 +1,4 @@
-import type { TopicPartitions } from './types'
+import type { PartitionList } from './types'
 
 const utf8 = new TextEncoder()
 
@@ -9,7 +9,7 @@ const utf8 = new TextEncoder()
  *
  * Drops ids that are not integers from 0 to 2^31 - 1, topics without partitions, and names longer than 32,767 bytes.
  */
-export function canonicalPartitions(list: readonly TopicPartitions[]): readonly TopicPartitions[] {
+export function canonicalPartitions(list: readonly PartitionList[]): readonly PartitionList[] {
   if (isCanonical(list)) return list
   const byTopic = new Map<string, number[]>()
   for (const { topic, partitions } of list) {
@@ -33,7 +33,7 @@ export function canonicalTopics(topics: readonly string[]): readonly string[] {
  */
 export const isWritable = (name: string): boolean => name.length <= 10_922 || utf8.encode(name).length <= 0x7fff
 
-function isCanonical(list: readonly TopicPartitions[]): boolean {
+function isCanonical(list: readonly PartitionList[]): boolean {
   let previousTopic: string | undefined
   for (const { topic, partitions } of list) {
     if (previousTopic !== undefined && !(previousTopic < topic)) return false

@@ -1,13 +1,13 @@
 import type { NameTable } from './names'
-import type { Problem, Subscription, TopicPartitions } from './types'
+import type { PartitionList, Problem, Subscription } from './types'
 import { decodeCooperativeUserData, decodeStickyUserData } from './user-data'
 
 /** The partitions that a member claims in its subscription. They are all in `owned` or all in `released`, never in both. */
 export interface MemberClaims {
   /** Partitions that the member may still be consuming. */
-  readonly owned: readonly TopicPartitions[]
+  readonly owned: readonly PartitionList[]
   /** Partitions that the member has already revoked. It claims them so that the leader can give them back to it. */
-  readonly released: readonly TopicPartitions[]
+  readonly released: readonly PartitionList[]
   readonly generation: number | null
   /** Why the subscription or its userData could not be decoded, or null. */
   readonly problem: Problem | null
@@ -42,6 +42,6 @@ export function claimsOf(subscription: Subscription, strategy: string, names?: N
   return hasPartition(partitions) ? { ...nothing, released: partitions, generation } : nothing
 }
 
-function hasPartition(list: readonly TopicPartitions[]): boolean {
+function hasPartition(list: readonly PartitionList[]): boolean {
   return list.some(({ partitions }) => partitions.length > 0)
 }

@@ -6,7 +6,7 @@ import {
   encodeAssignment,
   encodeStickyUserData,
   encodeSubscription,
-  type TopicPartitions,
+  type PartitionList,
 } from '.'
 import { strictAssignment, strictSubscription } from './testing/strict'
 import { assignmentBytes, stickyUserDataBytes, subscriptionBytes } from './testing/write'
@@ -18,7 +18,7 @@ const name = fc.oneof(specialName, fc.string({ unit: 'binary' }))
 const lists = fc.array(fc.record({ topic: name, partitions: fc.array(fc.integer({ min: -2, max: 20 })) }))
 
 /** A naive reimplementation of `canonicalPartitions`, which gives the expected order. It handles partition ids up to 20. */
-function sorted(list: readonly TopicPartitions[]): TopicPartitions[] {
+function sorted(list: readonly PartitionList[]): PartitionList[] {
   const has = (topic: string, id: number) => list.some(each => each.topic === topic && each.partitions.includes(id))
   return [...new Set(list.map(({ topic }) => topic))]
     .sort()

@@ -3,7 +3,7 @@ export { canonicalPartitions } from './canonical'
 export { claimsOf, type MemberClaims } from './claims'
 export { NameTable } from './names'
 export { decodeSubscription, encodeSubscription, type SubscriptionFields } from './subscription'
-export { type Assignment, describeProblem, type Problem, type Subscription, type TopicPartitions } from './types'
+export { type Assignment, describeProblem, type PartitionList, type Problem, type Subscription } from './types'
 export {
   decodeCooperativeUserData,
   decodeStickyUserData,

@@ -1,5 +1,5 @@
 import type { NameTable } from './names'
-import type { Problem, ProblemReason, TopicPartitions } from './types'
+import type { PartitionList, Problem, ProblemReason } from './types'
 
 const noBytes = new Uint8Array(0)
 const noPartitions: readonly number[] = Object.freeze([])
@@ -96,9 +96,9 @@ export class Reader {
     return topics
   }
 
-  topicPartitions(field: string): TopicPartitions[] {
+  topicPartitions(field: string): PartitionList[] {
     const count = this.count(field, 6)
-    const list = new Array<TopicPartitions>(count)
+    const list = new Array<PartitionList>(count)
     for (let i = 0; i < count; i++) {
       const topic = this.string(field)
       const partitions = this.int32s(this.count(field, 4))

@@ -1,14 +1,14 @@
 import { canonicalPartitions, canonicalTopics, isWritable } from './canonical'
 import { NameTable } from './names'
 import { Reader } from './reader'
-import type { Subscription, TopicPartitions } from './types'
+import type { PartitionList, Subscription } from './types'
 import { Writer } from './writer'
 
 /** The fields that a member sends in JoinGroup. `Subscription` in types.ts describes them. */
 export interface SubscriptionFields {
   readonly topics: readonly string[]
   readonly userData?: Uint8Array | null
-  readonly ownedPartitions?: readonly TopicPartitions[]
+  readonly ownedPartitions?: readonly PartitionList[]
   readonly generationId?: number | null
   readonly rackId?: string | null
 }

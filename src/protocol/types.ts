@@ -1,6 +1,6 @@
 /** Decoded messages of Kafka's consumer protocol, as plain values. */
 
-export interface TopicPartitions {
+export interface PartitionList {
   readonly topic: string
   readonly partitions: readonly number[]
 }
@@ -36,7 +36,7 @@ export interface Subscription {
    */
   readonly userData: Uint8Array | null
   /** The partitions that the member may still be processing (KIP-429). Empty in version 0, or if any field is malformed. */
-  readonly ownedPartitions: readonly TopicPartitions[]
+  readonly ownedPartitions: readonly PartitionList[]
   /** The generation in which the member got its partitions (KIP-792). Null before version 2, or if negative or malformed. */
   readonly generationId: number | null
   /** The member's rack (KIP-881), or null before version 3. For "no rack", librdkafka sends an empty string instead of null. */
@@ -47,7 +47,7 @@ export interface Subscription {
 /** What a member receives in SyncGroup: Kafka's ConsumerProtocolAssignment. */
 export interface Assignment {
   /** The assigned partitions, with one entry per topic, sorted by name. The list is empty if its bytes were malformed. */
-  readonly partitions: readonly TopicPartitions[]
+  readonly partitions: readonly PartitionList[]
   readonly problem: Problem | null
 }
 

@@ -1,12 +1,12 @@
 import { canonicalPartitions } from './canonical'
 import { NameTable } from './names'
 import { Reader } from './reader'
-import type { Problem, TopicPartitions } from './types'
+import type { PartitionList, Problem } from './types'
 import { Writer } from './writer'
 
 /** What a member of Kafka's `sticky` strategy puts into its subscription's userData: its previous assignment. */
 interface StickyUserData {
-  readonly partitions: readonly TopicPartitions[]
+  readonly partitions: readonly PartitionList[]
   /** The generation in which the member was assigned `partitions`. It is null if the member sent none, or a negative one. */
   readonly generation: number | null
   readonly problem: Problem | null
@@ -33,7 +33,7 @@ export function decodeStickyUserData(bytes: Uint8Array | null | undefined, names
 
 /** Encodes a member's previous assignment, sorted, as the userData of Java's StickyAssignor. A null generation becomes -1. */
 export function encodeStickyUserData(
-  partitions: readonly TopicPartitions[],
+  partitions: readonly PartitionList[],
   generation: number | null,
 ): Uint8Array<ArrayBuffer> {
   const writer = new Writer()

@@ -1,4 +1,4 @@
-import type { TopicPartitions } from './types'
+import type { PartitionList } from './types'
 
 const utf8 = new TextEncoder()
 
@@ -67,7 +67,7 @@ export class Writer {
     for (const value of values) this.string(value)
   }
 
-  topicPartitions(list: readonly TopicPartitions[]): void {
+  topicPartitions(list: readonly PartitionList[]): void {
     this.int32(list.length)
     for (const { topic, partitions } of list) {
       this.string(topic)

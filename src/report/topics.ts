@@ -1,10 +1,10 @@
-import type { TopicPartitions } from '../planner/types'
+import type { PartitionList } from '../planner/types'
 
 /** Ascending partition ids by topic. The object has no prototype, so that a topic may be named `constructor` or `__proto__`. */
 export type PartitionsByTopic = Record<string, number[]>
 
 /** Copies a list into a new `PartitionsByTopic`, with topics and partition ids sorted. Leaves out topics without partitions. */
-export function partitionsByTopic(list: readonly TopicPartitions[]): PartitionsByTopic {
+export function partitionsByTopic(list: readonly PartitionList[]): PartitionsByTopic {
   const byTopic = Object.create(null) as PartitionsByTopic
   for (const { topic, partitions } of [...list].sort((a, b) => compare(a.topic, b.topic)))
     if (partitions.length > 0) byTopic[topic] = [...partitions].sort((a, b) => a - b)
@@ -18,11 +18,11 @@ export function sizeOf(byTopic: Readonly<Record<string, readonly number[]>>): nu
 /** Formats a count with its noun: `1 partition`, `2 partitions`. */
 export const counted = (n: number, thing: string): string => `${n} ${thing}${n === 1 ? '' : 's'}`
 
-export function countPartitions(list: readonly TopicPartitions[]): number {
+export function countPartitions(list: readonly PartitionList[]): number {
   return list.reduce((sum, { partitions }) => sum + partitions.length, 0)
 }
 
-export function subtract(from: readonly TopicPartitions[], without: readonly TopicPartitions[]): TopicPartitions[] {
+export function subtract(from: readonly PartitionList[], without: readonly PartitionList[]): PartitionList[] {
   const removed = new Map(without.map(({ topic, partitions }) => [topic, new Set(partitions)]))
   return from
     .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(p => !removed.get(topic)?.has(p)) }))
@@ -30,7 +30,7 @@ export function subtract(from: readonly TopicPartitions[], without: readonly Top
 }
 
 /** Formats partitions as `orders 0-3,7 · audit 1`, truncated after `limit` characters. */
-export function describePartitions(list: readonly TopicPartitions[], limit = 300): string {
+export function describePartitions(list: readonly PartitionList[], limit = 300): string {
   const text = list.map(({ topic, partitions }) => `${topic} ${ranges(partitions)}`).join(' · ')
   return text.length > limit ? `${text.slice(0, limit)}…` : text
 }

@@ -1,6 +1,6 @@
 import type { AssignorOptions } from '../../options'
 import { plan } from '../../planner'
-import type { Strategy, TopicPartitions } from '../../planner/types'
+import type { PartitionList, Strategy } from '../../planner/types'
 import type { RebalanceReport } from '../../report/rebalance-report'
 import { changesSince, type PlannedGroup, plannedGroup } from '../changes'
 import { Reporter } from '../reporter'
@@ -18,7 +18,7 @@ export class ReportedGroup {
   readonly lines: Line[] = []
   readonly reporter: Reporter
   private last: PlannedGroup | null = null
-  private owned = new Map<string, readonly TopicPartitions[]>()
+  private owned = new Map<string, readonly PartitionList[]>()
   private generation = 0
 
   constructor(

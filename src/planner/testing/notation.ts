@@ -1,4 +1,4 @@
-import type { Plan, PlanMember, PlanRequest, Strategy, TopicPartitions, TopicSpec } from '../types'
+import type { PartitionList, Plan, PlanMember, PlanRequest, Strategy, TopicSpec } from '../types'
 
 /** Builds a plan request from members keyed by id. By default a member subscribes to all topics and has generation 1. */
 export function group(
@@ -19,7 +19,7 @@ export function group(
 }
 
 /** Formats partitions for tests: `t-0,1 u-2` means partitions 0 and 1 of topic t, and partition 2 of topic u. */
-export const text = (lists: readonly TopicPartitions[]): string =>
+export const text = (lists: readonly PartitionList[]): string =>
   lists.map(({ topic, partitions }) => `${topic}-${partitions.join()}`).join(' ')
 
 /** Maps each member id to the member's assignment, written like `t-0,1 u-2`. */
@@ -67,7 +67,7 @@ function readMember(text: string, all: readonly string[]): PlanMember {
 }
 
 /** Parses a claim: `t-3` is partition 3 of topic t, `t-3..5` is partitions 3 to 5, and `t--1` is the invalid partition -1. */
-export function readClaim(text: string): TopicPartitions {
+export function readClaim(text: string): PartitionList {
   const [, topic = '', first = '', last = first] = /^(.*?)-(-?\d+)(?:\.\.(\d+))?$/.exec(text) ?? []
   const count = Number(last) - Number(first) + 1
   return { topic, partitions: Array.from({ length: count }, (_, i) => Number(first) + i) }

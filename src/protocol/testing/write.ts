@@ -1,5 +1,5 @@
 /** Encoders that let tests imitate other clients, with older versions, other layouts, unsorted lists and duplicates. */
-import type { SubscriptionFields, TopicPartitions } from '..'
+import type { PartitionList, SubscriptionFields } from '..'
 
 const int16 = (value: number) => Buffer.from(Int16Array.of(value).buffer).swap16()
 const int32 = (value: number) => Buffer.from(Int32Array.of(value).buffer).swap32()
@@ -8,7 +8,7 @@ const string = (value: string | null) =>
 const bytes = (value: Uint8Array | null) => (value ? Buffer.concat([int32(value.length), value]) : int32(-1))
 const array = <T>(items: readonly T[], write: (item: T) => Buffer) =>
   Buffer.concat([int32(items.length), ...items.map(write)])
-const entries = (list: readonly TopicPartitions[]) =>
+const entries = (list: readonly PartitionList[]) =>
   array(list, ({ topic, partitions }) => Buffer.concat([string(topic), array(partitions, int32)]))
 const joined = (...parts: Buffer[]) => new Uint8Array(Buffer.concat(parts))
 
@@ -18,7 +18,7 @@ export function subscriptionBytes(fields: SubscriptionFields & { version?: numbe
   return joined(int16(version), array(topics, string), bytes(userData), ...later.slice(0, version))
 }
 
-export const assignmentBytes = (partitions: readonly TopicPartitions[], userData: Uint8Array | null = null) =>
+export const assignmentBytes = (partitions: readonly PartitionList[], userData: Uint8Array | null = null) =>
   joined(int16(0), entries(partitions), bytes(userData))
 
 /**
@@ -26,7 +26,7 @@ export const assignmentBytes = (partitions: readonly TopicPartitions[], userData
  * generation, and `kafka-python` is `v1` preceded by a version number.
  */
 export function stickyUserDataBytes(
-  partitions: readonly TopicPartitions[],
+  partitions: readonly PartitionList[],
   generation: number,
   layout: 'v0' | 'v1' | 'kafka-python' = 'v1',
 ): Uint8Array {

@@ -1,6 +1,6 @@
 import { finderOf, type Group, generationOf } from '../../planner/group'
 import { doRacksMatter, racksByPartition } from '../../planner/range'
-import type { PlanMember, PlanRequest, TopicPartitions } from '../../planner/types'
+import type { PartitionList, PlanMember, PlanRequest } from '../../planner/types'
 import { hashOrder, javaHashCode } from './java-hash'
 
 interface KafkaMember {
@@ -64,7 +64,7 @@ export function readKafkaGroup(group: Group, request: Pick<PlanRequest, 'topics'
 }
 
 /** The partitions that a member still consumes (`owned`), plus those that it revoked before it rejoined (`released`). */
-export const claimedBy = ({ owned, released }: Pick<PlanMember, 'owned' | 'released'>): TopicPartitions[] =>
+export const claimedBy = ({ owned, released }: Pick<PlanMember, 'owned' | 'released'>): PartitionList[] =>
   [owned, released].flatMap(claims =>
     Array.isArray(claims)
       ? claims.filter(item => item)

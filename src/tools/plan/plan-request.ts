@@ -1,4 +1,4 @@
-import type { PlanReport, TopicPartitions } from '../../planner/types'
+import type { PartitionList, PlanReport } from '../../planner/types'
 import { parseJson } from '../fields'
 import { fewestMoves, plan } from '../kafka-sticky'
 import { type DryRunRequest, type MetadataProblem, readRequest } from './read-request'
@@ -68,7 +68,7 @@ export function responseTo({ request, reasons, metadataProblems }: DryRunRequest
 /** Builds `{ memberId: { topic: partitions } }`. `Object.fromEntries` also copes with a member or topic named `__proto__`. */
 const byMember = (
   memberIds: readonly string[],
-  listsOf: (memberId: string) => readonly TopicPartitions[],
+  listsOf: (memberId: string) => readonly PartitionList[],
 ): Record<string, PartitionsByTopic> =>
   Object.fromEntries(
     memberIds.map(id => [id, Object.fromEntries(listsOf(id).map(({ topic, partitions }) => [topic, partitions]))]),

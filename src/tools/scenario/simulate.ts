@@ -1,6 +1,6 @@
 /** Runs a scenario through the planner, once for each strategy. At each step the consumers claim their previous assignment. */
 
-import type { Plan, TopicPartitions } from '../../planner/types'
+import type { PartitionList, Plan } from '../../planner/types'
 import { type PartitionsByTopic, sizeOf } from '../../report/topics'
 import { fewestMoves, type PlanRequest, plan, type Strategy } from '../kafka-sticky'
 import { type Group, groupsOf, type Member, type Ownership, type Scenario, type Step, topicSpec } from './scenario'
@@ -130,7 +130,7 @@ export function sharesOf(group: Group, owners: Owners): Map<string, PartitionsBy
 export const countsOf = (group: Group, owners: Owners): Map<string, number> =>
   new Map([...sharesOf(group, owners)].map(([id, share]) => [id, sizeOf(share)]))
 
-function ownersOf(group: Group, ids: readonly string[], of: (id: string) => TopicPartitions[]): Owners {
+function ownersOf(group: Group, ids: readonly string[], of: (id: string) => PartitionList[]): Owners {
   const owners = new Map(
     group.topics.map(({ topic, partitions }) => [topic, Array<string | null>(partitions).fill(null)]),
   )

@@ -1,4 +1,4 @@
-import { encodeAssignment, encodeStickyUserData, encodeSubscription, type TopicPartitions } from '../../../protocol'
+import { encodeAssignment, encodeStickyUserData, encodeSubscription, type PartitionList } from '../../../protocol'
 import { bytesOf } from '../../../protocol/testing/write'
 import { type LiveGroup, type LiveTopic, readMembers } from '../../cluster/group'
 
@@ -56,5 +56,5 @@ function metadataOf({ topics = [], claimed, generation = -1, rackId }: TestMembe
   return encodeSubscription({ topics, userData, ...rack })
 }
 
-const listOf = (byTopic: ByTopic = {}): TopicPartitions[] =>
+const listOf = (byTopic: ByTopic = {}): PartitionList[] =>
   Object.entries(byTopic).map(([topic, partitions]) => ({ topic, partitions }))
