@@ -138,7 +138,10 @@ function joinsSince({ members }: Group, time: number) {
 /** Returns two counts for the period since `time`: records handled again, and handler calls that overlapped on one partition. */
 function faultsSince({ ledger }: Group, time: number): number[] {
   const count = (calls: Handling[]) => calls.filter(({ start }) => start >= time).length
-  return [count(ledger.duplicates().map(calls => calls.at(-1)!)), count(ledger.overlaps().map(({ second }) => second))]
+  return [
+    count(ledger.duplicates().map(calls => calls.at(-1)!)),
+    ledger.overlaps().filter(({ at }) => at >= time).length,
+  ]
 }
 
 async function countLost({ producer, ledger }: Group): Promise<number> {

@@ -158,10 +158,14 @@ export class Group {
     deepEqual(this.ledger.overlaps().slice(0, 3), [])
   }
 
-  /** Like `nothingLost()`, but also fails if a member repeated a record that was committed before that member's latest join. */
+  /** Like `nothingLost()`, but fails for every rule of checker.ts. */
   async everyRecordOnce(): Promise<void> {
     await this.nothingLost()
-    deepEqual(this.ledger.needlessDuplicates().slice(0, 3), [])
+    const mayLeaveUncommitted = (name: string) => {
+      const { assigners, run } = this.member(name).config
+      return assigners.includes('kafkajs-roundrobin') || run?.autoCommit === false
+    }
+    deepEqual(this.ledger.violations(mayLeaveUncommitted).slice(0, 3), [])
   }
 
   async close(): Promise<void> {

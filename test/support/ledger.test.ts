@@ -1,4 +1,4 @@
-/** Checks that `Ledger` finds lost, duplicated and concurrently handled records. Every integration test relies on that. */
+/** Checks that `Ledger` finds lost and repeated records. Every integration test relies on that. */
 import { beforeEach, expect, test } from '@jest/globals'
 import { Ledger } from './ledger'
 
@@ -22,30 +22,13 @@ test('a record is lost unless a handler has finished it', async () => {
 })
 
 test.each([
-  ['needless if it was committed before the member joined', '5', 3, 1],
-  ['excused if it was committed after the member joined', '5', 6, 0],
-  ['excused if only earlier records were committed', '4', 3, 0],
-])('a duplicate is %s', (_, offset, at, needless) => {
-  handle('a', 4, 1, 2)
-  ledger.committed({ at, generation: 1, topics: [{ topic: 't', partitions: [{ partition: '0', offset }] }] })
-  ledger.joined('b', 5)
-  handle('b', 4, 7, 8)
-  expect(ledger.needlessDuplicates()).toHaveLength(needless)
-})
-
-test('every call that starts during another call on its partition is an overlap', () => {
-  handle('a', 0, 0, 100)
-  handle('b', 1, 10, 20)
-  handle('c', 2, 50, 60)
-  handle('d', 3, 100, 110)
-  ledger.started('e', record(0, 1), 5)
-  expect(ledger.overlaps().map(({ second }) => second.member)).toEqual(['b', 'c'])
-})
-
-test.each(['died', 'resumed'] as const)('overlaps ignore only the call during which the member %s', fault => {
-  handle('a', 0, 0)
-  ledger[fault]('a', 5)
-  handle(fault === 'died' ? 'b' : 'a', 1, 6)
-  handle('c', 2, 7, 8)
-  expect(ledger.overlaps()).toMatchObject([{ first: { offset: 1 }, second: { offset: 2 } }])
+  ['a hand-over', false, ['repeatedWithoutCause']],
+  ['a lost session that is reported after the next owner has joined', true, []],
+])('a repeat of uncommitted work after %s', (_, isExpelled, broken) => {
+  ledger.joined('a', { t: [0] }, 0)
+  handle('a', 0, 1000, 2000)
+  ledger.joined('b', { t: [0] }, 3000)
+  handle('b', 0, 4000, 5000)
+  if (isExpelled) ledger.expelled('a')
+  expect(ledger.violations().map(({ rule }) => rule)).toEqual(broken)
 })

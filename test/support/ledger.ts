@@ -1,31 +1,21 @@
 /**
  * The ledger is a test's account of which records were produced, and which member handled each record at what time. Times are
- * milliseconds of `now()` in wait.ts. The ledger's checks need no request to a broker, so they can be used while a group
- * runs. chaos/checker.ts has stricter checks, which read __consumer_offsets afterwards.
+ * milliseconds of `now()` in wait.ts. checker.ts judges it by what the members report, without a request to a broker.
  */
+import { check, type Violation } from './checker'
+import { type Handling, type LogEntry, partitionKey, type RecordAt, recordKey } from './history'
 import { now, until } from './wait'
+
+export { type Handling, partitionKey, type RecordAt, recordKey }
+
+/** The error allowed when times of different processes are compared. */
+export const toleranceMs = 100
 
 export interface CommitEvent {
   at: number
   generation: number
   topics: { topic: string; partitions: { partition: string | number; offset: string }[] }[]
 }
-
-export interface RecordAt {
-  topic: string
-  partition: number
-  offset: number
-}
-
-/** One call of a member's record handler. `start` and `end` are times in ms; `end` is missing until the call has returned. */
-export interface Handling extends RecordAt {
-  member: string
-  start: number
-  end?: number
-}
-
-export const partitionKey = ({ topic, partition }: { topic: string; partition: number }): string =>
-  `${topic}-${partition}`
 
 /** Maps each topic to partition ids, such as `{ orders: [0, 3] }`. */
 export type Assignment = Record<string, number[]>
@@ -35,16 +25,11 @@ export const partitionKeys = (assignment: Record<string, readonly number[]>): st
     .flatMap(topic => assignment[topic]!.map(partition => partitionKey({ topic, partition })))
     .sort()
 
-export const recordKey = (record: RecordAt): string => `${partitionKey(record)}@${record.offset}`
-
 export class Ledger {
   readonly handlings: Handling[] = []
   /** The handler calls that have returned, grouped by record. The keys come from `recordKey`, such as "orders-3@17". */
   readonly finished = new Map<string, Handling[]>()
-  private readonly joins = new Map<string, number[]>()
-  private readonly deaths = new Map<string, number>()
-  private readonly resumes: { member: string; at: number }[] = []
-  private readonly commits: { at: number; key: string; offset: number }[] = []
+  private readonly log: LogEntry[] = []
 
   /** @param acked the records that the broker has acknowledged, by `recordKey`. Ledgers of several groups can share it. */
   constructor(readonly acked = new Map<string, RecordAt & { at: number }>()) {}
@@ -65,24 +50,21 @@ export class Ledger {
     this.finished.set(recordKey(call), [...(this.finished.get(recordKey(call)) ?? []), call])
   }
 
-  joined(member: string, at: number): void {
-    this.joins.set(member, [...(this.joins.get(member) ?? []), at])
+  joined(member: string, assignment: Assignment, at: number): void {
+    this.log.push({ type: 'assigned', member, partitions: partitionKeys(assignment), at })
   }
 
-  committed({ at, topics }: CommitEvent): void {
+  committed(member: string, { at, topics }: CommitEvent): void {
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions)
-        this.commits.push({ at, key: partitionKey({ topic, partition: Number(partition) }), offset: Number(offset) })
+        this.log.push({ type: 'commit', member, topic, partition: Number(partition), offset: Number(offset), at })
   }
 
-  /** Notes when a member's process ended. A killed member is reported at the kill and at its exit; the first time is kept. */
-  died(member: string, at: number): void {
-    if (!this.deaths.has(member)) this.deaths.set(member, at)
-  }
-
-  /** Notes when a member's process was continued with SIGCONT, so that `overlaps()` can ignore the call that SIGSTOP had frozen. */
-  resumed(member: string, at: number): void {
-    this.resumes.push({ member, at })
+  /** Notes that a member was killed or frozen, has crashed, or has found out that it has lost its partitions. */
+  expelled(member: string): void {
+    // When the session has ended is not known, only that it was after the member's latest join.
+    const joined = this.log.findLast(entry => entry.type === 'assigned' && entry.member === member)
+    if (joined) this.log.push({ type: 'expelled', member, at: joined.at })
   }
 
   /** How many records have been produced, counting only those that the broker has acknowledged. */
@@ -109,42 +91,14 @@ export class Ledger {
     return again.map(handlings => [...handlings].sort((a, b) => a.start - b.start))
   }
 
-  /** Returns the records that a member handled again, although they had been committed before that member last joined. */
-  needlessDuplicates(): { record: string; by: string }[] {
-    return this.duplicates().flatMap(([, ...later]) =>
-      later.flatMap(handling => {
-        const joined = (this.joins.get(handling.member) ?? []).filter(at => at <= handling.start).at(-1) ?? 0
-        const key = partitionKey(handling)
-        const covered = this.commits.some(
-          commit => commit.key === key && commit.offset > handling.offset && commit.at < joined,
-        )
-        return covered ? [{ record: recordKey(handling), by: handling.member }] : []
-      }),
-    )
+  /** Returns what checker.ts finds. See `History` for the parameter. */
+  violations(mayLeaveUncommitted = (_member: string) => false): Violation[] {
+    const { acked, handlings, log } = this
+    return check({ acknowledged: [...acked.values()], handlings, log, mayLeaveUncommitted, toleranceMs })
   }
 
-  /**
-   * Returns the pairs of handler calls that ran at the same time on one partition. A call whose process was frozen with
-   * SIGSTOP is ignored: its partition may have moved meanwhile, and no client can stop the call from continuing afterwards.
-   */
-  overlaps(): { first: Handling; second: Handling }[] {
-    const overlaps = []
-    const endsLast = new Map<string, Handling>()
-    for (const second of this.handlings.filter(call => !this.wasFrozen(call)).sort((a, b) => a.start - b.start)) {
-      const first = endsLast.get(partitionKey(second))
-      if (first && this.endOf(first) > second.start) overlaps.push({ first, second })
-      if (!first || this.endOf(second) > this.endOf(first)) endsLast.set(partitionKey(second), second)
-    }
-    return overlaps
-  }
-
-  private wasFrozen(handling: Handling): boolean {
-    return this.resumes.some(
-      ({ member, at }) => member === handling.member && handling.start < at && this.endOf(handling) > at,
-    )
-  }
-
-  private endOf({ end, member }: Handling): number {
-    return end ?? this.deaths.get(member) ?? Number.POSITIVE_INFINITY
+  /** Returns the handler calls that ran beside another owner's, although no session was lost. */
+  overlaps(): Violation[] {
+    return this.violations().filter(({ rule }) => rule === 'twoOwners')
   }
 }

@@ -80,9 +80,9 @@ export class Member {
     createInterface({ input: child.stdout! }).on('line', line => this.receive(line))
     // Writing a command fails if the child has just exited. Ignore that error: the 'close' listener below rejects the command.
     child.stdin!.on('error', () => {})
-    child.once('close', () => {
+    child.once('close', code => {
       this.processState = 'exited'
-      ledger.died(name, now())
+      if (code !== 0) ledger.expelled(name)
       for (const settle of this.onResponse) settle({ error: `${name} has exited` })
     })
   }
@@ -133,7 +133,7 @@ export class Member {
   }
 
   async kill(): Promise<void> {
-    this.ledger.died(this.name, now())
+    this.ledger.expelled(this.name)
     await this.process.end('SIGKILL')
   }
 
@@ -144,12 +144,12 @@ export class Member {
   }
 
   pause(): void {
+    this.ledger.expelled(this.name)
     this.process.child.kill('SIGSTOP')
     this.processState = 'paused'
   }
 
   resume(): void {
-    this.ledger.resumed(this.name, now())
     this.process.child.kill('SIGCONT')
     this.processState = 'running'
   }
@@ -166,6 +166,7 @@ export class Member {
   private receive(line: string): void {
     const { type, ...report } = JSON.parse(line)
     const { name, ledger } = this
+    if (type === 'crash' || report.fields?.event === 'partitions-lost') ledger.expelled(name)
     if (type === 'response') this.onResponse[report.id]!(report)
     else if (type === 'handling') this.runningCalls.push(ledger.started(name, report, report.at))
     else if (type === 'handled') {
@@ -174,10 +175,10 @@ export class Member {
       ledger.ended(this.runningCalls.splice(index, 1)[0]!, report.at)
     } else if (type === 'join') {
       this.joins.push(report)
-      ledger.joined(name, report.at)
+      ledger.joined(name, report.assignment, report.at)
     } else if (type === 'commit') {
       this.commits.push(report)
-      ledger.committed(report)
+      ledger.committed(name, report)
     } else if (type === 'log') this.logs.push(report)
     else if (type === 'callback') this.callbacks.push(report)
     else if (type === 'event') this.events.push(report)

@@ -30,8 +30,7 @@ function* timeline({ faults }: ChaosResult, { service, history, violations }: Gr
     const took = call.end === undefined ? 'unfinished' : `${Math.round(call.end - call.start)} ms`
     yield [call.start, `handled ${recordKey(call)} by ${call.member}, ${took}`]
   }
-  for (const entry of history.log)
-    yield [entry.at, `${entry.type} ${entry.type === 'commit' ? recordKey(entry) : JSON.stringify(entry.members)}`]
+  for (const { at, ...entry } of history.log) yield [at, JSON.stringify(entry)]
   for (const { name, logs, crashes, failures } of service.pods.flatMap(({ members }) => members)) {
     for (const { at, level, message, fields } of logs)
       yield [at, `${level} ${name}: ${message} ${JSON.stringify(fields)}`]

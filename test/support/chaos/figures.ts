@@ -1,8 +1,9 @@
 /** Turns the result of a chaos run into a list of problems, and into the figures that docs/faults.md shows. */
 import markdownTable from 'markdown-table'
+import { rules } from '../checker'
+import { groupBy } from '../history'
 import { recordKey } from '../ledger'
 import { seconds } from '../wait'
-import { groupBy, rules } from './checker'
 import { mainTopic } from './cluster'
 import { longFreezeMs } from './faults'
 import { type ChaosResult, type GroupResult, stableLimitMs } from './run'

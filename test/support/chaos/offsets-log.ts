@@ -4,27 +4,19 @@
  * GroupMetadataKey and GroupMetadataValue.
  */
 import { AssignerProtocol, Kafka, type KafkaMessage, logLevel } from 'kafkajs'
+import type { LogEntry } from '../history'
 import type { KafkaAddress } from '../kafka'
-import { partitionKeys, type RecordAt } from '../ledger'
+import { partitionKeys } from '../ledger'
 import { now, until } from '../wait'
 
 const Decoder = require('kafkajs/src/protocol/decoder')
 
-/** An OffsetCommit that the coordinator has stored. `offset` is the next record to read. */
-export interface Commit extends RecordAt {
-  type: 'commit'
-  at: number
+/** A member as the coordinator has stored it at the end of a rebalance. `member` is the client id. */
+interface StoredMember {
+  member: string
+  memberId: string
+  partitions: string[]
 }
-
-/** The members and assignments that the coordinator has stored at the end of a rebalance. */
-interface Generation {
-  type: 'generation'
-  at: number
-  /** `member` is the client id, which unlike `memberId` survives a restart. `partitions` are written like "orders-3". */
-  members: { member: string; memberId: string; partitions: string[] }[]
-}
-
-export type LogEntry = Commit | Generation
 
 /**
  * Returns all commits and assignments of a group, oldest first. Requires a cluster whose __consumer_offsets has a
@@ -52,20 +44,32 @@ export async function readOffsetsLog({ brokers, credentials }: KafkaAddress, gro
     await consumer.disconnect()
   }
   const clockOffset = now() - Date.now()
-  return messages.flatMap(message => decode(message, groupId, Number(message.timestamp) + clockOffset) ?? [])
+  return [...decode(messages, groupId, clockOffset)]
 }
 
-function decode(message: KafkaMessage, groupId: string, at: number): LogEntry | undefined {
-  const key = new Decoder(message.key)
-  const type = key.readInt16()
-  // The key's type is 0 or 1 for an offset commit, and 2 for group metadata. Higher types belong to other group protocols.
-  if (type > 2 || key.readString() !== groupId || !message.value) return undefined
-  if (type === 2) return { type: 'generation', at, members: decodeMembers(message.value) }
-  const offset = Number(message.value.readBigInt64BE(2))
-  return { type: 'commit', at, topic: key.readString(), partition: key.readInt32(), offset }
+function* decode(messages: KafkaMessage[], groupId: string, clockOffset: number): Iterable<LogEntry> {
+  let before: StoredMember[] = []
+  for (const message of messages.filter(Boolean)) {
+    const at = Number(message.timestamp) + clockOffset
+    const key = new Decoder(message.key)
+    const type = key.readInt16()
+    // The key's type is 0 or 1 for an offset commit, and 2 for group metadata. Higher types belong to other group protocols.
+    if (type > 2 || key.readString() !== groupId || !message.value) continue
+    if (type < 2) {
+      const offset = Number(message.value.readBigInt64BE(2))
+      yield { type: 'commit', at, topic: key.readString(), partition: key.readInt32(), offset }
+      continue
+    }
+    const members = decodeMembers(message.value)
+    // The log does not say whether a member has left or was evicted.
+    for (const { member, memberId } of before)
+      if (!members.some(each => each.memberId === memberId)) yield { type: 'expelled', member, at }
+    for (const { member, partitions } of members) yield { type: 'assigned', member, partitions, at }
+    before = members
+  }
 }
 
-function decodeMembers(bytes: Buffer): Generation['members'] {
+function decodeMembers(bytes: Buffer): StoredMember[] {
   const value = new Decoder(bytes)
   const version = value.readInt16()
   if (version !== 3) throw new Error(`cannot read version ${version} of GroupMetadataValue`)

@@ -3,9 +3,11 @@
  * have nothing to do with rebalance rounds. After each round the faults pause until the groups have recovered by themselves.
  * Otherwise a later fault could restart a stuck member and hide the bug.
  */
+
+import { check, type History, type Violation } from '../checker'
 import type { RunningKafka } from '../kafka'
+import { toleranceMs } from '../ledger'
 import { now, seconds, sleep } from '../wait'
-import { check, type History, type Violation } from './checker'
 import { Cluster } from './cluster'
 import { type FaultContext, faults, longFreeze, Random, topicChangeMs } from './faults'
 import { openLinks } from './link'
@@ -112,7 +114,9 @@ export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Prom
   }
   for (const [i, service] of services.entries()) {
     const { acknowledged, ledger, groupId } = service
-    const history = { acknowledged, handlings: ledger.handlings, log: await readOffsetsLog(kafka, groupId) }
+    const log = await readOffsetsLog(kafka, groupId)
+    // Under these faults, any commit may fail.
+    const history = { acknowledged, handlings: ledger.handlings, log, toleranceMs, mayLeaveUncommitted: () => true }
     result.groups.push({ service, history, violations: check(history), recoveries: rounds.map(round => round[i]!) })
   }
   return result

@@ -6,7 +6,6 @@ import { stableMembers } from '../broker-view'
 import { javaMember, javaMissing } from '../java-member'
 import { Ledger, partitionKeys, recordKey } from '../ledger'
 import { Member, type MemberConfig } from '../member'
-import { imbalance } from './checker'
 import { type Cluster, mainTopic } from './cluster'
 import { type Link, openLinks, routesOf } from './link'
 
@@ -162,4 +161,14 @@ export class Service {
       ...workloads[name],
     }
   }
+}
+
+/** Checks that each partition has one owner, and that partition counts differ by at most one. Returns the problem, if any. */
+export function imbalance(partitions: string[], assignments: string[][]): string | undefined {
+  for (const partition of partitions) {
+    const owners = assignments.filter(assignment => assignment.includes(partition)).length
+    if (owners !== 1) return `${partition} has ${owners} owners`
+  }
+  const sizes = assignments.map(assignment => assignment.filter(partition => partitions.includes(partition)).length)
+  return Math.max(...sizes) - Math.min(...sizes) > 1 ? `the members have ${sizes.join(', ')} partitions` : undefined
 }

@@ -1,0 +1,122 @@
+import { expect, test } from '@jest/globals'
+import { check } from './checker'
+import type { Handling, History, LogEntry } from './history'
+
+// These helpers build the events of a history in which members `a` and `b` share one partition. Times are in seconds.
+type Event = Handling | LogEntry
+const record = (offset: number) => ({ topic: 't', partition: 0, offset })
+const killedIn = (member: string, offset: number, at: number) => ({ ...record(offset), member, start: at })
+const handles = (member: string, offset: number, at: number, end = at + 0.5) => ({
+  ...killedIn(member, offset, at),
+  end,
+})
+const throws = (member: string, offset: number, at: number) => ({ ...handles(member, offset, at), failed: true })
+const commit = (offset: number, at: number): Event => ({ type: 'commit', ...record(offset), at })
+const reset = (offset: number, at: number): Event => ({ type: 'reset', ...record(offset), at })
+const seek = (offset: number, at: number): Event => ({ type: 'seek', member: 'a', ...record(offset), at })
+const assigned = (member: string, at: number, partitions = ['t-0']): Event => ({
+  type: 'assigned',
+  member,
+  partitions,
+  at,
+})
+const ofA = (type: 'expelled' | 'noticed' | 'restart' | 'cannotCommit', at: number): Event => ({
+  type,
+  member: 'a',
+  at,
+})
+const sessionOfALost = (at: number) => [ofA('expelled', at), assigned('b', at)]
+const second = handles('a', 1, 3)
+
+/** Every history starts alike: records 0 and 1 are produced, and by second 2 member `a` has handled and committed record 0. */
+function broken(later: Event[], more: Partial<History> = {}): string[] {
+  const events = [assigned('a', 0), handles('a', 0, 1), commit(1, 2), ...later]
+  return check({
+    acknowledged: [0, 1].map(offset => ({ ...record(offset), at: 0 })),
+    handlings: events.filter(event => 'start' in event),
+    log: events.filter(event => 'type' in event),
+    ...more,
+  }).map(({ rule }) => rule)
+}
+
+test.each<[string, ...Event[]]>([
+  ['a clean hand-over', assigned('b', 3), handles('b', 1, 4), commit(2, 5)],
+  ['work during a revocation', assigned('a', 3, []), handles('a', 1, 4), commit(2, 5), assigned('b', 6)],
+  ['a repeat of uncommitted work after a lost session', second, ...sessionOfALost(4), handles('b', 1, 5)],
+  ['a repeat after a stop in an outage', second, ofA('cannotCommit', 4), assigned('b', 5), handles('b', 1, 6)],
+  ['a repeat after a kill', killedIn('a', 1, 3), ...sessionOfALost(4), handles('b', 1, 5)],
+  ['a repeat after an error', throws('a', 1, 3), handles('a', 1, 4)],
+  ['a repeat after a lost commit', second, commit(2, 4), reset(1, 5), assigned('b', 6), handles('b', 1, 7)],
+  ['a call that outlasts a session', handles('a', 1, 3, 9), ...sessionOfALost(4), handles('b', 1, 5)],
+  ['a call by an expelled member', ...sessionOfALost(3), handles('b', 1, 4), commit(2, 5), handles('a', 1, 6)],
+  ['the same offset committed by the next owner', assigned('b', 3), commit(1, 4), handles('b', 1, 5)],
+  ['a seek back, with its commit', seek(0, 3), commit(0, 4), handles('a', 0, 5), handles('a', 1, 6)],
+  ['a seek past a record', seek(2, 3), commit(2, 4)],
+  ['a batch that goes on after a seek', seek(0, 1.2), { ...second, calledAt: 1 }, handles('a', 0, 4)],
+  ['a record of a deleted topic', { type: 'deleted', topic: 't', at: 3 }],
+])('%s is correct', (_, ...later) => expect(broken(later)).toEqual([]))
+
+test.each<[string, string, ...Event[]]>([
+  ['a record that nobody handles', 'lost'],
+  ['a record whose only handler is killed', 'lost', killedIn('a', 1, 3)],
+  ['a record whose only handler throws', 'lost', throws('a', 1, 3)],
+  ['a call by a member that never was the owner', 'twoOwners', handles('b', 1, 3)],
+  ['a call that outlasts a hand-over', 'twoOwners', handles('a', 1, 3, 5), assigned('b', 4)],
+  ['two calls at once in the owner', 'twoOwners', handles('a', 1, 3, 6), handles('a', 2, 4)],
+  ['a call by a member that knows it is out', 'twoOwners', ...sessionOfALost(3), ofA('noticed', 4), handles('a', 1, 5)],
+  [
+    'a late call after an earlier lost session',
+    'twoOwners',
+    ...sessionOfALost(3),
+    assigned('a', 4),
+    assigned('b', 5),
+    handles('a', 1, 6),
+  ],
+  ['a commit by an expelled member', 'foreignCommit', ...sessionOfALost(3), handles('a', 1, 4), commit(2, 5)],
+  ['a commit before the handler has ended', 'foreignCommit', handles('a', 1, 3, 5), commit(2, 4)],
+  ['a commit that goes back', 'commitWentBack', second, commit(2, 4), commit(1, 5)],
+  ['a commit that goes back long after a seek', 'commitWentBack', seek(1, 2.5), second, commit(2, 4), commit(1, 5)],
+  ['a repeat of committed work', 'repeatedAfterCommit', assigned('b', 3), handles('b', 0, 4), handles('b', 1, 5)],
+  [
+    'the same after a lost session',
+    'repeatedAfterCommit',
+    ...sessionOfALost(3),
+    handles('b', 0, 4),
+    handles('b', 1, 5),
+  ],
+  ['a repeat out of the blue', 'repeatedWithoutCause', second, handles('a', 1, 4)],
+  ['a repeat after a hand-over', 'repeatedWithoutCause', second, assigned('b', 4), handles('b', 1, 5)],
+  ['a record that is passed over', 'skipped', handles('a', 2, 3), seek(1, 4), handles('a', 1, 5)],
+  [
+    'the same by a new owner',
+    'skipped',
+    assigned('a', 2, []),
+    assigned('a', 2.5),
+    handles('a', 2, 3),
+    seek(1, 4),
+    handles('a', 1, 5),
+  ],
+  ['a seek without effect', 'seekIgnored', seek(0, 2.5), second],
+])('%s breaks the rule %s', (_, rule, ...later) => expect(broken(later)).toEqual([rule]))
+
+test('a member that need not commit may go back when it restarts, but no further than to the commit', () => {
+  const lazy = { mayLeaveUncommitted: () => true }
+  expect(broken([second, ofA('restart', 4), handles('a', 1, 5)], lazy)).toEqual([])
+  expect(broken([second, ofA('restart', 4), handles('a', 0, 5)], lazy)).toEqual(['repeatedAfterCommit'])
+  expect(broken([second, handles('a', 1, 5)], lazy)).toEqual(['repeatedWithoutCause'])
+})
+
+test('a recreated topic is read from its start', () => {
+  const acknowledged = [0, 9].map(at => ({ ...record(0), at }))
+  const deleted: Event = { type: 'deleted', topic: 't', at: 8 }
+  expect(broken([deleted, handles('a', 0, 10)], { acknowledged })).toEqual([])
+  expect(broken([deleted], { acknowledged })).toEqual(['lost'])
+})
+
+test('a record of an aborted transaction must not be handled', () => {
+  expect(broken([second, handles('a', 2, 4)], { aborted: [record(2)] })).toEqual(['aborted'])
+})
+
+test('times of different clocks may differ by the tolerance', () => {
+  expect(broken([handles('a', 1, 3, 4.05), assigned('b', 4)], { toleranceMs: 0.1 })).toEqual([])
+})

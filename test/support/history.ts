@@ -1,0 +1,123 @@
+/** What a test has observed of one consumer group. checker.ts judges it. All times are milliseconds. */
+
+export interface RecordAt {
+  topic: string
+  partition: number
+  offset: number
+}
+
+/** A handler's work on one record. `end` is missing until that work is over, and for good after a kill. */
+export interface Handling extends RecordAt {
+  member: string
+  start: number
+  end?: number
+  /** When eachBatch was called, the same for all records of one batch. The default is `start`. */
+  calledAt?: number
+  /** Whether the record was left unresolved, for example because the handler threw. It is then due again. */
+  failed?: boolean
+}
+
+export type LogEntry = { at: number } & (
+  | /** The member's whole assignment after a rebalance. `partitions` are written like "orders-3". */
+  { type: 'assigned'; member: string; partitions: string[] }
+  /** The member's session has ended against its will: it was killed, evicted or fenced. It may not know that. */
+  | { type: 'expelled'; member: string }
+  /** The member knows, or has to know by now, of each time that it was expelled. */
+  | { type: 'noticed'; member: string }
+  /** The member may go back to the committed offsets: it has crashed, or emitted rebalance events without autoCommit. */
+  | { type: 'restart'; member: string }
+  /** The member may have to give up partitions without a commit, for example because it stops during an outage. */
+  | { type: 'cannotCommit'; member: string }
+  /** The coordinator has stored a commit. `offset` is the next record to read. */
+  | ({ type: 'commit'; member?: string } & RecordAt)
+  /** Where a new reader starts has changed without a commit: it was set before the test, or a failover lost commits. */
+  | ({ type: 'reset' } & RecordAt)
+  /** The service has called seek(). `offset` is a real offset, not -1 or -2. */
+  | ({ type: 'seek'; member: string } & RecordAt)
+  /** The topic is deleted. Records that are acknowledged later belong to a new topic of that name. */
+  | { type: 'deleted'; topic: string }
+)
+
+export interface History {
+  /** The records that the group has to handle, unless a seek or a reset passes over them. Offsets may have gaps. */
+  acknowledged: (RecordAt & { at: number })[]
+  /** The records that no handler may be given. */
+  aborted?: RecordAt[]
+  handlings: Handling[]
+  log: LogEntry[]
+  /**
+   * Whether the member may hand over a partition without committing what it has handled. That is so if it commits on a
+   * timer or never, or runs stock kafkajs. By default no member may.
+   */
+  mayLeaveUncommitted?: (member: string) => boolean
+  /** The error allowed when times of different clocks are compared. Without it, take the times from `uniqueTimes()`. */
+  toleranceMs?: number
+}
+
+/** Makes a virtual clock strictly increasing, so that events of the same instant keep their order. */
+export function uniqueTimes(now: () => number): () => number {
+  let last = -Infinity
+  return () => (last = Math.max(now(), last + 1e-6))
+}
+
+export const partitionKey = ({ topic, partition }: { topic: string; partition: number }): string =>
+  `${topic}-${partition}`
+
+export const recordKey = (record: RecordAt): string => `${partitionKey(record)}@${record.offset}`
+
+export function groupBy<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>()
+  for (const item of items) {
+    const key = keyOf(item)
+    if (!groups.has(key)) groups.set(key, [])
+    groups.get(key)!.push(item)
+  }
+  return groups
+}
+
+/** The time from a partition's assignment to a member until it is assigned anew. */
+export interface Ownership {
+  member: string
+  from: number
+  until: number
+  /** A revoked partition has no new owner yet, so its member may still finish a handler call and commit. */
+  isRevoked: boolean
+  expelledAt?: number
+  noticedAt?: number
+  cannotCommit?: boolean
+}
+
+/** Returns each partition's ownerships, oldest first. `log` must be sorted by time. */
+export function ownershipsOf(log: LogEntry[]): Map<string, Ownership[]> {
+  const byPartition = new Map<string, Ownership[]>()
+  /** By member: its ownerships that a later entry can still change. */
+  const open = new Map<string, Ownership[]>()
+  for (const entry of log) {
+    if (!('member' in entry) || entry.type === 'commit' || entry.type === 'seek') continue
+    const { member, at } = entry
+    const isOpen = ({ until, expelledAt, noticedAt }: Ownership) =>
+      expelledAt === undefined ? until === Infinity : noticedAt === undefined
+    const own = (open.get(member) ?? []).filter(isOpen)
+    open.set(member, own)
+    for (const ownership of own) {
+      if (entry.type === 'expelled') ownership.expelledAt ??= at
+      if (entry.type === 'cannotCommit') ownership.cannotCommit = true
+      if (entry.type === 'noticed' && ownership.expelledAt !== undefined) ownership.noticedAt = at
+    }
+    if (entry.type !== 'assigned') continue
+    const revoked = new Set(own)
+    for (const partition of entry.partitions) {
+      if (!byPartition.has(partition)) byPartition.set(partition, [])
+      const current = byPartition.get(partition)!.at(-1)
+      if (current?.member === member && !current.isRevoked && current.expelledAt === undefined) {
+        revoked.delete(current)
+        continue
+      }
+      if (current) current.until = at
+      own.push({ member, from: at, until: Infinity, isRevoked: false })
+      byPartition.get(partition)!.push(own.at(-1)!)
+    }
+    for (const ownership of revoked) ownership.isRevoked = true
+  }
+  return byPartition
+}
