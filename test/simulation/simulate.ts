@@ -1,4 +1,3 @@
-// @ts-nocheck
 // The simulation's command line. test/simulation/README.md describes the options. The exit status is 1 if the package violates an
 // invariant, or differs from stock kafkajs in an undocumented way.
 import { parseArgs } from 'node:util'
@@ -7,7 +6,7 @@ import { randomScenario } from './group/generate'
 import { loadScenarios, savedFiles } from './group/saved'
 import { runAll } from './runner/pool'
 import { Summary } from './runner/summary'
-import { matchingScripts, randomService, seeds } from './runner/tasks'
+import { matchingScripts, randomService, seeds, type Task } from './runner/tasks'
 
 const { values } = parseArgs({
   options: {
@@ -34,42 +33,52 @@ const { values } = parseArgs({
  * Yields the runs of `--suite`: all saved scenarios and scripted differential tests, then random scenarios and random differential
  * tests. The first ten of both random kinds are marked to run `twice`, which checks that a seed always gives the same run.
  */
-function* suite({ seed: first = 1, runs = 1000 }) {
+function* suite(first: number, runs: number): Generator<Task> {
   yield* savedFiles().flatMap(loadScenarios)
   yield* matchingScripts('.')
   const assigners = ['cooperative', 'cooperative', 'sticky', 'cooperative', 'cooperative', 'range', 'roundrobin']
   for (const [i, seed] of seeds(first, runs).entries()) {
-    const options = { assigner: assigners[i % assigners.length], faults: i % 2 ? 'all' : 'joins', ms: 8000 }
+    const options = {
+      assigner: assigners[i % assigners.length]!,
+      faults: i % 2 ? 'all' : 'joins',
+      ms: 8000,
+      statics: false,
+    }
     yield { ...randomScenario(seed, options), twice: i < 10 }
   }
   for (const kind of [{ assigner: 'mixed' }, { assigner: 'changeover' }, { assigner: 'cooperative', statics: true }])
-    yield* seeds(first, 0.03 * runs).map(seed => randomScenario(seed, { ...kind, faults: 'all', ms: 8000 }))
+    yield* seeds(first, 0.03 * runs).map(seed =>
+      randomScenario(seed, { statics: false, ...kind, faults: 'all', ms: 8000 }),
+    )
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
 }
 
-function* selection({ scenario, script, differential, seed: first, runs = 1 }) {
-  if (scenario) return yield* loadScenarios(scenario).filter(({ seed }) => !first || seed === Number(first))
-  for (const seed of seeds(first ?? 1, runs)) {
+function* selection(first: number, runs: number): Generator<Task> {
+  const { scenario, script, differential, assigner, faults, ms, statics } = values
+  if (scenario) return yield* loadScenarios(scenario).filter(({ seed }) => !values.seed || seed === first)
+  for (const seed of seeds(first, runs)) {
     if (script) yield* matchingScripts(script, seed)
-    else yield differential ? randomService(seed) : randomScenario(seed, values)
+    else yield differential ? randomService(seed) : randomScenario(seed, { assigner, faults, ms, statics })
   }
 }
 
-function* tasks() {
-  for (const task of values.suite ? suite(values) : selection(values))
-    yield { ...task, config: { ...task.config, ...JSON.parse(values.set) } }
+function* tasks(): Generator<Task> {
+  const [first, runs] = [Number(values.seed ?? 1), Number(values.runs ?? (values.suite ? 1000 : 1))]
+  for (const task of (values.suite ? suite : selection)(first, runs))
+    yield 'steps' in task ? { ...task, config: { ...task.config, ...JSON.parse(values.set) } } : task
 }
 
 async function main() {
   if (values.trace || values.shrink) {
     // execute.ts is imported only in this branch, because importing it replaces this process' timers with the virtual clock.
-    const { trace, shrink } = require('./runner/execute')
-    const hasViolation = await (values.shrink ? shrink : trace)(tasks().next().value, values.module, values.shrink)
+    const { trace, shrink }: typeof import('./runner/execute') = require('./runner/execute')
+    const task = tasks().next().value
+    const hasViolation = await (values.shrink ? shrink(task, values.module, values.shrink) : trace(task, values.module))
     process.exit(hasViolation ? 1 : 0)
   }
 
-  const summaries = {}
-  const verdict = failed => (failed ? 'FAILED' : 'ok    ')
+  const summaries: Record<string, Summary> = {}
+  const verdict = (failed: boolean) => (failed ? 'FAILED' : 'ok    ')
   let isInterrupted = false
   // After Ctrl-C no further run is started, and the results so far are printed.
   process.once('SIGINT', () => (isInterrupted = true))
@@ -78,11 +87,11 @@ async function main() {
     jobs: Number(values.jobs),
     shouldStop: () => isInterrupted,
     onResult(task, result) {
-      summaries[task.name] ??= new Summary()
-      summaries[task.name].add(task, result)
+      const summary = (summaries[task.name] ??= new Summary())
+      summary.add(task, result)
       if (!values.each) return
       const { violations, events, figures = `hash ${result.hash.toString(16)}` } = result
-      const name = `${task.script ?? task.name}, seed ${task.seed}`
+      const name = `${'script' in task ? task.script : task.name}, seed ${task.seed}`
       console.log(`${verdict(violations.length > 0)} ${name}: ${events} events, ${figures}`)
     },
   })

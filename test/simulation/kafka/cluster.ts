@@ -1,35 +1,107 @@
-// @ts-nocheck
 // The simulated Kafka cluster: topics, partition leaders and replicas, and brokers that stop and start. Replication is not
 // simulated: all replicas of a partition read from one `Log` object.
+import type { Clock } from '../runtime/clock'
+import type { Link, Network, Peer } from '../runtime/network'
+import type { Random } from '../runtime/random'
 import { Broker } from './broker'
-import { Log } from './log'
+import type { Coordinator } from './coordinator'
+import { type BatchOptions, Log } from './log'
+import type { TopicOffsets } from './offsets'
+import { errors } from './protocol'
+
+export class Partition extends Log {
+  /** The name `topic-id`. */
+  readonly key: string
+  /** Every replica has the log at least up to this offset. */
+  synced = 0
+  /** `lag` is how many ms the followers are behind the leader. */
+  constructor(
+    readonly topic: string,
+    readonly id: number,
+    public leader: number,
+    readonly replicas: number[],
+    public lag: number,
+  ) {
+    super()
+    this.key = `${topic}-${id}`
+  }
+}
+
+/** A Fetch request, as far as the cluster and tests need it. fetch.ts implements it. */
+export interface PendingFetch {
+  readonly broker: Broker
+  readonly link: Link
+  wants(partition: Partition): boolean
+  tryComplete(): void
+  describe(): string
+  log(text: string): void
+}
+
+export interface StopOptions {
+  clean?: boolean | undefined
+  silent?: boolean | undefined
+  frozen?: boolean | undefined
+  failOverMs?: number | undefined
+  loseMs?: number | undefined
+}
+
+interface ClusterOptions extends Pick<Cluster, 'clock' | 'random' | 'network' | 'log' | 'group'> {
+  brokers: number
+  racks: number | undefined
+  accept(broker: Broker, link: Link): Peer
+}
 
 export class Cluster {
-  /** For each topic name, the array of its partitions. A partition is a `Log` (log.ts) with the fields that `grow` adds. */
-  topics = new Map()
+  /** For each topic name, the array of its partitions. */
+  readonly topics = new Map<string, Partition[]>()
   /** The Fetch requests that are long-polling at a broker: they wait until enough records arrive or their `maxWait` is over. */
-  delayedFetches = new Set()
-  /** Each broker's copy of the cluster metadata, by broker id. `publish` updates these copies, normally after a random delay. */
-  images = new Map()
-  version = 0
+  readonly delayedFetches = new Set<PendingFetch>()
+  private version = 0
   /** By transactional id: the consumer offsets that an open transaction has sent. They take effect when the transaction commits. */
-  transactions = new Map()
+  readonly transactions = new Map<string, TopicOffsets[]>()
   /** Tests set an error code here to make brokers reject that kind of request. `group` means all requests to the coordinator. */
   refusals = { fetch: 0, commit: 0, group: 0, authentication: 0 }
   /** Until this virtual time the coordinator delays its Heartbeat responses. Tests set this to simulate a slow coordinator. */
   heartbeatsWaitUntil = 0
   /** The lifetime of a SASL session in ms, within which a client must authenticate again (KIP-368). 0 means unlimited. */
   saslLifetime = 0
-  constructor({ clock, random, network, log, group, brokers, racks }) {
-    Object.assign(this, { clock, random, network, log, group, coordinator: 1 })
-    this.brokers = Array.from({ length: brokers }, (_, i) => new Broker(this, i + 1, racks ? `rack${i % racks}` : null))
-    /** The replication factor. With racks it is 2, so that some racks can lack a partition and rack-aware assignment matters. */
+  /** How the coordinator answers a JoinGroup with made-up ids, if not as Apache Kafka does: see requests.ts. */
+  unknownJoin?: 'accepts' | 'closes' | 'ignores' | number | undefined
+  /** Is called before the response to a Fetch is sent. */
+  onFetch?: ((fetch: PendingFetch) => void) | undefined
+  /** The id of the broker that is the group coordinator. */
+  coordinator = 1
+  /** The virtual time at which the latest new coordinator has loaded the group. */
+  movedAt?: number
+  hasBrokerReturned = false
+  readonly clock: Clock
+  readonly random: Random
+  readonly network: Network
+  readonly log: (text: string) => void
+  readonly group: Coordinator
+  readonly brokers: Broker[]
+  /** The replication factor. With racks it is 2, so that some racks can lack a partition and racks matter. */
+  private readonly replication: number
+
+  constructor({ clock, random, network, log, group, brokers, racks, accept }: ClusterOptions) {
+    this.clock = clock
+    this.random = random
+    this.network = network
+    this.log = log
+    this.group = group
+    this.brokers = Array.from({ length: brokers }, (_, i) => {
+      const broker: Broker = new Broker(i + 1, racks ? `rack${i % racks}` : null, link => accept(broker, link))
+      return broker
+    })
     this.replication = racks ? Math.min(2, brokers) : brokers
     for (const broker of this.brokers) network.servers.set(`${broker.host}:${broker.port}`, broker)
     this.publish(0)
   }
 
-  partition(topic, id) {
+  broker(id: number) {
+    return this.brokers[id - 1]!
+  }
+  partition(topic: string, id: number) {
     return this.topics.get(topic)?.[id]
   }
   get partitions() {
@@ -39,20 +111,32 @@ export class Cluster {
     return this.brokers.filter(b => b.up && !b.fenced)
   }
 
-  grow(topic, count) {
+  /** The error code with which `broker` rejects a request for a partition's leader, or 0 if it is that leader. */
+  leaderError(broker: Broker, topic: string, id: number) {
+    const leader = broker.image.topics.get(topic)?.[id]
+    const partition = this.partition(topic, id)
+    if (leader === undefined || !partition) return errors.unknownTopicOrPartition
+    return leader === broker.id && partition.leader === broker.id ? 0 : errors.notLeader
+  }
+
+  /** The error code with which `broker` rejects a request for the group coordinator, or 0 if it serves it. */
+  groupError(broker: Broker) {
+    return this.coordinator === broker.id ? this.refusals.group : errors.notCoordinator
+  }
+
+  grow(topic: string, count: number) {
     const partitions = this.topics.get(topic) ?? []
     this.topics.set(topic, partitions)
     while (partitions.length < count) {
       const leader = this.random.pick(this.liveBrokers().length ? this.liveBrokers() : this.brokers).id
       const replicas = Array.from({ length: this.replication }, (_, i) => ((leader - 1 + i) % this.brokers.length) + 1)
       const lag = this.random.logUniform(1, 300)
-      const id = partitions.length
-      partitions.push(Object.assign(new Log(), { topic, id, key: `${topic}-${id}`, leader, replicas, lag }))
+      partitions.push(new Partition(topic, partitions.length, leader, replicas, lag))
     }
     this.publish()
   }
 
-  deleteTopic(topic) {
+  deleteTopic(topic: string) {
     this.log(`${topic} is deleted`)
     this.topics.delete(topic)
     this.group.offsets.deleteTopic(topic)
@@ -60,18 +144,18 @@ export class Cluster {
   }
 
   /** Sends the current metadata to all brokers: at once if `lag` is 0, and otherwise to each after a random 1 to 200 ms. */
-  publish(lag) {
+  publish(lag?: 0) {
     const image = {
       version: ++this.version,
       alive: this.brokers.filter(b => !b.fenced).map(b => b.id),
       coordinator: this.coordinator,
       topics: new Map([...this.topics].map(([name, list]) => [name, list.map(p => p.leader)])),
     }
-    for (const { id } of this.brokers) {
+    for (const broker of this.brokers) {
       const deliver = () => {
-        if (this.images.get(id)?.version > image.version) return
-        this.images.set(id, image)
-        for (const fetch of [...this.delayedFetches]) if (fetch.broker.id === id) fetch.tryComplete()
+        if (broker.image.version > image.version) return
+        broker.image = image
+        for (const fetch of [...this.delayedFetches]) if (fetch.broker === broker) fetch.tryComplete()
       }
       if (lag === 0) deliver()
       else this.clock.at(this.clock.now + this.random.logUniform(1, 200), null, 31, deliver)
@@ -79,8 +163,8 @@ export class Cluster {
   }
 
   /** Appends one batch of `count` records to a partition. `batch` holds further options for `Log.append` in log.ts. */
-  produce(topic, id, count, batch) {
-    const partition = this.partition(topic, id)
+  produce(topic: string, id: number, count: number, batch?: BatchOptions) {
+    const partition = this.partition(topic, id)!
     partition.append({ ...batch, count, at: this.clock.now })
     const wakeFetches = () => {
       for (const fetch of [...this.delayedFetches]) if (fetch.wants(partition)) fetch.tryComplete()
@@ -90,11 +174,10 @@ export class Cluster {
   }
 
   /** The log end offset at `broker` (an id). A follower is `lag` ms behind the leader, but never below the offset `synced`. */
-  endAt({ leader, lag, batches, end, synced = 0 }, broker) {
+  endAt({ leader, lag, batches, end, synced }: Partition, broker: number) {
     if (broker === leader) return end
-    let last = batches.length - 1
-    while (last >= 0 && batches[last].at + lag > this.clock.now) last--
-    return Math.max(synced, last < 0 ? 0 : batches[last].base + batches[last].count)
+    const last = batches.findLast(({ at }) => at + lag <= this.clock.now)
+    return Math.max(synced, last ? last.base + last.count : 0)
   }
 
   /**
@@ -103,8 +186,8 @@ export class Cluster {
    * - `silent`: it stops responding without closing its connections. `frozen`: like `silent`, but it accepts new connections.
    * - `loseMs`: if the broker is the coordinator and the stop is not clean, the commits of the last `loseMs` ms are lost.
    */
-  stop(id, { clean = false, silent = false, frozen = false, failOverMs, loseMs }) {
-    const broker = this.brokers[id - 1]
+  stop(id: number, { clean = false, silent = false, frozen = false, failOverMs = 0, loseMs }: StopOptions) {
+    const broker = this.broker(id)
     const left = this.liveBrokers().filter(b => b !== broker)
     const isLastReplica = this.partitions.some(p => !left.some(b => p.replicas.includes(b.id)))
     if (!this.liveBrokers().includes(broker) || left.length === 0 || isLastReplica) return
@@ -132,8 +215,8 @@ export class Cluster {
     }
   }
 
-  start(id) {
-    const broker = this.brokers[id - 1]
+  start(id: number) {
+    const broker = this.broker(id)
     if ((broker.up && !broker.fenced) || this.clock.now < broker.backAt) return
     if (broker.shutdownTimer) broker.shutdownTimer.cancelled = true
     this.log(`broker ${id} is back`)
@@ -148,15 +231,15 @@ export class Cluster {
     this.publish()
   }
 
-  kill(broker) {
+  kill(broker: Broker) {
     broker.up = false
     this.network.brokerDied(broker)
     if (this.coordinator === broker.id) this.group.end()
   }
 
   /** Kills a broker and starts it again so soon that no other broker takes over its partitions. Returns the downtime in ms. */
-  restart(id) {
-    const broker = this.brokers[id - 1]
+  restart(id: number) {
+    const broker = this.broker(id)
     const ms = this.random.logUniform(500, 5000)
     this.log(`broker ${id} is restarted, for ${Math.round(ms)} ms`)
     broker.backAt = this.clock.now + ms
@@ -165,7 +248,7 @@ export class Cluster {
     return ms
   }
 
-  moveCoordinator(id, loadMs = this.random.logUniform(5, 3000), loseMs = 0) {
+  moveCoordinator(id: number, loadMs = this.random.logUniform(5, 3000), loseMs = 0) {
     this.log(`the coordinator is broker ${id} now, loading for ${Math.round(loadMs)} ms`)
     this.coordinator = id
     this.movedAt = this.clock.now + loadMs
@@ -173,7 +256,7 @@ export class Cluster {
     this.publish()
   }
 
-  moveLeader(partition, leader) {
+  moveLeader(partition: Partition, leader: number) {
     if (!partition.replicas.includes(leader) || !this.liveBrokers().some(b => b.id === leader)) return
     this.log(`${partition.key} is led by broker ${leader} now`)
     this.electLeader(partition, leader)
@@ -181,7 +264,7 @@ export class Cluster {
   }
 
   /** Changes the leader. No records are lost, because setting `synced` makes every replica catch up to the end of the log. */
-  electLeader(partition, leader) {
+  private electLeader(partition: Partition, leader: number) {
     Object.assign(partition, { leader, synced: partition.end })
   }
 }

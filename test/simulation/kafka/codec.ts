@@ -1,65 +1,115 @@
-// @ts-nocheck
-// Encodes and decodes Kafka's wire format, as described by a schema. A schema is a primitive type from this file (such as `int32`
-// or `string`), `[schema]` for an array, or an object whose values are schemas, in the order of the fields on the wire. `encode`
-// writes a missing field as 0, null or an empty array.
+// Encodes and decodes Kafka's wire format, as described by a schema. A schema is a primitive type from this file (such
+// as `int32` or `string`), `[schema]` for an array, or an object whose values are schemas, in the order of the fields
+// on the wire. `encode` writes a missing field as 0, null or an empty array.
 
-/** `encode` writes into this buffer and copies the result out, so it need not know sizes in advance. 32 MiB fit any response. */
+type Cursor = { buffer: Buffer; at: number }
+
+class Primitive<T> {
+  constructor(
+    readonly read: (cursor: Cursor) => T,
+    readonly write: (cursor: Cursor, value: T | undefined) => void,
+  ) {}
+}
+
+type Schema = object
+export type Decoded<S> =
+  S extends Primitive<infer T>
+    ? T
+    : S extends readonly (infer Item)[]
+      ? Decoded<Item>[]
+      : { -readonly [K in keyof S]: Decoded<S[K]> }
+export type Encodable<S> =
+  S extends Primitive<infer T>
+    ? T | null
+    : S extends readonly (infer Item)[]
+      ? readonly Encodable<Item>[]
+      : { [K in keyof S]?: Encodable<S[K]> | undefined }
+
+/** `encode` writes here and copies the result out, so it need not know sizes in advance. 32 MiB fit any response. */
 const scratch = Buffer.allocUnsafe(32 * 2 ** 20)
 
 /** Moves the cursor forward by `size` bytes, and returns the position that the cursor had before. */
-const advance = (cursor, size) => (cursor.at += size) - size
+const advance = (cursor: Cursor, size: number) => (cursor.at += size) - size
 
-const integer = size => ({
-  read: cursor => cursor.buffer.readIntBE(advance(cursor, size), size),
-  write: (cursor, value = 0) => cursor.buffer.writeIntBE(value, advance(cursor, size), size),
-})
-export const [int8, int16, int32] = [1, 2, 4].map(integer)
-export const int64 = {
-  read: cursor => Number(cursor.buffer.readBigInt64BE(advance(cursor, 8))),
-  write: (cursor, value = 0) => cursor.buffer.writeBigInt64BE(BigInt(value), advance(cursor, 8)),
-}
+const integer = (size: number) =>
+  new Primitive<number>(
+    cursor => cursor.buffer.readIntBE(advance(cursor, size), size),
+    (cursor, value = 0) => cursor.buffer.writeIntBE(value, advance(cursor, size), size),
+  )
+export const int8 = integer(1)
+export const int16 = integer(2)
+export const int32 = integer(4)
+export const int64 = new Primitive<number>(
+  cursor => Number(cursor.buffer.readBigInt64BE(advance(cursor, 8))),
+  (cursor, value = 0) => cursor.buffer.writeBigInt64BE(BigInt(value), advance(cursor, 8)),
+)
 /** The schema type for bytes without a length prefix. Decoding it returns the whole rest of the buffer. */
-export const raw = {
-  read: cursor => cursor.buffer.subarray(cursor.at),
-  write: (cursor, value) => cursor.buffer.set(value, advance(cursor, value.length)),
+export const raw = new Primitive<Buffer>(
+  cursor => cursor.buffer.subarray(cursor.at),
+  (cursor, value) => value && cursor.buffer.set(value, advance(cursor, value.length)),
+)
+
+function lengthPrefixed<T>(
+  size: Primitive<number>,
+  parse: (bytes: Buffer | null) => T,
+  toBytes: (value: NonNullable<T>) => Buffer,
+) {
+  return new Primitive<T>(
+    cursor => {
+      const length = size.read(cursor)
+      return parse(length < 0 ? null : cursor.buffer.subarray(advance(cursor, length), cursor.at))
+    },
+    (cursor, value) => {
+      const buffer = value == null ? undefined : toBytes(value)
+      size.write(cursor, buffer?.length ?? -1)
+      raw.write(cursor, buffer)
+    },
+  )
 }
+export const string = lengthPrefixed(
+  int16,
+  buffer => buffer?.toString() ?? '',
+  text => Buffer.from(text),
+)
+export const nullableString = lengthPrefixed(
+  int16,
+  buffer => buffer?.toString() ?? null,
+  text => Buffer.from(text),
+)
+export const bytes = lengthPrefixed<Buffer>(
+  int32,
+  buffer => Buffer.from(buffer ?? []),
+  buffer => buffer,
+)
 
-const lengthPrefixed = (lengthType, fromBuffer, toBuffer) => ({
-  read(cursor) {
-    const length = lengthType.read(cursor)
-    return length < 0 ? null : fromBuffer(cursor.buffer.subarray(advance(cursor, length), cursor.at))
-  },
-  write(cursor, value) {
-    const buffer = value == null ? null : toBuffer(value)
-    lengthType.write(cursor, buffer?.length ?? -1)
-    if (buffer) raw.write(cursor, buffer)
-  },
-})
-export const string = lengthPrefixed(int16, String, Buffer.from)
-export const bytes = lengthPrefixed(int32, Buffer.from, buffer => buffer)
-
-function read(schema, cursor) {
-  if (schema.read) return schema.read(cursor)
+/** Returns null for a null array, although `Decoded` does not say so: only Metadata requests have one. */
+function read(schema: Schema, cursor: Cursor): unknown {
+  if (schema instanceof Primitive) return schema.read(cursor)
   if (Array.isArray(schema)) {
     const length = int32.read(cursor)
-    return length < 0 ? null : Array.from({ length }, () => read(schema[0], cursor))
+    if (length < 0) return null
+    const items = []
+    while (items.length < length) items.push(read(schema[0], cursor))
+    return items
   }
-  const value = {}
-  for (const field in schema) value[field] = read(schema[field], cursor)
+  const value: Record<string, unknown> = {}
+  for (const field in schema) value[field] = read(schema[field as keyof Schema], cursor)
   return value
 }
 
-function write(schema, cursor, value) {
-  if (schema.write) schema.write(cursor, value)
+function write(schema: Schema, cursor: Cursor, value: unknown) {
+  if (schema instanceof Primitive) schema.write(cursor, value)
   else if (Array.isArray(schema)) {
-    int32.write(cursor, value?.length)
-    for (const item of value ?? []) write(schema[0], cursor, item)
-  } else for (const field in schema) write(schema[field], cursor, value[field])
+    const items = Array.isArray(value) ? value : []
+    int32.write(cursor, items.length)
+    for (const item of items) write(schema[0], cursor, item)
+  } else
+    for (const field in schema) write(schema[field as keyof Schema], cursor, (value as Record<string, unknown>)[field])
 }
 
-export const decode = (schema, buffer) => read(schema, { buffer, at: 0 })
+export const decode = <S extends Schema>(schema: S, buffer: Buffer) => read(schema, { buffer, at: 0 }) as Decoded<S>
 
-export function encode(schema, value) {
+export function encode<S extends Schema>(schema: S, value: Encodable<S>) {
   const cursor = { buffer: scratch, at: 0 }
   write(schema, cursor, value)
   return Buffer.from(scratch.subarray(0, cursor.at))

@@ -1,30 +1,52 @@
-// @ts-nocheck
-import Encoder from 'kafkajs/src/protocol/encoder.js'
 import { encode } from './codec'
 import { recordBatch } from './protocol'
 
 const [transactional, control] = [0x10, 0x20]
 
+export interface BatchOptions {
+  size?: number | undefined
+  producer?: number | undefined
+  marker?: 'commit' | 'abort' | undefined
+}
+
+export interface Batch {
+  base: number
+  count: number
+  offsets: number[]
+  at: number
+  timestamp: number
+  size: number
+  producer: number
+  marker: BatchOptions['marker']
+  bytes?: Buffer | null
+}
+
+export interface AbortedTransaction {
+  producer: number
+  first: number
+  last: number
+}
+
 export class Log {
   /** The batches, in order. Each spans `count` offsets from `base`. Its `offsets` are those that compaction has not removed. */
-  batches = []
+  batches: Batch[] = []
   start = 0
   end = 0
   /** The first offset of each open transaction, by producer id. */
-  open = new Map()
-  aborted = []
+  readonly open = new Map<number, number>()
+  readonly aborted: AbortedTransaction[] = []
 
   /**
    * Appends a batch of `count` records of `size` bytes at the virtual time `at`. With a `producer` id, the batch belongs to that
    * producer's transaction. With `marker` ('commit' or 'abort'), it is the control batch that ends the transaction.
    */
-  append({ count, at, size = 1, producer = -1, marker }) {
+  append({ count, at, size = 1, producer = -1, marker }: BatchOptions & { count: number; at: number }) {
     const base = this.end
     const offsets = Array.from({ length: count }, (_, i) => base + i)
     this.batches.push({ base, count, offsets, at, timestamp: Date.now(), size, producer, marker })
     this.end += count
     if (producer >= 0 && !this.open.has(producer)) this.open.set(producer, base)
-    if (marker === 'abort') this.aborted.push({ producer, first: this.open.get(producer), last: base })
+    if (marker === 'abort') this.aborted.push({ producer, first: this.open.get(producer)!, last: base })
     if (marker) this.open.delete(producer)
   }
 
@@ -38,7 +60,7 @@ export class Log {
    * Kafka's active segment. With `keepsEmpty`, a batch that loses all its records stays in the log as a bare header, as the last
    * batch of an idempotent producer does in Kafka.
    */
-  compact(isObsolete, { keepsEmpty = false } = {}) {
+  compact(isObsolete: (offset: number) => boolean, { keepsEmpty = false } = {}) {
     for (const batch of this.batches.slice(0, -1).filter(({ marker }) => !marker))
       Object.assign(batch, { offsets: batch.offsets.filter(offset => !isObsolete(offset)), bytes: null })
     if (!keepsEmpty) this.batches = this.batches.filter(({ offsets }) => offsets.length > 0)
@@ -49,16 +71,18 @@ export class Log {
    * As in Kafka, the bytes are cut off at `maxBytes`, even inside a batch. The exception is a first batch larger than `maxBytes`:
    * it is sent whole if no other partition has put records into the response (`isFirst`), and otherwise not at all (KIP-74).
    */
-  read(offset, end, maxBytes, isFirst) {
+  read(offset: number, end: number, maxBytes: number, isFirst: boolean) {
     const { batches } = this
-    const found = []
+    const found: Buffer[] = []
     let [size, upTo] = [0, offset]
-    for (let i = this.indexOf(offset); batches[i]?.base < end && (size === 0 || size < maxBytes); i++) {
-      found.push((batches[i].bytes ??= encodeBatch(batches[i])))
-      size += batches[i].bytes.length
-      upTo = batches[i].base + batches[i].count
+    for (let i = this.indexOf(offset); size === 0 || size < maxBytes; i++) {
+      const batch = batches[i]
+      if (!batch || batch.base >= end) break
+      found.push((batch.bytes ??= encodeBatch(batch)))
+      size += batch.bytes.length
+      upTo = batch.base + batch.count
     }
-    if (size === 0 || (found[0].length > maxBytes && !isFirst)) return {}
+    if (!found[0] || (found[0].length > maxBytes && !isFirst)) return {}
     return {
       records: Buffer.concat(found, Math.min(size, Math.max(maxBytes, found[0].length))),
       aborted: this.aborted.filter(({ first, last }) => last >= offset && first < upTo),
@@ -69,38 +93,48 @@ export class Log {
    * The offset of the first record at or after `offset` that a consumer should pass to its handler; undefined if there is none.
    * Skips transaction markers, compacted records and, unless `readUncommitted`, records of aborted transactions.
    */
-  nextRecord(offset, readUncommitted) {
+  nextRecord(offset: number, readUncommitted?: boolean) {
     const from = Math.max(offset, this.start)
     for (let i = this.indexOf(from); i < this.batches.length; i++) {
-      const { base, offsets, producer, marker } = this.batches[i]
+      const { base, offsets, producer, marker } = this.batches[i]!
       const isAborted = this.aborted.some(t => t.producer === producer && t.first <= base && base < t.last)
-      if (!marker && (readUncommitted || !isAborted) && offsets.at(-1) >= from) return offsets.find(o => o >= from)
+      if (!marker && (readUncommitted || !isAborted) && (offsets.at(-1) ?? -1) >= from)
+        return offsets.find(o => o >= from)
     }
+    return undefined
   }
 
   /** The index of the batch that contains `offset`. If that batch has been removed, the index of the next one. */
-  indexOf(offset) {
+  indexOf(offset: number) {
     let [low, high] = [0, this.batches.length]
     while (low < high) {
       const middle = (low + high) >> 1
-      if (this.batches[middle].base + this.batches[middle].count > offset) high = middle
+      const { base, count } = this.batches[middle]!
+      if (base + count > offset) high = middle
       else low = middle + 1
     }
     return low
   }
 }
 
+/** The bytes of a zigzag varint, as records use for their numbers and lengths. */
+function varint(value: number) {
+  const bytes = []
+  let rest = (value << 1) ^ (value >> 31)
+  for (; rest > 0x7f; rest >>>= 7) bytes.push((rest & 0x7f) | 0x80)
+  return [...bytes, rest]
+}
+
 /** Encodes a batch in Kafka's record batch format (magic 2). The CRC field is left at 0, because kafkajs does not check it. */
-function encodeBatch({ base, count, offsets, timestamp, size, producer, marker }) {
+function encodeBatch({ base, count, offsets, timestamp, size, producer, marker }: Batch) {
   const attributes = (producer >= 0 ? transactional : 0) | (marker ? control : 0)
-  const key = marker ? Buffer.from([0, 0, 0, marker === 'commit' ? 1 : 0]) : null
+  const key = marker ? [...varint(4), 0, 0, 0, marker === 'commit' ? 1 : 0] : varint(-1)
   const value = marker ? Buffer.alloc(6) : Buffer.alloc(size, 'x')
+  const end = Buffer.concat([Buffer.from([...key, ...varint(value.length)]), value, Buffer.of(0)])
   const records = offsets.map(offset => {
-    // The fields of a record, in the order written below: attributes, timestamp delta, offset delta, key, value, header count.
-    const record = new Encoder(32).writeInt8(0).writeVarInt(0)
-    record.writeVarInt(offset - base)
-    record.writeVarIntBytes(key).writeVarIntBytes(value).writeVarInt(0)
-    return new Encoder(32).writeVarIntBytes(record.buffer).buffer
+    // A record has its length, attributes, timestamp delta and offset delta, and at the `end` key, value and header count.
+    const start = [0, 0, ...varint(offset - base)]
+    return Buffer.concat([Buffer.from([...varint(start.length + end.length), ...start]), end])
   })
   const header = { base, magic: 2, attributes, lastOffsetDelta: count - 1, timestamp, maxTimestamp: timestamp }
   const bytes = encode(recordBatch, { ...header, producer, producerEpoch: -1, sequence: -1, records })

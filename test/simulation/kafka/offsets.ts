@@ -1,18 +1,25 @@
-// @ts-nocheck
+import type { Clock } from '../runtime/clock'
+
+export type TopicOffsets = { topic: string; partitions: { partition: number; offset: number }[] }
+/** One partition's new committed `offset`. `key` is `topic-partition`. */
+export type Commit = { key: string; offset: number; before: number | undefined; memberId: string }
+type Entry = { offset: number; at: number; before: Entry | undefined }
+
 export class Offsets {
   /** By `topic-partition`: the committed `offset`, the time `at` of its commit, and the previous such entry (`before`). */
-  values = new Map()
+  readonly values = new Map<string, Entry>()
   /** Until this virtual time, OffsetFetch responses omit a random half of the requested partitions. Scenarios inject this fault. */
   incompleteUntil = -1
-  constructor(clock, onCommit) {
-    Object.assign(this, { clock, onCommit })
-  }
+  constructor(
+    private readonly clock: Clock,
+    private readonly onCommit: (commit: Commit) => void,
+  ) {}
 
-  get(key) {
+  get(key: string) {
     return this.values.get(key)?.offset ?? -1
   }
 
-  commit(memberId, topics) {
+  commit(memberId: string, topics: TopicOffsets[]) {
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
         const key = `${topic}-${partition}`
@@ -23,7 +30,7 @@ export class Offsets {
   }
 
   /** Undoes each partition's last commit if it is less than `ms` old, as if the coordinator died before replicating it. */
-  lose(ms) {
+  lose(ms: number) {
     for (const [key, { at, before }] of this.values)
       if (at > this.clock.now - ms) {
         if (before) this.values.set(key, before)
@@ -31,7 +38,7 @@ export class Offsets {
       }
   }
 
-  deleteTopic(topic) {
+  deleteTopic(topic: string) {
     for (const key of [...this.values.keys()]) if (key.startsWith(`${topic}-`)) this.values.delete(key)
   }
 }

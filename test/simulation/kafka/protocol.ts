@@ -1,13 +1,30 @@
-// @ts-nocheck
 // The Kafka APIs that the simulated brokers support, as schemas for codec.ts. Source: https://kafka.apache.org/protocol
-import { bytes, decode, int8, int16, int32, int64, raw, string } from './codec'
+import {
+  bytes,
+  type Decoded,
+  decode,
+  type Encodable,
+  int8,
+  int16,
+  int32,
+  int64,
+  nullableString,
+  raw,
+  string,
+} from './codec'
 
-const api = (name, key, version, request, response) => ({ name, key, version, request, response })
-const byTopic = fields => [{ topic: string, partitions: [{ partition: int32, ...fields }] }]
+const api = <Name extends string, In, Out>(name: Name, key: number, version: number, request: In, response: Out) => ({
+  name,
+  key,
+  version,
+  request,
+  response,
+})
+const byTopic = <Fields>(fields: Fields) => [{ topic: string, partitions: [{ partition: int32, ...fields }] }]
 const partitionIds = [{ topic: string, partitions: [int32] }]
 const status = { throttleMs: int32, error: int16 }
 const address = { id: int32, host: string, port: int32 }
-const memberIds = { memberId: string, instanceId: string }
+const memberIds = { memberId: string, instanceId: nullableString }
 const groupMember = { groupId: string, generation: int32, ...memberIds }
 const producer = { producerId: int64, producerEpoch: int16 }
 const commitResponse = { throttleMs: int32, topics: byTopic({ error: int16 }) }
@@ -142,11 +159,18 @@ export const apis = [
     'TxnOffsetCommit',
     28,
     1,
-    { id: string, groupId: string, ...producer, topics: byTopic({ offset: int64, metadata: string }) },
+    { id: string, groupId: string, ...producer, topics: byTopic({ offset: int64, metadata: nullableString }) },
     commitResponse,
   ),
   api('EndTxn', 26, 1, { id: string, ...producer, commits: int8 }, status),
 ]
+
+type Api = (typeof apis)[number]
+export type ApiName = Api['name']
+export type Request<Name extends ApiName> = Decoded<Extract<Api, { name: Name }>['request']>
+export type Response<Name extends ApiName> = Encodable<Extract<Api, { name: Name }>['response']>
+
+export const noBytes: Buffer = Buffer.alloc(0)
 
 export const recordBatch = {
   base: int64,
@@ -183,17 +207,19 @@ export const errors = {
   memberIdRequired: 79,
   fencedInstanceId: 82,
 }
-export const errorName = code => (code ? (Object.keys(errors).find(name => errors[name] === code) ?? code) : 'ok')
+export const errorName = (code: number) =>
+  code ? (Object.entries(errors).find(([, each]) => each === code)?.[0] ?? code) : 'ok'
 
-const decodedAssignments = new WeakMap()
+const decodedAssignments = new WeakMap<Buffer, string[]>()
 
 /** Decodes assignment bytes into partition names such as `orders-3`. Cached, because the invariant checks call it very often. */
-export function partitionsOf(assignment) {
+export function partitionsOf(assignment: Buffer): readonly string[] {
   if (assignment.length < 6) return []
-  if (!decodedAssignments.has(assignment)) {
+  let keys = decodedAssignments.get(assignment)
+  if (!keys) {
     const { topics } = decode({ version: int16, topics: partitionIds }, assignment)
-    const keys = topics.flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`))
+    keys = topics.flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`))
     decodedAssignments.set(assignment, keys)
   }
-  return decodedAssignments.get(assignment)
+  return keys
 }

@@ -1,8 +1,9 @@
-// @ts-nocheck
 // The request handlers of the simulated brokers, one for each Kafka API. protocol.ts defines the fields of requests and responses.
-import { Fetch } from './fetch'
-import { joinError, noBytes } from './group'
-import { apis, errors, partitionsOf } from './protocol'
+import type { Broker } from './broker'
+import type { Cluster } from './cluster'
+import { type Context, Fetch } from './fetch'
+import { type ApiName, apis, errors, noBytes, partitionsOf, type Request } from './protocol'
+import { type GroupMember, type JoinResponse, joinError, type SyncResponse } from './roster'
 
 const stateNames = {
   empty: 'Empty',
@@ -15,12 +16,15 @@ const versionRanges = [...new Set(apis.map(({ key }) => key))].map(key => {
   return { key, min: Math.min(...versions), max: Math.max(...versions) }
 })
 
-const mapPartitions = (topics, map) =>
-  topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(partition => map(topic, partition)) }))
-const coordinatorError = broker => broker.groupError || (broker.cluster.group.loading ? errors.loadInProgress : 0)
+const mapPartitions = <In, Out>(
+  topics: { topic: string; partitions: In[] }[],
+  map: (topic: string, partition: In) => Out,
+) => topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(partition => map(topic, partition)) }))
+const coordinatorError = (cluster: Cluster, broker: Broker) =>
+  cluster.groupError(broker) || (cluster.group.loading ? errors.loadInProgress : 0)
 
-/** Each handler gets the decoded request and a context from broker.ts, and calls the context's `respond`, at once or later. */
-export const handlers = {
+/** Each handler gets the decoded request and a context from connection.ts, and calls the context's `respond`, at once or later. */
+export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Context<Name>) => void } = {
   ApiVersions: (_, { respond }) => respond({ apis: versionRanges }),
   SaslHandshake: ({ mechanism }, { respond }) => respond({ mechanisms: [mechanism] }),
 
@@ -33,7 +37,7 @@ export const handlers = {
 
   Metadata(request, { broker, cluster, log, respond }) {
     const { alive } = broker.image
-    const leaders = cluster.clock.now < broker.emptyMetadataUntil ? new Map() : broker.image.topics
+    const leaders = cluster.clock.now < broker.emptyMetadataUntil ? new Map<string, number[]>() : broker.image.topics
     const names = request.topics ?? [...leaders.keys()]
     log(`${names.map(t => `${t} led by ${leaders.get(t) ?? 'nobody'}`).join('; ')}; brokers ${alive}`)
     const topics = names.map(topic => {
@@ -46,14 +50,14 @@ export const handlers = {
       })
       return { error: partitions ? 0 : errors.unknownTopicOrPartition, topic, partitions }
     })
-    respond({ brokers: alive.map(id => cluster.brokers[id - 1]), clusterId: 'sim', controller: alive[0], topics })
+    respond({ brokers: alive.map(id => cluster.broker(id)), clusterId: 'sim', controller: alive[0], topics })
   },
 
   ListOffsets(request, { broker, cluster, respond }) {
     const latest = request.readCommitted ? 'stable' : 'end'
     const topics = mapPartitions(request.topics, (topic, { partition, timestamp }) => {
-      const error = broker.leaderError(topic, partition)
-      const offset = error ? -1 : cluster.partition(topic, partition)[timestamp === -1 ? latest : 'start']
+      const error = cluster.leaderError(broker, topic, partition)
+      const offset = error ? -1 : cluster.partition(topic, partition)![timestamp === -1 ? latest : 'start']
       return { partition, error, timestamp: -1, offset }
     })
     respond({ topics })
@@ -62,20 +66,21 @@ export const handlers = {
   Fetch: (request, context) => new Fetch(request, context).tryComplete(),
 
   FindCoordinator(_, { broker: { image }, cluster, respond }) {
-    if (image.alive.includes(image.coordinator)) respond({ coordinator: cluster.brokers[image.coordinator - 1] })
+    if (image.alive.includes(image.coordinator)) respond({ coordinator: cluster.broker(image.coordinator) })
     else respond({ error: errors.coordinatorNotAvailable, coordinator: { id: -1, host: '', port: -1 } })
   },
 
-  JoinGroup(request, { broker, cluster: { group, unknownJoin }, clientId, link, log, respond }) {
+  JoinGroup(request, { broker, cluster, clientId, link, log, respond }) {
+    const { group, unknownJoin } = cluster
     const { memberId, instanceId, protocols } = request
     log(`as ${memberId || 'new'} with ${protocols.map(p => p.name)}`)
     link.process.member?.onJoinRequest()
-    const joined = response => {
+    const joined = (response: JoinResponse) => {
       log(`as ${response.memberId} generation ${response.generation}`, response.error)
       respond(response)
     }
-    const isUnknown = memberId && instanceId && !group.staticMembers.has(instanceId)
-    const error = coordinatorError(broker)
+    const isUnknown = memberId && instanceId && !group.all.some(m => m.instanceId === instanceId)
+    const error = coordinatorError(cluster, broker)
     if (error) joined(joinError(error, memberId))
     else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
     // The package finds out a group's protocols by sending a JoinGroup with made-up ids (src/group/protocol-probe.ts).
@@ -87,32 +92,38 @@ export const handlers = {
 
   SyncGroup(request, { broker, cluster, log, respond }) {
     const assignments = new Map(request.assignments.map(({ id, bytes }) => [id, bytes]))
-    const synced = response => {
+    const synced = (response: SyncResponse) => {
       log(`generation ${request.generation}: ${partitionsOf(response.assignment).join(' ')}`, response.error)
       respond(response)
     }
-    const error = coordinatorError(broker)
+    const error = coordinatorError(cluster, broker)
     if (error) synced({ error, assignment: noBytes })
     else cluster.group.sync({ ...request, assignments }, synced)
   },
 
   Heartbeat(request, { broker, cluster, link, log, respond }) {
-    const error = broker.groupError || cluster.group.heartbeat(request)
+    const error = cluster.groupError(broker) || cluster.group.heartbeat(request)
     if (error) log(`generation ${request.generation}`, error)
     if (cluster.clock.now >= cluster.heartbeatsWaitUntil) respond({ error })
     else cluster.clock.at(cluster.heartbeatsWaitUntil, null, link.id, () => respond({ error }))
   },
 
   LeaveGroup(request, { broker, cluster, log, respond }) {
-    const error = coordinatorError(broker)
+    const error = coordinatorError(cluster, broker)
     const members = error ? [] : request.members.map(member => ({ ...member, error: cluster.group.leave(member) }))
     log(members.map(m => m.memberId).join(' '), error || members[0]?.error)
     respond({ error, members })
   },
 
-  DescribeGroups(_, { broker, cluster: { group }, log, respond }) {
-    const error = coordinatorError(broker)
-    const describe = member => ({ ...member, clientId: 'client', host: '/', metadata: member.protocols[0].metadata })
+  DescribeGroups(_, { broker, cluster, log, respond }) {
+    const { group } = cluster
+    const error = coordinatorError(cluster, broker)
+    const describe = (member: GroupMember) => ({
+      ...member,
+      clientId: 'client',
+      host: '/',
+      metadata: member.protocols[0]?.metadata,
+    })
     const [state, members] = error ? ['', []] : [stateNames[group.state], group.all.map(describe)]
     log(group.state, error)
     respond({ groups: [{ error, id: 'group', state, type: 'consumer', protocol: group.protocol ?? '', members }] })
@@ -121,7 +132,7 @@ export const handlers = {
   OffsetCommit(request, { broker, cluster, link, log, respond }) {
     const { clock, group, random, refusals } = cluster
     const existing = request.topics.filter(t => cluster.topics.has(t.topic))
-    const error = coordinatorError(broker) || refusals.commit || group.commit({ ...request, topics: existing })
+    const error = coordinatorError(cluster, broker) || refusals.commit || group.commit({ ...request, topics: existing })
     const offsets = request.topics.flatMap(t => t.partitions.map(p => `${t.topic}-${p.partition}@${p.offset}`))
     log(`generation ${request.generation}: ${offsets.join(' ')}`, error)
     const topics = mapPartitions(request.topics, (topic, { partition }) => ({
@@ -132,14 +143,19 @@ export const handlers = {
     clock.at(clock.now + random.logUniform(0.2, 10), null, link.id, () => respond({ topics }))
   },
 
-  OffsetFetch({ topics }, { broker, cluster: { group, random, clock }, log, respond }) {
-    const error = coordinatorError(broker)
+  OffsetFetch({ topics }, { broker, cluster, log, respond }) {
+    const { group, random, clock } = cluster
+    const error = coordinatorError(cluster, broker)
     if (clock.now < group.offsets.incompleteUntil)
       topics = topics
         .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(() => random.chance(0.5)) }))
         .filter(t => t.partitions.length > 0)
     log(topics.map(t => `${t.topic} ${t.partitions}`).join(' '), error)
-    const committed = (topic, id) => ({ partition: id, offset: group.offsets.get(`${topic}-${id}`), metadata: '' })
+    const committed = (topic: string, id: number) => ({
+      partition: id,
+      offset: group.offsets.get(`${topic}-${id}`),
+      metadata: '',
+    })
     respond({ error, topics: error ? [] : mapPartitions(topics, committed) })
   },
 

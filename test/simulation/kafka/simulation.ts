@@ -1,27 +1,69 @@
-// @ts-nocheck
+import type { Socket } from 'node:net'
+import type * as kafkajs from 'kafkajs'
+import type * as plugin from '../../../src'
 import { Clock } from '../runtime/clock'
-import { Network } from '../runtime/network'
+import { type Client, Network } from '../runtime/network'
 import { createRandom, mix } from '../runtime/random'
 import { Cluster } from './cluster'
+import { Connection } from './connection'
 import { Coordinator } from './coordinator'
+import type { Commit } from './offsets'
+
+/** kafkajs, and the build of the package that is under test. */
+export type Modules = { kafkajs: typeof kafkajs; plugin: typeof plugin }
+export type Trace = (line: string) => void
+
+export interface SimulationOptions {
+  seed: number
+  modules: Modules
+  /** Is called with each line of the simulation's log. */
+  trace?: Trace | undefined
+  /** The one-way network latency in ms. */
+  latency: readonly [min: number, max: number]
+  brokers: number
+  racks?: number | undefined
+  /** The broker setting group.initial.rebalance.delay.ms. */
+  initialDelay?: number | undefined
+}
 
 /** A virtual clock, a network and a Kafka cluster with one consumer group. The base class of scenarios and differential tests. */
 export class Simulation {
-  /**
-   * `modules` is `{ kafkajs, plugin }`, where `plugin` is the package under test. The optional function `trace` is called with
-   * each line of the simulation's log. `latency` is the one-way network latency as `[min, max]` in ms.
-   */
-  constructor({ seed, modules, trace, latency, brokers, racks, initialDelay = 0 }) {
+  readonly seed: number
+  readonly modules: Modules
+  readonly trace: Trace | undefined
+  readonly clock: Clock
+  readonly network: Network
+  readonly group: Coordinator
+  readonly cluster: Cluster
+
+  constructor({ seed, modules, trace, latency, brokers, racks, initialDelay = 0 }: SimulationOptions) {
     const clock = new Clock(seed)
-    const log = text => this.log(text)
-    const onCommit = commit => this.onCommit?.(commit)
+    const log = (text: string) => this.log(text)
+    const onCommit = (commit: Commit) => this.onCommit?.(commit)
     const network = new Network(clock, createRandom(mix(seed, 4)), latency)
     const group = new Coordinator({ clock, random: createRandom(mix(seed, 5)), log, initialDelay, onCommit })
-    const cluster = new Cluster({ clock, random: createRandom(mix(seed, 6)), network, log, group, brokers, racks })
-    Object.assign(this, { seed, modules, trace, clock, network, group, cluster })
+    this.cluster = new Cluster({
+      clock,
+      random: createRandom(mix(seed, 6)),
+      network,
+      log,
+      group,
+      brokers,
+      racks,
+      accept: (broker, link) => new Connection(this.cluster, broker, link),
+    })
+    this.seed = seed
+    this.modules = modules
+    this.trace = trace
+    this.clock = clock
+    this.network = network
+    this.group = group
   }
 
-  log(text) {
+  /** Is called before the coordinator stores an offset. */
+  onCommit?(commit: Commit): void
+
+  log(text: string) {
     const { clock } = this
     // Mix the line into a hash of the whole run; every seventh character is enough, and is faster. runner/worker.ts runs some
     // seeds twice and compares the two hashes, to check that the simulation is deterministic.
@@ -30,11 +72,13 @@ export class Simulation {
   }
 
   /** Creates a kafkajs client for the simulated `process`, on the simulated network. `options` go to `new Kafka()`. */
-  createClient(process, options) {
+  createClient(process: Client, options?: Partial<kafkajs.KafkaConfig>) {
+    const connect: (address: kafkajs.ISocketFactoryArgs) => unknown = this.network.factory(process)
     return new this.modules.kafkajs.Kafka({
       clientId: process.name,
       brokers: this.cluster.brokers.map(({ host, port }) => `${host}:${port}`),
-      socketFactory: this.network.factory(process),
+      // The simulated socket has only the part of net.Socket that kafkajs uses.
+      socketFactory: address => connect(address) as Socket,
       ...options,
     })
   }

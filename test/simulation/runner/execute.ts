@@ -1,4 +1,3 @@
-// @ts-nocheck
 // Runs a task in this process: a scenario, or a differential test, which compares this package with stock kafkajs. Importing this
 // file replaces the process' timers with the virtual clock.
 import { subscribe } from 'node:diagnostics_channel'
@@ -8,25 +7,28 @@ import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
 import { runScenario } from '../group/run'
 import { defaults, toFile } from '../group/saved'
+import type { Modules, Trace } from '../kafka/simulation'
+import type { Result, ScenarioTask, Task } from './tasks'
 
-const print = text => writeSync(1, `${text}\n`)
+const print = (text: string) => writeSync(1, `${text}\n`)
 
-/**
- * Runs one task against the build of the package in the folder `module`. Returns the `violations` (broken guarantees), a `hash`
- * of all that happened, the virtual `hours`, and the numbers of simulated `events` and handled `records`.
- */
-export function execute(task, module, trace) {
+/** Runs one task against the build of the package in the folder `module`. */
+export function execute(task: Task, module: string, trace?: Trace): Promise<Result> {
   const require = createRequire(resolve(module, 'package.json'))
-  const modules = { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
-  return (task.steps ? runScenario : runDifferential)(structuredClone(task), modules, trace)
+  const modules: Modules = { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
+  const copy = structuredClone(task)
+  return 'steps' in copy
+    ? runScenario(copy, modules, trace)
+    : runDifferential({ script: undefined, ...copy }, modules, trace)
 }
 
 /** Prints everything that happens in a run. Returns whether there was a violation. */
-export async function trace(task, module) {
+export async function trace(task: Task, module: string) {
   print(JSON.stringify(task))
-  subscribe('kafkajs-sticky-assignor:state', ({ clientId, what, state }) =>
-    print(`${' '.repeat(9)} ${clientId} ${what}: ${state}`),
-  )
+  subscribe('kafkajs-sticky-assignor:state', message => {
+    const { clientId, what, state } = message as Record<string, string>
+    print(`${' '.repeat(9)} ${clientId} ${what}: ${state}`)
+  })
   const { violations, hash } = await execute(task, module, print)
   print(`seed ${task.seed} hash ${hash.toString(16)}`)
   for (const { kind, text } of violations) print(`${kind}: ${text}`)
@@ -37,9 +39,9 @@ export async function trace(task, module) {
  * Reduces `scenario` to the fewest steps and settings that still cause a violation of the given `kind`, and prints the result as
  * JSON for a file in scenarios/. Returns false if the original scenario has no such violation.
  */
-export async function shrink(scenario, module, kind) {
+export async function shrink(scenario: ScenarioTask, module: string, kind: string) {
   let best = scenario
-  const keepIfFailing = async (steps, config) => {
+  const keepIfFailing = async (steps: ScenarioTask['steps'], config?: Partial<ScenarioTask['config']>) => {
     const candidate = { ...best, steps, config: { ...best.config, ...config } }
     const violation = (await execute(candidate, module)).violations.find(v => v.kind === kind)
     if (violation) best = candidate
@@ -49,13 +51,15 @@ export async function shrink(scenario, module, kind) {
   if (!first) return false
   // Try three reductions, and keep each one after which the scenario still fails: end the scenario just after the violation,
   // remove ever smaller slices of its steps, and reset each setting to its default.
-  const durationMs = Math.ceil(Math.min(best.config.durationMs, first.at + 1))
+  const durationMs = Math.ceil(Math.min(best.config.durationMs, (first.at ?? Number.POSITIVE_INFINITY) + 1))
   const earlier = best.steps.filter(({ at }) => at < durationMs)
   await keepIfFailing(earlier, { durationMs })
   for (let size = Math.ceil(best.steps.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2))
     for (let from = best.steps.length - size; from > -size; from -= size)
       await keepIfFailing(best.steps.filter((_, i) => i < from || i >= from + size))
-  for (const key in toFile(best).config) if (key in defaults) await keepIfFailing(best.steps, { [key]: defaults[key] })
+  const { config: changed } = toFile(best)
+  for (const [key, value] of Object.entries(defaults))
+    if (key in changed) await keepIfFailing(best.steps, { [key]: value })
   print(JSON.stringify(toFile(best)))
   return true
 }

@@ -1,5 +1,13 @@
-// @ts-nocheck
-import { fork } from 'node:child_process'
+import { type ChildProcess, fork } from 'node:child_process'
+import type { Result, Task } from './tasks'
+
+interface PoolOptions {
+  /** The folder of the package under test. */
+  module: string
+  jobs: number
+  onResult(task: Task, result: Result): void
+  shouldStop(): boolean
+}
 
 // Each worker process keeps one CPU core busy. V8's background threads would take CPU time from the other workers, so they are
 // turned off. The larger young generation (64 MB) makes garbage collections rarer.
@@ -10,10 +18,10 @@ const execArgv = [...process.execArgv, '--max-semi-space-size=64', '--single-thr
  * Starts no further task once `shouldStop()` returns true. If a task gets stuck in an endless loop, the watchdog in worker.ts
  * kills that worker process; the task then counts as a violation, and a new worker is started.
  */
-export async function runAll(tasks, { module, jobs, onResult, shouldStop }) {
+export async function runAll(tasks: Task[] | Generator<Task>, { module, jobs, onResult, shouldStop }: PoolOptions) {
   const queue = tasks[Symbol.iterator]()
   const work = async () => {
-    let worker
+    let worker: ChildProcess | undefined
     for (const task of queue) {
       if (shouldStop()) break
       if (!worker || worker.signalCode) worker = fork(require.resolve('./worker'), { execArgv })
@@ -24,8 +32,8 @@ export async function runAll(tasks, { module, jobs, onResult, shouldStop }) {
   await Promise.all(Array.from({ length: jobs }, work))
 }
 
-function request(worker, message) {
-  return new Promise((resolve, reject) => {
+function request(worker: ChildProcess, message: { task: Task; module: string }) {
+  return new Promise<Result>((resolve, reject) => {
     worker.once('message', resolve).once('exit', (code, signal) => {
       if (!signal) return reject(new Error(`a worker has exited with status ${code}`))
       const kind = signal === 'SIGTERM' ? 'stock kafkajs: hangs' : 'hangs'

@@ -1,16 +1,17 @@
-// @ts-nocheck
+import type { Result, Task } from './tasks'
+
 /** Adds up the results of many runs. `toString()` lists each kind of violation, with the seeds that reproduce it. */
 export class Summary {
   runs = 0
   total = { hours: 0, events: 0, records: 0 }
   /** `violations[kind][seed]` is the message of the first violation of that kind in the run with that seed. */
-  violations = {}
+  violations: Record<string, Record<string, string>> = {}
   /** How many runs showed each allowed difference from stock kafkajs. The keys are the row names of docs/differences.md. */
-  documented = {}
+  documented: Record<string, number> = {}
 
-  add({ seed }, result) {
+  add({ seed }: Task, result: Result) {
     this.runs++
-    for (const key in this.total) this.total[key] += result[key]
+    for (const key of ['hours', 'events', 'records'] as const) this.total[key] += result[key]
     for (const row of result.rows ?? []) this.documented[row] = (this.documented[row] ?? 0) + 1
     for (const { kind, text } of result.violations) (this.violations[kind] ??= {})[seed] ??= text
   }
@@ -28,7 +29,7 @@ export class Summary {
     for (const [kind, texts] of Object.entries(this.violations)) {
       const seeds = Object.keys(texts)
       lines.push(`  ${kind}: ${seeds.length} seeds: ${seeds.slice(0, 12).join(' ')}`)
-      lines.push(`    e.g. seed ${seeds[0]}: ${texts[seeds[0]]}`)
+      lines.push(`    e.g. seed ${seeds[0]}: ${Object.values(texts)[0]}`)
     }
     return lines.join('\n')
   }

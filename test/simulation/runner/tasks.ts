@@ -1,15 +1,32 @@
-// @ts-nocheck
-// A task describes one simulation run as plain data, so that it can be sent to a worker process:
-// `{ name, seed, config, steps }` for a scenario, and `{ name, seed, script? }` for a differential test.
+// A task describes one simulation run as plain data, so that it can be sent to a worker process.
 // The results of tasks with the same `name` are printed as one summary.
 import { scripts } from '../differential/scripts/index'
+import type { loadScenarios } from '../group/saved'
 
-export const seeds = (first, count) => Array.from({ length: Number(count) }, (_, i) => Number(first) + i)
+export type ScenarioTask = Omit<ReturnType<typeof loadScenarios>[number], 'steps'> & { steps: { at: number }[] }
+export type DifferentialTask = { name: string; seed: number; script?: string }
+/** A task that runs `twice` must give the same hash both times. */
+export type Task = (ScenarioTask | DifferentialTask) & { twice?: boolean }
 
-export const randomService = seed => ({ name: 'random differential tests', seed })
+export interface Result {
+  /** The broken guarantees. `at` is a virtual time. */
+  violations: { kind: string; text: string; at?: number }[]
+  /** A hash of all that happened. */
+  hash: number
+  hours: number
+  events: number
+  records: number
+  /** Of a differential test: what both sides measured, and the documented differences that it showed. */
+  figures?: string
+  rows?: string[]
+}
+
+export const seeds = (first: number, length: number) => Array.from({ length }, (_, i) => first + i)
+
+export const randomService = (seed: number): DifferentialTask => ({ name: 'random differential tests', seed })
 
 /** Returns a task for each script of differential/scripts/ whose name matches the regular expression. Throws if none matches. */
-export function matchingScripts(pattern, seed = 1) {
+export function matchingScripts(pattern: string, seed = 1): DifferentialTask[] {
   const names = Object.keys(scripts).filter(name => new RegExp(pattern).test(name))
   if (names.length === 0) throw new Error(`no script matches ${pattern}`)
   return names.map(script => ({ name: 'scripted differential tests', seed, script }))

@@ -1,8 +1,8 @@
-// @ts-nocheck
 // A worker process: runs the tasks that pool.ts sends, one at a time.
 import { Worker } from 'node:worker_threads'
 import { progress } from '../runtime/clock'
 import { execute } from './execute'
+import type { Task } from './tasks'
 
 // A watchdog thread kills this process when one simulated event has used 10 s of CPU time, which indicates an endless loop. It
 // sends SIGTERM if the event belongs to a stock kafkajs consumer, and otherwise SIGKILL. The signal tells pool.ts who is to
@@ -18,9 +18,9 @@ setInterval(() => {
 }, 1000)`
 new Worker(watchdog, { eval: true, workerData: progress }).unref()
 
-process.on('message', async ({ task, module }) => {
+process.on('message', async ({ task, module }: { task: Task; module: string }) => {
   const result = await execute(task, module)
   const { hash } = task.twice ? await execute(task, module) : result
   if (hash !== result.hash) result.violations.push({ kind: 'not deterministic', text: `${result.hash} and ${hash}` })
-  process.send(result)
+  process.send?.(result)
 })

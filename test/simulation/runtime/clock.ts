@@ -1,13 +1,13 @@
-// @ts-nocheck
 // Virtual time, as a discrete-event simulation: the clock jumps from one scheduled callback (an event) to the next.
 // Importing this file replaces the global timers, Date and Math.random, so import it before kafkajs.
 // Each event belongs either to a simulated `Process` that runs a consumer, or to no process (network, brokers, scenario steps).
 // A fake-timer library would not do: it cannot freeze or kill the timers of one process, or order simultaneous events by a seed.
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
-import { pop, push } from './heap'
+import { type Ordered, pop, push } from './heap'
 import { mix, rng } from './random'
 
 const real = { setImmediate, Date }
+const tracesTimers = Boolean(process.env.SIM_TIMERS)
 const epoch = 1_800_000_000_000
 /**
  * Memory shared with the watchdog thread of runner/worker.ts, which detects endless loops. Element 0 counts the events that have
@@ -16,27 +16,37 @@ const epoch = 1_800_000_000_000
 export const progress = new Int32Array(new SharedArrayBuffer(8))
 
 /** Runs all pending promise callbacks and `process.nextTick` callbacks, as Node does after each timer or I/O callback. */
-const drainMicrotasks = process._tickCallback.bind(process)
+const drainMicrotasks: () => void = Reflect.get(process, '_tickCallback').bind(process)
 
-let clock = null
+/** The clock of the current run. */
+let clock: Clock
 
 /** The AsyncLocalStorages that this run has used. The next run's `Clock` disables them, because they slow down all promises. */
-const storages = new Set()
+const storages = new Set<AsyncLocalStorage<unknown>>()
 const { run: runInStorage } = AsyncLocalStorage.prototype
-AsyncLocalStorage.prototype.run = function (...args) {
+AsyncLocalStorage.prototype.run = function (this: AsyncLocalStorage<unknown>, ...args: unknown[]) {
   storages.add(this)
-  return runInStorage.apply(this, args)
+  return Reflect.apply(runInStorage, this, args)
+}
+
+/** A scheduled callback. Set `cancelled` to keep it from running. */
+export interface ClockEvent extends Ordered {
+  process: Process | null
+  run(): void
+  cancelled: boolean
 }
 
 export class Clock {
   now = 0
-  seq = 0
+  private seq = 0
   events = 0
-  heap = []
-  running = null
+  private eventsAtThisTime = 0
+  private readonly heap: ClockEvent[] = []
+  running: Process | null = null
   hash = 0
-  constructor(seed) {
-    this.seed = seed
+  readonly random: () => number
+  readonly randomCost: () => number
+  constructor(readonly seed: number) {
     this.random = rng(mix(seed, 1)) // the global Math.random() returns these numbers
     this.randomCost = rng(mix(seed, 2)) // draws the simulated CPU time of events: see `Process.cost`
     clock = this
@@ -49,7 +59,7 @@ export class Clock {
    * network). `stream` is an arbitrary number for the source of the event, such as one socket. Events that are due at the same
    * time run in the order of scheduling if they have the same `stream`, and otherwise in an order that depends on the seed.
    */
-  at(time, process, stream, run) {
+  at(time: number, process: Process | null, stream: number, run: () => void): ClockEvent {
     const event = { time: Math.max(time, this.now), tie: 0, seq: this.seq++, process, run, cancelled: false }
     event.tie = mix(mix(this.seed, stream), event.time * 1000)
     push(this.heap, event)
@@ -57,9 +67,9 @@ export class Clock {
   }
 
   /** Runs events until the virtual time `until` (ms), or until `done()` is true. Rejects if time stops advancing (a livelock). */
-  runUntil(until, done = () => false) {
+  runUntil(until: number, done: () => unknown = () => false) {
     this.eventsAtThisTime = 0
-    return new Promise((resolve, reject) => {
+    return new Promise<void>((resolve, reject) => {
       // After every 2000 events, yield to Node's real event loop, so that this process still receives signals and IPC messages.
       const runSlice = () => {
         try {
@@ -74,7 +84,7 @@ export class Clock {
   }
 
   /** Removes the earliest event from the queue and processes it. Returns false if no event is due by the time `until`. */
-  next(until) {
+  private next(until: number) {
     const event = pop(this.heap)
     if (!event || event.time > until) {
       if (event) push(this.heap, event)
@@ -89,14 +99,14 @@ export class Clock {
     const { process } = event
     if (process && !process.admits(event)) return true
     this.events++
-    progress[0]++
+    progress[0]!++
     this.hash = mix(this.hash, event.time * 1000 + (process ? process.id : 0))
     this.dispatch(event, process)
     drainMicrotasks()
     return true
   }
 
-  dispatch(event, process) {
+  dispatch(event: ClockEvent, process: Process | null) {
     this.running = process
     progress[1] = process?.member?.isStock ? 1 : 0
     event.run()
@@ -110,20 +120,26 @@ export class Clock {
 export class Process {
   dead = false
   freeAt = 0
-  backlog = []
-  waking = false
+  private backlog: ClockEvent[] = []
+  private waking = false
   /**
    * Simulates a slow process: `[usual, rare]` in ms, or null if computing takes no time. After each event the process is busy for
    * a random time of up to `usual`. After one event in 200 it is busy for up to `rare`, as in a garbage collection pause.
    */
-  cost = null
-  constructor(id, name) {
-    this.id = id
-    this.name = name
-  }
+  cost: readonly [usual: number, rare: number] | null = null
+  /** What `Date.now()` returns in this process differs from the virtual time by this many ms. */
+  clockOffsetMs = 0
+  /** The timers that have been set and have neither fired nor been cleared. */
+  readonly timers = new Set<Timer>()
+  /** The group member that runs in this process. */
+  member?: { isStock: boolean; onJoinRequest(): void }
+  constructor(
+    readonly id: number,
+    readonly name: string,
+  ) {}
 
   /** Whether this process can run the event now. If the process is frozen or busy, the event is queued in `backlog` for later. */
-  admits(event) {
+  admits(event: ClockEvent) {
     if (this.dead) return false
     if (clock.now < this.freeAt || this.backlog.length > 0) {
       this.backlog.push(event)
@@ -134,20 +150,20 @@ export class Process {
     return true
   }
 
-  chargeCost() {
+  private chargeCost() {
     if (!this.cost) return
     const [usual, rare] = this.cost
     this.freeAt = clock.now + (clock.randomCost() < 0.005 ? rare * clock.randomCost() : usual * clock.randomCost())
   }
 
-  wakeLater() {
+  private wakeLater() {
     if (this.waking) return
     this.waking = true
     clock.at(this.freeAt, null, this.id, () => {
       this.waking = false
       if (this.dead) return
       if (clock.now < this.freeAt) return this.wakeLater()
-      let event
+      let event: ClockEvent | undefined
       do event = this.backlog.shift()
       while (event?.cancelled)
       if (this.backlog.length > 0) this.wakeLater()
@@ -157,7 +173,7 @@ export class Process {
     })
   }
 
-  freeze(ms) {
+  freeze(ms: number) {
     this.freeAt = Math.max(this.freeAt, clock.now + ms)
   }
 
@@ -167,39 +183,48 @@ export class Process {
   }
 
   /** Schedules the function `code` as an event of this process, so that the timers it sets freeze and die with the process. */
-  run(code) {
+  run(code: () => void) {
     clock.at(clock.now, this, this.id, code)
   }
 }
 
+type Callback = (...args: unknown[]) => void
+
 /** Binds a timer callback to the current async context, so that it sees the same AsyncLocalStorage values as with real timers. */
-function inContext(run, args) {
+function inContext(run: Callback, args: unknown[]) {
   const context = new AsyncResource('Timer')
   return () => context.runInAsyncScope(run, null, ...args)
 }
 
 class Timer {
-  constructor(run, ms, repeat) {
-    this.run = run
+  isUnrefed = false
+  /** With SIM_TIMERS set, when and where the timer was set. */
+  origin?: string
+  readonly ms: number
+  private readonly process = clock.running
+  private event: ClockEvent
+  constructor(
+    readonly run: () => void,
+    ms: number,
+    readonly repeat: boolean,
+  ) {
     // Two polling timers of kafkajs would make up 99% of all events, so their delay is raised to 1000 ms to speed the simulation up.
     // One checks for throttled requests, and is recognised by its hugely negative delay (`throttledUntil - Date.now()`). The other
     // checks for request timeouts, and is recognised as an interval of 100 ms. Any other invalid delay becomes 1 ms, as in Node.
     this.ms = ms < -1e12 || (repeat && ms === 100) ? 1000 : ms >= 1 && ms <= 2 ** 31 - 1 ? Math.trunc(ms) : 1
-    this.repeat = repeat
-    this.process = clock.running
-    if (this.process) (this.process.timers ??= new Set()).add(this)
-    if (process.env.SIM_TIMERS) this.origin = `origin at ${clock.now}: ${new Error().stack}`
-    this.start()
+    this.process?.timers.add(this)
+    if (tracesTimers) this.origin = `origin at ${clock.now}: ${new Error().stack}`
+    this.event = this.schedule()
   }
-  start() {
+  private schedule(): ClockEvent {
     const { process } = this
     // As in Node, a timer fires on a whole millisecond, and timers of equal duration fire in the order in which they were set.
     // For that order, all timers of one process and duration pass the same `stream` number (the third argument) to `clock.at`.
     const due = Math.ceil(clock.now + this.ms)
-    this.event = clock.at(due, process, (process?.id ?? 0) * 1009 + this.ms, () => {
+    return clock.at(due, process, (process?.id ?? 0) * 1009 + this.ms, () => {
       if (!this.repeat) this.process?.timers.delete(this)
       this.run()
-      if (this.repeat && !this.event.cancelled) this.start()
+      if (this.repeat && !this.event.cancelled) this.event = this.schedule()
     })
   }
   stop() {
@@ -212,39 +237,40 @@ class Timer {
   }
 }
 
-const stop = timer => {
+const stop = (timer: unknown) => {
   if (timer instanceof Timer) timer.stop()
 }
 const timer =
-  repeat =>
-  (run, ms, ...args) =>
+  (repeat: boolean) =>
+  (run: Callback, ms: number, ...args: unknown[]) =>
     new Timer(inContext(run, args), ms, repeat)
 
 // The rest of this file replaces Node's timers, clocks and Math.random. The replacements throw until a `Clock` has been created.
-globalThis.setTimeout = timer(false)
-globalThis.setInterval = timer(true)
-globalThis.clearTimeout = globalThis.clearInterval = stop
-globalThis.setImmediate = (run, ...args) => {
+const immediate = (run: Callback, ...args: unknown[]) => {
   const process = clock.running
   // Delay the callback by 0.01 ms. Otherwise a loop of setImmediate calls would keep virtual time from advancing.
   clock.at(clock.now + 0.01, process, (process?.id ?? 0) * 1009 + 7, inContext(run, args))
 }
 // The TypeScript loader reads the date while it loads the remaining files, before there is a clock.
 const date = () => (clock ? Math.floor(epoch + clock.now + (clock.running?.clockOffsetMs ?? 0)) : real.Date.now())
-globalThis.Date = class extends real.Date {
-  constructor(...args) {
-    if (args.length) super(...args)
-    else super(date())
+class VirtualDate extends real.Date {
+  constructor(...args: [] | ConstructorParameters<DateConstructor>) {
+    if (args.length === 0) super(date())
+    else super(...args)
   }
-  static now() {
+  static override now() {
     return date()
   }
 }
-performance.now = () => clock.now
-process.hrtime = ([seconds, nanos] = [0, 0]) => {
+const hrtime = ([seconds, nanos]: [number, number] = [0, 0]) => {
   const elapsed = Math.floor(clock.now * 1e6) - (seconds * 1e9 + nanos)
   return [Math.floor(elapsed / 1e9), elapsed % 1e9]
 }
+// The replacements have only what kafkajs and the package use of the originals.
+Object.assign(globalThis, { setTimeout: timer(false), setInterval: timer(true), setImmediate: immediate })
+Object.assign(globalThis, { clearTimeout: stop, clearInterval: stop, Date: VirtualDate })
+Object.assign(process, { hrtime })
+performance.now = () => clock.now
 Math.random = () => clock.random()
 
-export const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
+export const sleep = (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms))

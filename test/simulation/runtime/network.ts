@@ -1,34 +1,57 @@
-// @ts-nocheck
 // A simulated TCP network in memory. Each write is delivered by a clock event, after a random latency and in the order of writing.
 import { AsyncResource } from 'node:async_hooks'
 import { EventEmitter } from 'node:events'
+import type { Clock, Process } from './clock'
+import type { Random } from './random'
 
 let ids = 0
 
+/** A process that opens connections. Brokers call `onRequest` with the name of each API that it requests. */
+export type Client = Process & { onRequest?(api: string, link: Link): void }
+
+/** What the network needs to know of a broker. */
+export interface Server {
+  readonly id: number
+  readonly up: boolean
+  readonly isSilent: boolean
+  readonly isFrozen: boolean
+  accept(link: Link): Peer
+}
+
+/** The server's end of a connection. `finish` is called when the client has closed its end. */
+export interface Peer {
+  closed: boolean
+  receive(bytes: Buffer): void
+  finish(): void
+}
+
 export class Network {
-  servers = new Map()
-  links = new Set()
+  readonly servers = new Map<string, Server>()
+  readonly links = new Set<Link>()
   /**
    * Simulated network outages. Each value is the virtual time until which packets are delayed. The key is a process name such as
    * `m0` to cut that process off from all brokers, or `m0-b1` to cut it off from broker 1 only.
    */
-  cuts = new Map()
+  readonly cuts = new Map<string, number>()
   /** The probability that a packet has a latency spike, and takes 20 times as long as usual. */
   spikeProbability = 0.01
-  constructor(clock, random, latency) {
-    Object.assign(this, { clock, random, latency })
+  constructor(
+    readonly clock: Clock,
+    readonly random: Random,
+    public latency: readonly [min: number, max: number],
+  ) {
     ids = 1_000_000
   }
 
   /** Returns the `socketFactory` option for `new Kafka()`, with which the simulated `process` connects to the simulated brokers. */
-  factory(process) {
-    return ({ host, port, onConnect }) => {
+  factory(process: Client) {
+    return ({ host, port, onConnect }: { host: string; port: number; onConnect?: () => void }) => {
       const server = this.servers.get(`${host}:${port}`)
       return new Link(this, process, server, onConnect).socket
     }
   }
 
-  delay(link) {
+  delay(link: Link) {
     const { clock, random } = this
     const [low, high] = this.latency
     // The latency is capped at 400 ms each way, so that a spike alone does not exceed kafkajs' connection timeout of 1000 ms.
@@ -39,12 +62,12 @@ export class Network {
   }
 
   /** Tells the brokers that the connections of a killed process are closed, as the kernel of its host would. */
-  processDied(process) {
+  processDied(process: Process) {
     for (const link of this.links) if (link.process === process) link.toServer(() => link.peer?.finish())
   }
 
   /** Closes the connections of a dead broker. One that `isSilent` sends no FIN or RST, so the clients' sockets stay open. */
-  brokerDied(server) {
+  brokerDied(server: Server) {
     for (const link of this.links) {
       if (link.server !== server) continue
       if (!server.isSilent) link.reset(this.random.chance(0.5))
@@ -52,21 +75,28 @@ export class Network {
     }
   }
   /** Called when an unreachable broker is back. Resets the connections that clients still have from before its failure. */
-  hostReturned(server) {
+  hostReturned(server: Server) {
     for (const link of this.links) if (link.server === server && link.peer?.closed !== false) link.reset(true)
   }
 }
 
 /** One TCP connection. `socket` is the client's end. `peer` is the broker's end, and is null until the broker has accepted it. */
-class Link {
-  id = ids++
-  lastArrival = [0, 0]
-  peer = null
+export class Link {
+  readonly id = ids++
+  readonly socket: Socket
+  peer: Peer | null = null
+  /** The name of the API of the latest request. */
+  lastRequest?: string
+  private readonly lastArrival: [number, number] = [0, 0]
   /** If true, all packets of this connection are dropped in both directions without an error, as by a firewall. */
   isBlackholed = false
-  context = new AsyncResource('Socket')
-  constructor(network, process, server, onConnect) {
-    Object.assign(this, { network, process, server })
+  private readonly context = new AsyncResource('Socket')
+  constructor(
+    readonly network: Network,
+    readonly process: Client,
+    readonly server: Server | undefined,
+    onConnect?: () => void,
+  ) {
     this.socket = new Socket(this)
     network.links.add(this)
     if (onConnect) this.socket.once('connect', onConnect)
@@ -80,21 +110,21 @@ class Link {
     })
   }
 
-  send(direction, process, run) {
+  private send(direction: 0 | 1, process: Process | null, run: () => void) {
     const { network } = this
     if (this.isBlackholed) return
     this.lastArrival[direction] = Math.max(this.lastArrival[direction], network.delay(this))
     network.clock.at(this.lastArrival[direction], process, this.id * 2 + direction, run)
   }
-  toServer(run) {
+  toServer(run: () => void) {
     this.send(0, null, run)
   }
-  toClient(run) {
+  toClient(run: () => void) {
     this.send(1, this.process, () => this.context.runInAsyncScope(run))
   }
 
   /** Sends a response to the client. One response in 20 is split into two packets, to test that the client reassembles it. */
-  respond(bytes) {
+  respond(bytes: Buffer) {
     const { random } = this.network
     const cut = bytes.length > 8 && random.chance(0.05) ? random.int(1, bytes.length - 1) : 0
     if (cut) this.toClient(() => this.socket.receive(bytes.subarray(0, cut)))
@@ -102,7 +132,7 @@ class Link {
   }
 
   /** The broker closes the connection: with RST if `hard`, else with FIN. */
-  reset(hard) {
+  reset(hard: boolean) {
     if (this.peer) this.peer.closed = true
     this.network.links.delete(this)
     this.toClient(() => (hard || !this.peer ? this.socket.fail('ECONNRESET') : this.socket.finished()))
@@ -114,11 +144,10 @@ class Socket extends EventEmitter {
   destroyed = false
   connecting = true
   ended = false
-  waiting = []
+  private readonly waiting: (() => void)[] = []
   bytesRead = 0
-  constructor(link) {
+  constructor(private readonly link: Link) {
     super()
-    this.link = link
   }
 
   connected() {
@@ -127,11 +156,11 @@ class Socket extends EventEmitter {
     this.emit('connect')
     for (const send of this.waiting.splice(0)) send()
   }
-  whenOpen(send) {
+  private whenOpen(send: () => void) {
     if (this.connecting) this.waiting.push(send)
     else send()
   }
-  receive(bytes) {
+  receive(bytes: Buffer) {
     this.bytesRead += bytes.length
     if (!this.destroyed) this.emit('data', bytes)
   }
@@ -141,7 +170,7 @@ class Socket extends EventEmitter {
     this.ended = true
     this.close()
   }
-  fail(code) {
+  fail(code: string | undefined) {
     if (this.destroyed) return
     this.close()
     this.emit('error', Object.assign(new Error(code), { code }))
@@ -153,7 +182,7 @@ class Socket extends EventEmitter {
     setImmediate(() => this.emit('close', false))
   }
 
-  write(bytes) {
+  write(bytes: Buffer) {
     if (this.destroyed) return false
     if (this.ended) {
       queueMicrotask(() => this.fail('ERR_STREAM_WRITE_AFTER_END'))
@@ -168,7 +197,7 @@ class Socket extends EventEmitter {
     this.ended = true
     return this
   }
-  destroy(error) {
+  destroy(error?: NodeJS.ErrnoException) {
     if (this.destroyed) return this
     this.link.toServer(() => this.link.peer?.finish())
     if (error) this.fail(error.code)

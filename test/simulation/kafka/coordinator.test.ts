@@ -1,4 +1,3 @@
-// @ts-nocheck
 // Tests that the simulated coordinator follows three rules that were observed on a real Kafka 4.x broker. They need tests of
 // their own, because all scenarios would still pass if the simulation got these rules wrong.
 import assert from 'node:assert/strict'
@@ -7,21 +6,22 @@ import { Clock } from '../runtime/clock'
 import { createRandom } from '../runtime/random'
 import { Coordinator } from './coordinator'
 import { errors } from './protocol'
+import { type JoinRequest, joinError, type Offer } from './roster'
 
-let clock
-let group
+let clock: Clock
+let group: Coordinator
 beforeEach(() => {
   clock = new Clock(1)
-  group = new Coordinator({ clock, random: createRandom(1), log: () => {}, initialDelay: 0 })
+  group = new Coordinator({ clock, random: createRandom(1), log: () => {}, onCommit: () => {}, initialDelay: 0 })
 })
-const advance = ms => clock.runUntil(clock.now + ms)
+const advance = (ms: number) => clock.runUntil(clock.now + ms)
 
-const offer = (...names) => names.map(name => ({ name, metadata: Buffer.from(name) }))
+const offer = (...names: string[]) => names.map(name => ({ name, metadata: Buffer.from(name) }))
 /** Sends a JoinGroup, and repeats it after MEMBER_ID_REQUIRED. The returned object gets the final response as `last`. */
-function join(clientId, protocols, more = {}) {
-  const member = {}
+function join(clientId: string, protocols: Offer[], more: Partial<JoinRequest> = {}) {
+  const member = { last: joinError(-1) }
   const request = { clientId, memberId: '', instanceId: null, sessionTimeout: 6000, rebalanceTimeout: 6000, protocols }
-  const send = memberId =>
+  const send = (memberId: string): void =>
     group.join({ ...request, memberId, ...more }, response => {
       if (response.error === errors.memberIdRequired) send(response.memberId)
       else member.last = response
@@ -30,7 +30,7 @@ function join(clientId, protocols, more = {}) {
   return member
 }
 /** Completes the rebalance of a group with one member. */
-async function complete(member) {
+async function complete(member: ReturnType<typeof join>) {
   await advance(10)
   group.sync({ ...member.last, assignments: new Map() }, () => {})
   await advance(20)
