@@ -30,6 +30,7 @@ export class Ledger {
   /** The handler calls that have returned, grouped by record. The keys come from `recordKey`, such as "orders-3@17". */
   readonly finished = new Map<string, Handling[]>()
   private readonly log: LogEntry[] = []
+  private generation = 0
 
   /** @param acked the records that the broker has acknowledged, by `recordKey`. Ledgers of several groups can share it. */
   constructor(readonly acked = new Map<string, RecordAt & { at: number }>()) {}
@@ -54,7 +55,10 @@ export class Ledger {
     this.log.push({ type: 'assigned', member, partitions: partitionKeys(assignment), at })
   }
 
-  committed(member: string, { at, topics }: CommitEvent): void {
+  committed(member: string, { at, generation, topics }: CommitEvent): void {
+    // A member that was frozen reports its last commit long after it was stored.
+    if (generation < this.generation) return
+    this.generation = generation
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions)
         this.log.push({ type: 'commit', member, topic, partition: Number(partition), offset: Number(offset), at })
