@@ -59,12 +59,12 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
   function create(config: AssignerConfig): Assigner
   function create(options?: AssignorOptions): Assignor
   function create(argument?: AssignorOptions | AssignerConfig): Assignor | Assigner {
-    if (isAssignerConfig(argument)) return consumerOf(argument).assigner(strategy, {})
+    if (isAssignerConfig(argument)) return consumerOf(argument, {}).assigner(strategy, {})
     const options = validateOptions(name, argument)
     let consumer: Consumer | null = null
     return Object.assign(
       (config: AssignerConfig) => {
-        consumer = consumerOf(config)
+        consumer = consumerOf(config, options)
         return consumer.assigner(strategy, options)
       },
       { status: () => consumer?.status() ?? unused },

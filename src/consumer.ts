@@ -11,37 +11,44 @@ import { Topics } from './group/topics'
 import { type ConsumerStatus, Health } from './health'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { assume } from './kafkajs/assumptions'
-import { clientIdOf, connectionsOf, metadataMaxAgeOf } from './kafkajs/connection'
+import { clientIdOf, connectionsOf } from './kafkajs/connection'
 import { hookRunner } from './kafkajs/hook'
 import type { KafkaJSCluster, Modules, Runner } from './kafkajs/internals'
 import { repair } from './kafkajs/repairs'
+import { ServiceFunctions } from './kafkajs/repairs/service-functions'
 import { Run } from './kafkajs/run'
+import { Runs } from './kafkajs/runs'
+import { metadataMaxAgeOf, settingsOf } from './kafkajs/settings'
 import { StockMember } from './kafkajs/stock-member'
 import { type AssignorOptions, memberOptions, mergeOptions } from './options'
 import type { Strategy } from './planner/types'
 import { logToMessageFirst } from './report/logger'
 import { stockName } from './report/rebalance-report'
+import { hasMockTimers } from './timing'
 
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 
 /** Creates and connects this package's objects for one kafkajs consumer. All assigners of that consumer share one instance. */
 export class Consumer {
-  private options: AssignorOptions = {}
   private readonly group: Group
   private readonly health: Health
   private readonly stockMember: StockMember
-  /** The latest `consumer.run()` whose consume loop this package has taken over; null if there was none. */
-  private run: Run | null = null
+  private readonly runs = new Runs((error, willRestart) => this.health.crashed(error, willRestart))
   /**
    * Why this package could not take over the consume loop, usually the name of a missing kafkajs internal; null if no warning is
    * due. The initial value covers the case that kafkajs never calls the hook on `Runner.prototype.start`.
    */
   private missing: string | null = 'Runner.prototype.start'
 
-  constructor({ groupId, logger }: AssignerConfig, kafkajs: KafkaJSCluster) {
+  constructor(
+    { groupId, logger }: AssignerConfig,
+    kafkajs: KafkaJSCluster,
+    private options: AssignorOptions,
+  ) {
     const reporter = new Reporter(groupId, logToMessageFirst(logger.namespace?.('StickyAssignor') ?? logger))
-    const cluster = new Cluster(connectionsOf(kafkajs), metadataMaxAgeOf(kafkajs))
+    const sessionMs = () => this.runs.latest?.membership.config.sessionTimeout ?? 0
+    const cluster = new Cluster(connectionsOf(kafkajs, sessionMs), metadataMaxAgeOf(kafkajs))
     const coordinator = new Coordinator(cluster, groupId)
     const topics = new Topics(coordinator)
     const partitions = new Partitions(({ name, phase }) => reporter.stateChanged(name, phase))
@@ -53,7 +60,8 @@ export class Consumer {
     void clientIdOf(kafkajs).then(clientId => {
       reporter.clientId = clientId
     })
-    this.takeOver(kafkajs)
+    if (options.plansOnly) this.missing = null
+    else this.takeOver(kafkajs)
     this.stockMember.install(kafkajs, () => this.ownCoordinator())
   }
 
@@ -87,7 +95,7 @@ export class Consumer {
     try {
       if (/^(1|true)$/i.test(process.env[plansOnlyVariable] ?? '')) throw new Error(plansOnlyVariable)
       assume({ cluster })
-      repair(cluster, () => this.run?.membership.config.sessionTimeout ?? 0)
+      repair(cluster, new ServiceFunctions(() => this.runs.live !== null, this.group.reporter))
       hookRunner(cluster, (runner, modules) => this.start(runner, modules))
     } catch (error) {
       this.missing = (error as Error).message
@@ -95,23 +103,31 @@ export class Consumer {
   }
 
   private start(runner: Runner, modules: Modules): Promise<void> | null {
-    const { group, health } = this
     try {
       assume({ runner, consumerGroup: runner.consumerGroup })
       this.missing = null
       // If the consumer also lists a third-party assigner, the coordinator might choose that one, and only kafkajs can call
       // it. Returning null leaves such a consumer to kafkajs' own consume loop.
-      const isOurs = ({ name }: { name: string }) => name === stockName || group.subscription.strategies.includes(name)
+      const { strategies } = this.group.subscription
+      const isOurs = ({ name }: { name: string }) => name === stockName || strategies.includes(name)
       if (!runner.consumerGroup.assigners.every(isOurs)) return null
-      const { heartbeatInterval, consumerGroup } = runner
-      const options = memberOptions(this.options, { heartbeatInterval, sessionTimeout: consumerGroup.sessionTimeout })
-      this.run = new Run(runner, modules, group, options, health)
+      return this.runs.start(runner, () => this.createRun(runner, modules))
     } catch (error) {
+      if (error instanceof StickyAssignorError) throw error
       this.missing = (error as Error).message
       return null
     }
-    health.watch(this.run)
-    return this.run.start()
+  }
+
+  private createRun(runner: Runner, modules: Modules): Run {
+    const settings = settingsOf(runner)
+    const options = memberOptions(this.options, { ...settings.group, heartbeatInterval: settings.heartbeatInterval })
+    const run = new Run(runner, settings, modules, this.group, options, {
+      started: () => this.health.started(),
+      crashed: error => this.runs.crashed(runner, error),
+    })
+    this.health.watch(run)
+    return run
   }
 
   /**
@@ -119,7 +135,7 @@ export class Consumer {
    * broker list after the takeover. Returns null if this package is not running the consumer.
    */
   private ownCoordinator(): Pick<Broker, 'describeGroups'> | null {
-    if (!this.run?.membership.isAlive) return null
+    if (!this.runs.live?.membership.isAlive) return null
     return { describeGroups: request => this.group.coordinator.send(broker => broker.describeGroups(request)) }
   }
 
@@ -141,7 +157,7 @@ export class Consumer {
 const consumers = new WeakMap<object, Consumer>()
 
 /** Returns the `Consumer` for a kafkajs consumer, creating it on first use. Each kafkajs consumer has its own `cluster`. */
-export function consumerOf(config: AssignerConfig): Consumer {
+export function consumerOf(config: AssignerConfig, options: AssignorOptions): Consumer {
   const cluster = config.cluster as KafkaJSCluster
   if (typeof cluster?.findGroupCoordinator !== 'function')
     throw new StickyAssignorError(
@@ -149,6 +165,12 @@ export function consumerOf(config: AssignerConfig): Consumer {
       'cluster',
       'cluster: expected the cluster that kafkajs passes to the factories in partitionAssigners',
     )
-  if (!consumers.has(cluster)) consumers.set(cluster, new Consumer(config, cluster))
+  if (hasMockTimers)
+    throw new StickyAssignorError(
+      'STICKY_ERR_MOCK_TIMERS',
+      'mock.timers',
+      'mock.timers of node:test was enabled before kafkajs-sticky-assignor was loaded; import the package first',
+    )
+  if (!consumers.has(cluster)) consumers.set(cluster, new Consumer(config, cluster, options))
   return consumers.get(cluster)!
 }

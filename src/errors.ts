@@ -4,6 +4,8 @@ export type ErrorCode =
   | 'STICKY_ERR_INVALID_OPTION'
   /** The input of the planner's `plan()` function or of the `plan` command is invalid. The message names the invalid field. */
   | 'STICKY_ERR_INVALID_REQUEST'
+  /** The mock timers of `node:test` were enabled before this package was loaded. */
+  | 'STICKY_ERR_MOCK_TIMERS'
   /** Another process has joined the group with this consumer's `groupInstanceId`. */
   | 'STICKY_ERR_FENCED_INSTANCE_ID'
 

@@ -1,16 +1,16 @@
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
+import { afterEach, expect, jest, test } from '@jest/globals'
 import { cooperativeStickyAssignor } from './assignors'
 import { type Group, Membership } from './group/membership'
 import { Partitions } from './group/partitions'
+import { withFakeTimers } from './group/testing/fake-timers'
 import { ReportedGroup } from './group/testing/reported-group'
 import { Health } from './health'
 import { memberOptions } from './options'
 import type { Obstacle } from './records/consume-loop'
 
-beforeEach(() => void jest.useFakeTimers({ now: 1_800_000_000_000 }))
+withFakeTimers({ now: 1_800_000_000_000 })
 afterEach(() => {
   jest.restoreAllMocks()
-  jest.useRealTimers()
 })
 
 /** Starts a `Health` for a member with one partition and a 10 s session timeout. `obstacleOf` says why the partition stalls. */

@@ -5,7 +5,7 @@ import type { Partition } from './group/partitions'
 import type { Reporter } from './group/reporter'
 import type { ConsumeLoop, Obstacle } from './records/consume-loop'
 import type { Progress } from './records/progress'
-import { dateOf, now } from './timing'
+import { dateOf, now, timers } from './timing'
 
 const checkEveryMs = 1000
 /** The minimum time between two warnings with the same reason. */
@@ -118,11 +118,13 @@ export class Health {
 
   private schedule(): void {
     const dueAt = now() + checkEveryMs
-    clearTimeout(this.timer)
-    this.timer = setTimeout(() => {
-      this.check(this.run!, now() - dueAt)
-      if (this.run!.membership.state !== 'out') this.schedule()
-    }, checkEveryMs).unref()
+    timers.clearTimeout(this.timer)
+    this.timer = timers
+      .setTimeout(() => {
+        this.check(this.run!, now() - dueAt)
+        if (this.run!.membership.state !== 'out') this.schedule()
+      }, checkEveryMs)
+      .unref()
   }
 
   /**

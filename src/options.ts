@@ -32,15 +32,16 @@ export interface AssignorOptions {
   readonly stormWatch?: StormLimits | false | undefined
   /**
    * Time between background heartbeats in ms, at least 20. A member learns of a rebalance from its next heartbeat.
-   * Default: 1000, or the consumer's `heartbeatInterval` if that is shorter. Capped at a third of `sessionTimeout`.
+   * By default it follows the consumer's `heartbeatInterval`, up to 1000. Capped at a third of `sessionTimeout`.
    */
   readonly heartbeatIntervalMs?: number | undefined
   /**
    * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A handler
    * makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns.
    *
-   * Default: 300000, or `sessionTimeout` if that is longer. Unless you set the option, the member leaves only where stock kafkajs
-   * would lose its membership too, as when the group rebalances meanwhile. Otherwise `status()` just reports it as unhealthy.
+   * By default there is no such limit. The member then leaves only where stock kafkajs would lose its membership too, as
+   * when the group rebalances while a handler hangs, and not before `status()` has turned unhealthy: after 5 minutes
+   * without progress, or `sessionTimeout` if that is longer.
    */
   readonly maxPollIntervalMs?: number | undefined
   /**
@@ -65,7 +66,15 @@ export interface AssignorOptions {
    * Default: 0. Only the two sticky assignors use this option. The group leader's value applies, so set it on all members.
    */
   readonly rebalanceDelayMs?: number | undefined
+  /**
+   * If true, kafkajs keeps its own membership and consume loop, and this package only computes assignments and reports
+   * them. All partitions then pause in a rebalance. `groupInstanceId`, `heartbeatIntervalMs`, `maxPollIntervalMs`,
+   * `drainTimeoutMs`, `rebalanceDelayMs` and `onStop: 'remain'` need the package's loop, and are refused. Default: false.
+   */
+  readonly plansOnly?: boolean | undefined
 }
+
+const defaults = { drainTimeoutMs: 500, rebalanceDelayMs: 0, onStop: 'default' } as const
 
 /** Fills in the defaults of the assignor's options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
 export const memberOptions = (
@@ -76,9 +85,9 @@ export const memberOptions = (
   heartbeatIntervalMs: options.heartbeatIntervalMs ?? Math.min(1000, heartbeatInterval),
   maxPollIntervalMs: options.maxPollIntervalMs ?? Math.max(300_000, sessionTimeout),
   isMaxPollIntervalSet: options.maxPollIntervalMs !== undefined,
-  drainTimeoutMs: options.drainTimeoutMs ?? 500,
-  rebalanceDelayMs: options.rebalanceDelayMs ?? 0,
-  onStop: options.onStop ?? 'default',
+  drainTimeoutMs: options.drainTimeoutMs ?? defaults.drainTimeoutMs,
+  rebalanceDelayMs: options.rebalanceDelayMs ?? defaults.rebalanceDelayMs,
+  onStop: options.onStop ?? defaults.onStop,
 })
 
 const aFunction: Check = value => (typeof value === 'function' ? undefined : 'a function')
@@ -120,13 +129,30 @@ const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
   onStop: value =>
     value === 'default' || value === 'leave' || value === 'remain' ? undefined : "'default', 'leave' or 'remain'",
   rebalanceDelayMs: milliseconds(0),
+  plansOnly: value => (typeof value === 'boolean' ? undefined : 'true or false'),
 }
 
 /** Returns a copy of an assignor's options. Throws a `StickyAssignorError` for an unknown or invalid one. */
 export function validateOptions(factory: string, options: unknown): AssignorOptions {
   if (hasMethods(options, 'info', 'warn', 'error'))
     throw invalidOption('logger', `${factory}: got a logger in place of options; write ${factory}({ logger })`)
-  return options === undefined ? {} : validateAgainst(factory, options, checks)
+  return options === undefined ? {} : checkPlansOnly(factory, validateAgainst(factory, options, checks))
+}
+
+/** Returns `options`. Throws if they have `plansOnly` and an option that only this package's consume loop can honour. */
+function checkPlansOnly(callee: string, options: AssignorOptions): AssignorOptions {
+  const needsOwnLoop = {
+    groupInstanceId: options.groupInstanceId !== undefined,
+    heartbeatIntervalMs: options.heartbeatIntervalMs !== undefined,
+    maxPollIntervalMs: options.maxPollIntervalMs !== undefined,
+    drainTimeoutMs: (options.drainTimeoutMs ?? defaults.drainTimeoutMs) !== defaults.drainTimeoutMs,
+    rebalanceDelayMs: Boolean(options.rebalanceDelayMs),
+    onStop: options.onStop === 'remain',
+  }
+  for (const [name, isSet] of Object.entries(needsOwnLoop))
+    if (isSet && options.plansOnly)
+      throw invalidOption(name, `${callee}: option "${name}" cannot work with plansOnly; remove one of the two`)
+  return options
 }
 
 /** Resolves `groupInstanceId` when a consumer starts. Throws if the user's function returns an invalid id. */
@@ -144,8 +170,10 @@ function instanceIdOf({ groupInstanceId }: AssignorOptions): string | null {
 
 /** Merges the options of two assigners of one consumer. `first` wins where both set an option. */
 export function mergeOptions(first: AssignorOptions, second: AssignorOptions): AssignorOptions {
+  if (second.plansOnly && !first.plansOnly)
+    throw invalidOption('plansOnly', 'partitionAssigners: option "plansOnly" must be set on the first of the assignors')
   const set = Object.entries(first).filter(([, value]) => value !== undefined)
-  return { ...second, ...Object.fromEntries(set) }
+  return checkPlansOnly('partitionAssigners', { ...second, ...Object.fromEntries(set) })
 }
 
 function isStormLimits(value: unknown): value is StormLimits {

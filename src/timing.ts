@@ -1,5 +1,27 @@
+import { performance } from 'node:perf_hooks'
+import nodeTimers from 'node:timers'
+
+/** Returns the function that sinon's fake timers have replaced by `timer`, or `timer` itself if it is no such fake. */
+const unfaked = <Timer extends object>(timer: Timer, name: string): Timer => Object(timer).clock?.[`_${name}`] ?? timer
+
+/**
+ * Node's real timers and clock. kafkajs consumes without timers, so it works in a test that has frozen the global ones.
+ * To do the same, a consumer uses only these. jest leaves `node:timers` alone, and later fakes do not reach these copies.
+ */
+export const timers = {
+  setTimeout: unfaked(nodeTimers.setTimeout, 'setTimeout'),
+  clearTimeout: unfaked(nodeTimers.clearTimeout, 'clearTimeout'),
+  setInterval: unfaked(nodeTimers.setInterval, 'setInterval'),
+  clearInterval: unfaked(nodeTimers.clearInterval, 'clearInterval'),
+  setImmediate: unfaked(nodeTimers.setImmediate, 'setImmediate'),
+  now: performance.now.bind(performance),
+}
+
+/** Whether the mock timers of `node:test` were enabled when this module was loaded. They hide the real ones for good. */
+export const hasMockTimers = [timers.setTimeout, timers.setImmediate].some(({ name }) => name.startsWith('bound #'))
+
 /** Monotonic time in ms. This clock stops while the machine is suspended, so it cannot tell whether a session has expired. */
-export const now = (): number => Math.round(performance.now())
+export const now = (): number => Math.round(timers.now())
 
 /** Converts a timestamp that was taken with `now()` to a `Date`. The timestamp 0 stands for "never", and gives null. */
 export const dateOf = (time: number): Date | null => (time > 0 ? new Date(Date.now() - now() + time) : null)
@@ -11,12 +33,12 @@ export const maxDelayMs = 2 ** 31 - 1
 export async function within<Value>(promise: Promise<Value>, ms: number): Promise<Value | undefined> {
   let timer: NodeJS.Timeout | undefined
   const timeout = new Promise<undefined>(resolve => {
-    timer = setTimeout(resolve, Math.min(ms, maxDelayMs), undefined)
+    timer = timers.setTimeout(resolve, Math.min(ms, maxDelayMs), undefined)
   })
   try {
     return await Promise.race([promise, timeout])
   } finally {
-    clearTimeout(timer)
+    timers.clearTimeout(timer)
   }
 }
 
@@ -28,21 +50,21 @@ export async function whileOverdue<Value>(
 ): Promise<Value> {
   let isSettled = false
   const overdue = () => {
-    timer = setTimeout(overdue, everyMs)
+    timer = timers.setTimeout(overdue, everyMs)
     // Node runs timers before it reads sockets, so in a busy process the awaited response may have arrived but be unread.
     // `setImmediate` lets Node read the sockets first, which avoids a needless `onOverdue` call.
-    setImmediate(() => isSettled || onOverdue())
+    timers.setImmediate(() => isSettled || onOverdue())
   }
-  let timer = setTimeout(overdue, Math.min(dueMs, maxDelayMs))
+  let timer = timers.setTimeout(overdue, Math.min(dueMs, maxDelayMs))
   try {
     return await promise
   } finally {
     isSettled = true
-    clearTimeout(timer)
+    timers.clearTimeout(timer)
   }
 }
 
-export const yieldToEventLoop = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
+export const yieldToEventLoop = (): Promise<void> => new Promise(resolve => timers.setImmediate(resolve))
 
 /** A condition variable: waiters check their condition again after each `notify()`. */
 export class Condition {
@@ -56,11 +78,11 @@ export class Condition {
   wait(ms = Number.POSITIVE_INFINITY): Promise<void> {
     return new Promise(resolve => {
       const wake = () => {
-        clearTimeout(timer)
+        timers.clearTimeout(timer)
         this.waiters.delete(wake)
         resolve()
       }
-      const timer = ms <= maxDelayMs ? setTimeout(wake, Math.max(0, ms)) : undefined
+      const timer = ms <= maxDelayMs ? timers.setTimeout(wake, Math.max(0, ms)) : undefined
       this.waiters.add(wake)
     })
   }

@@ -1,4 +1,5 @@
-import { afterEach, expect, jest, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
+import { withFakeTimers } from '../group/testing/fake-timers'
 import { Backoff, kindOf } from './failures'
 
 const errors = require('kafkajs/src/errors')
@@ -7,7 +8,7 @@ const { createErrorFromCode } = require('kafkajs/src/protocol/error')
 const sasl = (why: string) => new errors.KafkaJSSASLAuthenticationError(`SASL PLAIN authentication failed: ${why}`)
 const socket = (code: string) => new errors.KafkaJSConnectionError('Connection error', { code })
 
-afterEach(() => void jest.useRealTimers())
+withFakeTimers()
 
 test.each([
   ['a leader has moved', 'retriable', createErrorFromCode(6)],
@@ -38,7 +39,6 @@ test('the back-off grows to about a second, has jitter, and is reset by a succes
 })
 
 test('an authorization error is retried for ten seconds, also with other failures in between', () => {
-  jest.useFakeTimers()
   const backoff = new Backoff()
   for (let second = 0; second <= 10; second++) {
     backoff.failed(second % 2 ? socket('ECONNRESET') : createErrorFromCode(30))

@@ -39,11 +39,11 @@ const rules: readonly (readonly [RegExp, FailureKind])[] = [
 ]
 
 /**
- * Matches the message of a SASL error whose cause is a broken connection or a failed token provider. Such an error counts as
+ * Matches the message of a SASL error whose cause is a broken connection. Such an error counts as
  * `unreachable`. Only the message tells it from wrong credentials, because kafkajs uses one error class for both.
  */
 const interruptedAuthentication =
-  /authentication failed: (Closed connection|Connection (error|timeout|closed)|Not connected|Request .* timed out|No token)/
+  /authentication failed: (Closed connection|Connection (error|timeout|closed)|Not connected|Request .* timed out)/
 
 type KafkaError = Partial<Record<'name' | 'type' | 'code' | 'message' | 'retriable', unknown>>
 

@@ -17,7 +17,7 @@ import {
 import { tracePlan } from '../report/channels'
 import { list } from '../report/log-lines'
 import type { GroupPlanReport, UnreadableMember } from '../report/rebalance-report'
-import { yieldToEventLoop } from '../timing'
+import { timers, yieldToEventLoop } from '../timing'
 import { changesSince, hasNewPartitions, type PlannedGroup, plannedGroup } from './changes'
 import type { Coordinator } from './coordinator'
 import { planDuringDelay } from './delay'
@@ -85,7 +85,7 @@ export class Leader {
     formerLeader = '',
     mayDelay = false,
   ): Promise<GroupPlan> {
-    const start = performance.now()
+    const start = timers.now()
     try {
       const group = this.withRememberedClaims(await runInSlices(readGroup(members, strategy), yieldToEventLoop))
       this.warnOfMembers(group)
@@ -116,7 +116,7 @@ export class Leader {
         assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
         report: {
           ...plan.report,
-          planMs: performance.now() - start,
+          planMs: timers.now() - start,
           fallback,
           unreadableMembers: group.unreadable,
           ...changesSince(this.last, current, formerLeader),

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals'
 import { stockName } from '../report/rebalance-report'
+import { timers } from '../timing'
 import { ReportedGroup } from './testing/reported-group'
 
 const memberId = (n: number) => `orders-${n}-2da6b6b8-c552-4e3e-ac1a-2c374b5cca3b`
@@ -7,7 +8,7 @@ const [a, b, c] = [memberId(1), memberId(2), memberId(3)]
 const topics = { orders: 12 }
 let now = 1_800_000_000_000
 
-beforeEach(() => void jest.spyOn(performance, 'now').mockImplementation(() => now))
+beforeEach(() => void jest.spyOn(timers, 'now').mockImplementation(() => now))
 afterEach(() => void jest.restoreAllMocks())
 
 /** Returns a cooperative group of the members `a` and `b` that has finished rebalancing. Its log lines so far are discarded. */

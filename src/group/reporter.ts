@@ -8,7 +8,7 @@ import type { ConsumerLabels, RebalanceMetrics } from '../report/rebalance-repor
 import { type GroupPlanReport, type RebalanceReport, stockName } from '../report/rebalance-report'
 import { type StormLimits, StormWatch } from '../report/storm-watch'
 import { counted, type PartitionsByTopic, partitionsByTopic, subtract } from '../report/topics'
-import { now, within } from '../timing'
+import { now, timers, within } from '../timing'
 
 /** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */
 const onRebalanceMs = 30_000
@@ -206,9 +206,9 @@ export class Reporter {
     if (!call) return Promise.resolve()
     const event = { ...about, groupId: this.groupId, partitions: partitionsByTopic(about.partitions) }
     this.callbackQueue = this.callbackQueue.then(async () => {
-      const start = performance.now()
+      const start = timers.now()
       await this.call(callback, () => call(event), timeoutMs)
-      this.spent[callback === 'onPartitionsAssigned' ? 'assign' : 'revoke'] += performance.now() - start
+      this.spent[callback === 'onPartitionsAssigned' ? 'assign' : 'revoke'] += timers.now() - start
     })
     return this.callbackQueue
   }

@@ -1,5 +1,6 @@
 import { topicErrors } from '../cluster/requests'
 import { decodeAssignment, decodeSubscription } from '../protocol'
+import { timers } from '../timing'
 import type { Group } from './membership'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 
@@ -49,13 +50,15 @@ export class TopicWatch {
   afterRestart(topics: readonly string[]): void {
     this.stop()
     const { planned } = this
-    this.timer = setTimeout(async () => {
-      const assigned = await this.countAssigned()
-      if (planned !== this.planned) return
-      // No counts are known if DescribeGroups has failed, or if the group uses the new consumer protocol (KIP-848).
-      if (assigned.size === 0) return this.follow(topics)
-      this.start(new Map([...assigned].map(([topic, count]) => [topic, baselineOf(count)])), true, 0)
-    }, handOverMs).unref()
+    this.timer = timers
+      .setTimeout(async () => {
+        const assigned = await this.countAssigned()
+        if (planned !== this.planned) return
+        // No counts are known if DescribeGroups has failed, or if the group uses the new consumer protocol (KIP-848).
+        if (assigned.size === 0) return this.follow(topics)
+        this.start(new Map([...assigned].map(([topic, count]) => [topic, baselineOf(count)])), true, 0)
+      }, handOverMs)
+      .unref()
   }
 
   /** Counts each topic's partitions that are assigned to subscribers of that topic. Empty if DescribeGroups fails. */
@@ -106,7 +109,7 @@ export class TopicWatch {
   }
 
   stop(): void {
-    clearTimeout(this.timer)
+    timers.clearTimeout(this.timer)
     this.planned = new Map()
   }
 
@@ -117,15 +120,17 @@ export class TopicWatch {
       ms = Math.min(ms, this.missingTopicIntervalMs)
       this.missingTopicIntervalMs *= 2
     }
-    this.timer = setTimeout(async () => {
-      // A check that fails is repeated at the next interval.
-      const reason = await this.check().catch(() => undefined)
-      // If `start()` or `stop()` has replaced `this.planned` during the check, the result is out of date.
-      if (planned !== this.planned) return
-      if (reason && this.mayRejoin) return this.onChange(reason)
-      this.mayRejoin ||= reason !== undefined
-      this.schedule()
-    }, ms).unref()
+    this.timer = timers
+      .setTimeout(async () => {
+        // A check that fails is repeated at the next interval.
+        const reason = await this.check().catch(() => undefined)
+        // If `start()` or `stop()` has replaced `this.planned` during the check, the result is out of date.
+        if (planned !== this.planned) return
+        if (reason && this.mayRejoin) return this.onChange(reason)
+        this.mayRejoin ||= reason !== undefined
+        this.schedule()
+      }, ms)
+      .unref()
   }
 
   private async check(): Promise<string | undefined> {

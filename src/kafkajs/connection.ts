@@ -8,25 +8,25 @@ import type {
   ConnectionOptions,
   PartitionResults,
 } from '../cluster/requests'
-import { maxDelayMs, now } from '../timing'
+import { now, timers } from '../timing'
+import { failedAssumptions } from './assumptions'
 import { readFetchResponse } from './fetch-response'
 import type { KafkaJSBroker, KafkaJSCluster, KafkaJSConnection, ProtocolRequest } from './internals'
+import { closeSilentConnections } from './silent-connections'
 
 /** An idle socket is closed after this time, before a firewall or load balancer silently drops it. */
 const defaultMaxIdleMs = 60_000
 /** For these requests, kafkajs throws if any partition has an error. `addPartitionErrors` keeps the other results usable. */
 const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
 
-/** Makes connections with the kafkajs consumer's own TLS, SASL, timeouts, socket factory and instrumentation events. */
-export const connectionsOf =
-  (cluster: KafkaJSCluster): Connect =>
-  (address, options = {}) =>
-    new Reconnecting(() => new Socket(cluster, address, options))
-
-/** The consumer's `metadataMaxAge` in ms. Returns kafkajs' default of 5 minutes if the value is not a valid timer delay. */
-export function metadataMaxAgeOf({ brokerPool }: KafkaJSCluster): number {
-  const ms = Number(brokerPool?.metadataMaxAge)
-  return ms > 0 && ms <= maxDelayMs ? ms : 300_000
+/**
+ * Makes connections with the kafkajs consumer's own TLS, SASL, timeouts, socket factory and instrumentation events.
+ *
+ * @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown
+ */
+export function connectionsOf(cluster: KafkaJSCluster, sessionMs: () => number): Connect {
+  const closeIfSilent = closeSilentConnections(sessionMs)
+  return (address, options = {}) => new Reconnecting(() => new Socket(cluster, address, options, closeIfSilent))
 }
 
 /** Returns the consumer's client id. kafkajs exposes it only on connection pools, so a pool is built that never connects. */
@@ -65,12 +65,19 @@ class Socket {
   /** The `reject` function of each request in flight, so that `close()` can fail them without waiting for responses. */
   private readonly inFlight = new Set<(error: unknown) => void>()
   private usedAt = now()
-  private readonly idleTimer = setInterval(() => {
-    if (this.isExpired) this.close()
-  }, defaultMaxIdleMs / 2).unref()
+  private readonly idleTimer = timers
+    .setInterval(() => {
+      if (this.isExpired) this.close()
+    }, defaultMaxIdleMs / 2)
+    .unref()
   private readonly maxIdleMs: number
 
-  constructor(cluster: KafkaJSCluster, address: Address | null, { maxIdleMs, ...options }: ConnectionOptions) {
+  constructor(
+    cluster: KafkaJSCluster,
+    address: Address | null,
+    { maxIdleMs, ...options }: ConnectionOptions,
+    private readonly closeIfSilent: (connection: KafkaJSConnection) => void,
+  ) {
     this.maxIdleMs = maxIdleMs ?? defaultMaxIdleMs
     this.broker = this.open(cluster, address, options)
   }
@@ -103,7 +110,7 @@ class Socket {
   close(error: unknown = closed()): void {
     if (this.state === 'closed') return
     this.state = 'closed'
-    clearInterval(this.idleTimer)
+    timers.clearInterval(this.idleTimer)
     for (const reject of this.inFlight) reject(error)
     const socket = this.connection?.socket
     // Emitting `end` makes kafkajs believe that the broker has closed the socket. kafkajs then clears its timers, including
@@ -128,6 +135,7 @@ class Socket {
   ): Promise<Broker> {
     const connectionPool = await cluster.connectionPoolBuilder.build(address ?? undefined)
     const connection = connectionPool.pool[0]!
+    if (failedAssumptions({ connection }).length === 0) this.closeIfSilent(connection)
     const connect = connection.connect.bind(connection)
     connection.connect = () => (this.state === 'closed' ? Promise.reject(closed()) : connect())
     connectionPool.send = request => connection.send(adapt(request)).then(this.noteDenial, keepMemberId)

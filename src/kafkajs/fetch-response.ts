@@ -51,7 +51,13 @@ export function readFetchResponse(bytes: Buffer, version: number) {
   const responses = array(() => ({ topic: slice(int16()).toString(), partitions: array(readPartition) }))
   // Before version 8, a broker enforces a quota by delaying its response. Since version 8 it responds at once and the
   // client has to wait for the throttle time (KIP-219), which kafkajs does if `clientSideThrottleTime` is set.
-  return { clientSideThrottleTime: version >= 8 ? throttleTime : 0, responses }
+  return { clientSideThrottleTime: version >= 8 ? throttleTime : 0, responses, toJSON }
+}
+
+/** kafkajs logs the response if KAFKAJS_DEBUG_EXTENDED_PROTOCOL_BUFFERS is set, and JSON has no notation for a bigint. */
+function toJSON(this: { responses: unknown }): unknown {
+  const text = JSON.stringify(this.responses, (_, value) => (typeof value === 'bigint' ? String(value) : value))
+  return { responses: JSON.parse(text) }
 }
 
 /**

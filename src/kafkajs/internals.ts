@@ -1,9 +1,10 @@
-import type { Broker, GroupConfig, MetadataResponse, Offsets } from '../cluster/requests'
+import type { Broker, MetadataResponse, Offsets } from '../cluster/requests'
 import type { PartitionList } from '../protocol'
 import type { Batch } from '../records/service'
 import type { KafkaJSLogger } from './assigner-types'
 
 // The parts of kafkajs 2.2 that this package touches and that kafkajs' own types leave out. assumptions.ts checks them.
+// The service's options are `unknown`: settings.ts reads them.
 
 /**
  * kafkajs' class that runs the consume loop. kafkajs makes a new instance for each `consumer.run()` and each restart after
@@ -18,9 +19,9 @@ export interface Runner {
   retrier(attempt: () => Promise<void>): Promise<void>
   eachMessage: ((payload: object) => unknown) | null
   eachBatch: ((payload: object) => unknown) | null
-  eachBatchAutoResolve: boolean
-  autoCommit: boolean
-  heartbeatInterval: number
+  eachBatchAutoResolve: unknown
+  autoCommit: unknown
+  heartbeatInterval: unknown
   logger: KafkaJSLogger
   instrumentationEmitter: {
     emit(event: string, payload?: object): void
@@ -35,20 +36,23 @@ export interface Runner {
 }
 
 /** kafkajs' internal class that holds the consumer's options. The public `seek()`, `pause()` and `resume()` delegate to it. */
-export interface ConsumerGroup extends GroupConfig {
+export interface ConsumerGroup {
+  groupId: string
+  sessionTimeout: unknown
+  rebalanceTimeout: unknown
   cluster: KafkaJSCluster
   logger: KafkaJSLogger
   assigners: { name: string }[]
   topicsSubscribed: string[]
-  topicConfigurations: Record<string, { fromBeginning?: boolean }>
-  maxBytesPerPartition: number
-  minBytes: number
-  maxBytes: number
-  maxWaitTime: number
+  topicConfigurations: Record<string, { fromBeginning?: unknown }>
+  maxBytesPerPartition: unknown
+  minBytes: unknown
+  maxBytes: unknown
+  maxWaitTime: unknown
   isolationLevel: number
-  rackId: string
-  autoCommitInterval: number | null
-  autoCommitThreshold: number | null
+  rackId: unknown
+  autoCommitInterval: unknown
+  autoCommitThreshold: unknown
   subscriptionState: { assign(partitions: PartitionList[]): void; isPaused(topic: string, id: number): boolean }
   getNodeIds(): string[]
   seek(target: { topic: string; partition: number; offset: string }): void
@@ -92,7 +96,7 @@ export interface KafkaJSCluster {
   brokerPool: {
     brokers: Record<number, KafkaJSBroker>
     metadata: MetadataResponse | null
-    metadataMaxAge?: number
+    metadataMaxAge?: unknown
     /** Repeats `attempt` until it succeeds, until `attempt` gives up by calling `bail`, or until the retries are used up. */
     retrier<Result>(
       attempt: (bail: (error: unknown) => void, count: number, ms: number) => Promise<Result>,
@@ -140,7 +144,6 @@ export interface KafkaJSConnection {
   }
   /** The very object that the service has passed to `new Kafka()` as `sasl`. It belongs to the service, so do not modify it. */
   sasl: {
-    oauthBearerProvider?: () => Promise<unknown>
     authenticationProvider?: (place: unknown) => { authenticate(): Promise<void> }
   } | null
   isConnected(): boolean

@@ -1,32 +1,19 @@
 import type { Batch, RecordEvents, Service } from '../records/service'
 import { abortedAmong } from './aborted'
 import type { KafkaJSBatch, Modules, Runner } from './internals'
+import type { Settings } from './settings'
 
 const rebalanceInProgress = 27
 
-/** Reads the user's options and handlers from kafkajs' `Runner`, the internal object that `consumer.run()` creates. */
-export function serviceOf(runner: Runner, modules: Modules, events: RecordEvents): Service {
+/** Reads the user's handlers from kafkajs' `Runner`, the internal object that `consumer.run()` creates. */
+export function serviceOf(runner: Runner, settings: Settings, modules: Modules, events: RecordEvents): Service {
   const group = runner.consumerGroup
-  const { isolationLevel, rackId, groupId } = group
+  const { groupId } = group
   return {
-    // kafkajs also accepts strings for these numbers, and users often pass them straight from environment variables.
-    fetch: {
-      maxWaitTime: Number(group.maxWaitTime),
-      minBytes: Number(group.minBytes),
-      maxBytes: Number(group.maxBytes),
-      isolationLevel,
-      rackId,
-    },
-    maxBytesPerPartition: Number(group.maxBytesPerPartition),
-    concurrency: concurrencyOf(runner),
-    autoCommit: runner.autoCommit,
-    autoCommitInterval: group.autoCommitInterval,
-    autoCommitThreshold: group.autoCommitThreshold,
-    eachBatchAutoResolve: runner.eachBatchAutoResolve,
+    ...settings.loop,
     eachMessage: runner.eachMessage ? payload => runner.eachMessage!(payload) : undefined,
     eachBatch: runner.eachBatch ? payload => runner.eachBatch!(payload) : undefined,
     events,
-    fromBeginning: topic => Boolean(group.topicConfigurations[topic]?.fromBeginning),
     // If `run()` got neither `eachMessage` nor `eachBatch`, stock kafkajs joins the group and commits seeks, but consumes
     // nothing. Treating all partitions as paused has the same effect.
     isPaused: ({ topic, id }) =>
@@ -79,18 +66,4 @@ function join(batches: readonly KafkaJSBatch[]): Batch {
   for (const list of ['messages', 'messagesWithinOffset', 'rawMessages'] as const)
     first[list] = batches.flatMap(batch => batch[list])
   return first
-}
-
-/**
- * Returns `partitionsConsumedConcurrently`. kafkajs does not store this option, but creates that many worker objects, which only
- * its per-broker fetchers expose. So this starts a fetcher for a made-up broker, stops it, and counts its workers. No request is
- * sent, because kafkajs' runner has not been started.
- */
-function concurrencyOf({ fetchManager, consumerGroup }: Runner): number {
-  const { getNodeIds } = consumerGroup
-  consumerGroup.getNodeIds = () => ['0']
-  fetchManager.start().catch(() => {})
-  void fetchManager.stop()
-  consumerGroup.getNodeIds = getNodeIds
-  return fetchManager.getFetchers()[0]!.getWorkerQueue().getWorkers().length
 }

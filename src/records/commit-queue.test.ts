@@ -1,13 +1,13 @@
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import type { Offsets } from '../cluster/requests'
 import { Partition } from '../group/partitions'
+import { withFakeTimers } from '../group/testing/fake-timers'
 import { CommitQueue } from './commit-queue'
 import type { PartitionState, RunState } from './state'
 
 const { createErrorFromCode } = require('kafkajs/src/protocol/error')
 
-beforeEach(() => void jest.useFakeTimers())
-afterEach(() => void jest.useRealTimers())
+withFakeTimers()
 
 /**
  * Makes a `CommitQueue` with a fake coordinator. `commit('0@5')` commits offset 5 of partition 0. `respond(27, 0)` answers

@@ -1,7 +1,7 @@
 import { Backoff, isMembershipLost, isRebalancing, typeOf } from '../cluster/failures'
 import { byName, byTopic, errorOf, type PartitionOffset } from '../cluster/requests'
 import { describeError } from '../errors'
-import { Condition, now } from '../timing'
+import { Condition, now, timers } from '../timing'
 import type { PartitionState, RunState } from './state'
 
 /** The delay before a retry after REBALANCE_IN_PROGRESS. It is constant, as the coordinator returns that error only briefly. */
@@ -141,11 +141,11 @@ export class CommitQueue {
     const callbacks = [...new Set([...pending.callbacks, ...(newer?.callbacks ?? [])])]
     this.queued.set(pending.name, { ...(newer ?? pending), callbacks, backoff: pending.backoff, isBackingOff: true })
     // All partitions share one retry timer, so that their commits are retried together in one OffsetCommit request.
-    this.retryTimer ??= setTimeout(() => this.retryNow(), delayMs)
+    this.retryTimer ??= timers.setTimeout(() => this.retryNow(), delayMs)
   }
 
   retryNow(): void {
-    clearTimeout(this.retryTimer)
+    timers.clearTimeout(this.retryTimer)
     this.retryTimer = undefined
     for (const each of this.queued.values()) each.isBackingOff = false
     this.send()

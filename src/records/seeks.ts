@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { now } from '../timing'
+import { now, timers } from '../timing'
 import type { Commits } from './commits'
 import type { PartitionState, RunState } from './state'
 
@@ -109,8 +109,8 @@ export class Seeks {
       return
     }
     for (const { name, partition } of kept) if (partition.phase === 'draining') this.revokedAtJoin.set(name, now())
-    clearTimeout(disableTimer)
-    disableTimer = setTimeout(() => atGroupJoin.disable(), listenerMs).unref()
+    timers.clearTimeout(disableTimer)
+    disableTimer = timers.setTimeout(() => atGroupJoin.disable(), listenerMs).unref()
     atGroupJoin.run(new Map(kept.map(state => [state, state.stored])), emit)
   }
 

@@ -1,7 +1,7 @@
 import { Backoff } from '../cluster/failures'
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import { now } from '../timing'
+import { now, timers } from '../timing'
 import { FetchBuffer } from './fetch-buffer'
 import type { Service } from './service'
 
@@ -131,7 +131,7 @@ export class RunState {
   wake(): void {
     if (this.isUpdateDue || !this.isRunning) return
     this.isUpdateDue = true
-    setImmediate(() => {
+    timers.setImmediate(() => {
       this.isUpdateDue = false
       if (this.isRunning) this.update()
     })
@@ -141,9 +141,9 @@ export class RunState {
   isDueOrWake(time: number): boolean {
     if (time === 0 || time <= now()) return true
     if (time < this.timerAt) {
-      clearTimeout(this.timer)
+      timers.clearTimeout(this.timer)
       this.timerAt = time
-      this.timer = setTimeout(() => {
+      this.timer = timers.setTimeout(() => {
         this.timerAt = Number.POSITIVE_INFINITY
         this.wake()
       }, time - now())
@@ -154,6 +154,6 @@ export class RunState {
   stop(): void {
     this.isRunning = false
     this.stoppedAt = now()
-    clearTimeout(this.timer)
+    timers.clearTimeout(this.timer)
   }
 }

@@ -1,4 +1,4 @@
-import { now, yieldToEventLoop } from '../timing'
+import { now, timers, yieldToEventLoop } from '../timing'
 import type { Commits } from './commits'
 import type { OpenBatch } from './fetch-buffer'
 import { HandlerTurn } from './handlers'
@@ -105,7 +105,7 @@ export class Workers {
       // Stock kafkajs does not call `eachBatch` for a batch that has only control records or aborted records. So such a batch
       // goes to `turn.eachMessage()`, which finds no message to handle and only moves the position past the batch.
       const callsEachBatch = !service.eachMessage && open.rest.size > 0
-      if (callsEachBatch) setImmediate(() => this.decodeAhead(state))
+      if (callsEachBatch) timers.setImmediate(() => this.decodeAhead(state))
       const handled = await (callsEachBatch
         ? turn.eachBatch(open)
         : turn.eachMessage(open, () => this.waiting.length > 0))

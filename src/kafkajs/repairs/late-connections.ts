@@ -1,7 +1,7 @@
 import type { KafkaJSBroker, KafkaJSCluster } from '../internals'
 
-/** The methods of kafkajs' cluster object that can open a connection. A starting consumer and `describeGroup()` call them. */
-const connecting = ['connect', 'refreshMetadataIfNecessary', 'findGroupCoordinator'] as const
+/** The methods of kafkajs' cluster object that can open a connection. */
+const connecting = ['connect', 'addMultipleTargetTopics', 'refreshMetadataIfNecessary', 'findGroupCoordinator'] as const
 
 /**
  * Works around a bug of kafkajs. If the consumer disconnects during a call to the cluster, that call retries and opens a new

@@ -40,10 +40,13 @@ export class GroupConnection {
     groupId: string,
   ) {
     const kafkajs = clusterOf(settings, groupId)
-    // `repair` takes a session timeout, and closes a connection that is silent for a third of that time. A tool has no session.
+    repair(kafkajs)
+    // A connection is closed if it is silent for a third of the session timeout. A tool has no session.
     // The value passed here drops a hung broker after a sixth of `--timeout`, which leaves time to try the other brokers.
-    repair(kafkajs, () => settings.timeoutMs / 2)
-    this.cluster = new Cluster(connectionsOf(kafkajs), settings.timeoutMs)
+    this.cluster = new Cluster(
+      connectionsOf(kafkajs, () => settings.timeoutMs / 2),
+      settings.timeoutMs,
+    )
     this.cluster.open([offsetsTopic])
     this.coordinator = new Coordinator(this.cluster, groupId)
     this.coordinator.open(null)

@@ -3,6 +3,7 @@
 // Each event belongs either to a simulated `Process` that runs a consumer, or to no process (network, brokers, scenario steps).
 // A fake-timer library would not do: it cannot freeze or kill the timers of one process, or order simultaneous events by a seed.
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+import nodeTimers from 'node:timers'
 import { type Ordered, pop, push } from './heap'
 import { mix, rng } from './random'
 
@@ -272,5 +273,7 @@ Object.assign(globalThis, { clearTimeout: stop, clearInterval: stop, Date: Virtu
 Object.assign(process, { hrtime })
 performance.now = () => clock.now
 Math.random = () => clock.random()
+// The package takes its timers from `node:timers`.
+Object.assign(nodeTimers, { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate })
 
 export const sleep = (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms))

@@ -1,5 +1,5 @@
-import { maxDelayMs, now } from '../../timing'
-import type { KafkaJSConnection, ProtocolRequest } from '../internals'
+import { maxDelayMs, now, timers } from '../timing'
+import type { KafkaJSConnection, ProtocolRequest } from './internals'
 
 /** How long a response may take to begin before its connection is closed. Capped at a third of the session timeout. */
 const silenceMs = 5000
@@ -44,7 +44,8 @@ class LearnedTimeouts {
 /**
  * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one request after
  * another waits on it for the whole `requestTimeout`. This repair closes a connection if a response is a few seconds overdue and
- * no bytes arrive. The next request then opens a new socket.
+ * no bytes arrive. The next request then opens a new socket. It is only for this package's own connections, whose
+ * requests are retried.
  */
 export function closeSilentConnections(sessionMs: () => number): (connection: KafkaJSConnection) => void {
   const byBroker = new Map<string, LearnedTimeouts>()
@@ -61,7 +62,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
     const hasCommit = () => inFlight.some(({ request }) => request.apiName === 'OffsetCommit')
 
     const watchOldest = (silentSince = now()) => {
-      clearTimeout(timer)
+      timers.clearTimeout(timer)
       timer = undefined
       const [oldest] = inFlight
       if (!oldest) return
@@ -84,7 +85,9 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
         )
       }
       // Node runs timers before it reads sockets. `setImmediate` lets it read any waiting bytes before the check.
-      const thisTimer = setTimeout(() => setImmediate(check), Math.min(Math.max(0, dueAt - now()), maxDelayMs)).unref()
+      const thisTimer = timers
+        .setTimeout(() => timers.setImmediate(check), Math.min(Math.max(0, dueAt - now()), maxDelayMs))
+        .unref()
       timer = thisTimer
     }
 
@@ -106,8 +109,11 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
   }
 }
 
-/** How long a healthy broker may hold a response back: JoinGroup and SyncGroup wait for other members, a Fetch for records. */
+/**
+ * How long a healthy broker may hold a response back: JoinGroup and SyncGroup wait for other members, a Fetch for
+ * records, and SaslAuthenticate for an identity provider. `ServiceFunctions` limits the time for a sign-in.
+ */
 function mayWaitMs({ request: { apiName }, requestTimeout = 0 }: ProtocolRequest): number {
-  if (apiName === 'JoinGroup' || apiName === 'SyncGroup') return maxDelayMs
-  return apiName === 'Fetch' ? Number(requestTimeout) : 0
+  if (['JoinGroup', 'SyncGroup', 'SaslAuthenticate'].includes(apiName)) return maxDelayMs
+  return apiName === 'Fetch' ? requestTimeout : 0
 }

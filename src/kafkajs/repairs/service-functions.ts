@@ -1,0 +1,73 @@
+import { connectionClosed } from '../../cluster/failures'
+import { describeError } from '../../errors'
+import type { Reporter } from '../../group/reporter'
+import { now, timers } from '../../timing'
+import type { KafkaJSConnection } from '../internals'
+
+/** How long a function of the service may take, unless it took long before. This is kafkajs' `authenticationTimeout`. */
+const usualLimitMs = 10_000
+/** kafkajs' errors for a function that has failed or returned nothing. Its other errors are about the broker. */
+const aboutTheService = /^Failed to connect: |Invalid OAuth bearer token/
+
+type Name = 'brokers' | 'socketFactory' | 'sasl'
+
+/**
+ * Works around a bug of kafkajs: a consumer ends for good, or waits for ever, if a function that the service has given to
+ * `new Kafka()` throws, returns nothing or hangs. While the consumer runs, that is logged and counts as a connection
+ * error, which is retried. Before `run()` nothing changes, so that a wrong configuration still fails `connect()`.
+ */
+export class ServiceFunctions {
+  /** Twice the time that the last call took, even if it was given up, so that a slow function succeeds in the end. */
+  private readonly limitsMs = { brokers: 0, socketFactory: 0, sasl: 0 }
+  /** The functions whose failure has been logged, and that have not succeeded since. */
+  private readonly failing = new Set<Name>()
+
+  constructor(
+    private readonly isRunning: () => boolean,
+    private readonly reporter: Pick<Reporter, 'warn'>,
+  ) {}
+
+  async call<Result>(name: Name, call: () => Promise<Result>): Promise<Result> {
+    const startedAt = now()
+    const limitMs = Math.max(usualLimitMs, this.limitsMs[name])
+    let timer: NodeJS.Timeout | undefined
+    try {
+      const result = await new Promise<Result>((resolve, reject) => {
+        const giveUp = () => this.isRunning() && reject(new Error(`no result after ${Math.round(limitMs / 1000)} s`))
+        // A socket has kafkajs' `connectionTimeout`.
+        if (name !== 'socketFactory') timer = timers.setTimeout(giveUp, limitMs).unref()
+        void call()
+          .then(resolve, reject)
+          .finally(() => (this.limitsMs[name] = 2 * (now() - startedAt)))
+      })
+      this.failing.delete(name)
+      return result
+    } catch (error) {
+      const { name: errorName, message } = Object(error)
+      if (!this.isRunning() || (/^KafkaJS/.test(errorName) && !aboutTheService.test(message))) throw error
+      const text = `The function for the kafkajs option "${name}" has failed (${describeError(error)})`
+      if (!this.failing.has(name)) this.reporter.warn('cannot-connect', { option: name }, `${text}; retrying`)
+      this.failing.add(name)
+      throw connectionClosed(text)
+    } finally {
+      timers.clearTimeout(timer)
+    }
+  }
+
+  readonly guard = (connection: Pick<KafkaJSConnection, 'connect' | 'sasl'>): void => {
+    const connect = connection.connect.bind(connection)
+    connection.connect = () => this.call('socketFactory', connect)
+    const { sasl } = connection
+    if (!sasl) return
+    // The application may change the password in its `sasl` object later, so a proxy reads from that object instead of copying it.
+    // kafkajs also writes its built-in provider to `connection.sasl`. That goes to `written`, as the object may be frozen.
+    const written: typeof sasl = {}
+    const provider = () => written.authenticationProvider ?? sasl.authenticationProvider
+    const guarded = (place: unknown) => ({
+      authenticate: () => this.call('sasl', async () => provider()?.call(sasl, place).authenticate()),
+    })
+    connection.sasl = new Proxy(written, {
+      get: (_, key) => (key === 'authenticationProvider' ? provider() && guarded : Reflect.get(sasl, key)),
+    })
+  }
+}

@@ -1,0 +1,65 @@
+import { invalidOption } from '../option-checks'
+import { maxDelayMs } from '../timing'
+import type { KafkaJSCluster, Runner } from './internals'
+
+// kafkajs does not check its options, and services pass them straight from environment variables: as strings, or as NaN,
+// '' or null if a variable is unset. This file is the only reader of these values, and gives each its proper type.
+
+/** The number that kafkajs would write into a request for this value. */
+const integer = (value: unknown): number => Math.trunc(Number(value)) || 0
+const integerOrNull = (value: unknown): number | null => (value === null ? null : integer(value))
+/** For the durations that cannot work with 0. `fallback` is kafkajs' default. */
+const duration = (value: unknown, fallback: number): number =>
+  integer(value) > 0 ? Math.min(integer(value), maxDelayMs) : fallback
+
+export const metadataMaxAgeOf = ({ brokerPool }: KafkaJSCluster): number =>
+  duration(brokerPool?.metadataMaxAge, 300_000)
+
+export type Settings = ReturnType<typeof settingsOf>
+
+/** Reads the options of `kafka.consumer()`, `subscribe()` and `run()` from kafkajs' runner. */
+export function settingsOf(runner: Runner) {
+  const group = runner.consumerGroup
+  return {
+    heartbeatInterval: duration(runner.heartbeatInterval, 3000),
+    group: {
+      groupId: group.groupId,
+      sessionTimeout: integer(group.sessionTimeout),
+      rebalanceTimeout: duration(group.rebalanceTimeout, 60_000),
+    },
+    loop: {
+      fetch: {
+        maxWaitTime: integer(group.maxWaitTime),
+        minBytes: integer(group.minBytes),
+        maxBytes: integer(group.maxBytes),
+        isolationLevel: group.isolationLevel,
+        rackId: String(group.rackId ?? ''),
+      },
+      maxBytesPerPartition: integer(group.maxBytesPerPartition),
+      concurrency: concurrencyOf(runner),
+      autoCommit: Boolean(runner.autoCommit),
+      // An interval of NaN never elapses in kafkajs, whereas a threshold of NaN is always reached.
+      autoCommitInterval: Number.isNaN(group.autoCommitInterval) ? null : integerOrNull(group.autoCommitInterval),
+      autoCommitThreshold: integerOrNull(group.autoCommitThreshold),
+      eachBatchAutoResolve: Boolean(runner.eachBatchAutoResolve),
+      fromBeginning: (topic: string) => Boolean(group.topicConfigurations[topic]?.fromBeginning),
+    },
+  }
+}
+
+/**
+ * Returns `partitionsConsumedConcurrently`. kafkajs does not store this option, but creates that many worker objects, which only
+ * its per-broker fetchers expose. So this starts a fetcher for a made-up broker, stops it, and counts its workers. No request is
+ * sent, because kafkajs' runner has not been started.
+ */
+function concurrencyOf({ fetchManager, consumerGroup }: Runner): number {
+  const { getNodeIds } = consumerGroup
+  consumerGroup.getNodeIds = () => ['0']
+  fetchManager.start().catch(() => {})
+  void fetchManager.stop()
+  consumerGroup.getNodeIds = getNodeIds
+  const { length } = fetchManager.getFetchers()[0]!.getWorkerQueue().getWorkers()
+  if (length > 0) return length
+  const name = 'partitionsConsumedConcurrently'
+  throw invalidOption(name, `consumer.run: option "${name}" must be 1 or more, got number 0`)
+}
