@@ -1,6 +1,6 @@
 /** Tests groups that mix this package's consumers with Kafka's Java consumers. Both kinds of consumer take a turn as the leader. */
 import { beforeAll, describe, expect, test } from '@jest/globals'
-import { planRequest } from '../src/planner-entry'
+import { planFromJson } from '../src/tools/plan/plan-request'
 import type { Group } from '../test/support/group'
 import { groupFlags, runCommand } from '../test/support/inspect'
 import { javaMember, javaMissing } from '../test/support/java-member'
@@ -58,7 +58,7 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
       const { leader, protocol } = await group.settled()
       expect([protocol, leader.name]).toEqual([strategy, 'first'])
       const members = group.running.map(({ memberId, config }) => ({ memberId, topics: config.topics }))
-      const planned = planRequest({ strategy, topics, members }).assignment
+      const planned = planFromJson({ strategy, topics, members }).assignment
       for (const { memberId, assignment } of group.running)
         expect(partitionKeys(assignment)).toEqual(partitionKeys(planned[memberId!]!))
     },

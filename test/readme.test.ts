@@ -1,8 +1,7 @@
-/** Checks the links and the `compare` commands in the documentation. */
+/** Checks the links in the documentation. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from '@jest/globals'
-import { run } from '../src/tools/testing/run'
 
 const root = join(__dirname, '..')
 const pages = ['README.md', 'CONTRIBUTING.md', 'examples/README.md', 'bench/README.md']
@@ -18,14 +17,4 @@ test('every link leads to a file of the project', () => {
       .map(target => `${page}: ${target}`),
   )
   expect(broken).toEqual([])
-})
-
-const compared = pages.flatMap(page =>
-  [...read(page).matchAll(/^(?:npx )?kafkajs-sticky-assignor (compare [^#\n]+)/gm)].map(([, command]) =>
-    command!.trim(),
-  ),
-)
-
-test.each(compared.filter(command => !command.includes('--scenario')))('%s', async command => {
-  expect(await run(command)).toMatchObject({ status: 0, stdout: expect.stringContaining('sticky') })
 })

@@ -30,8 +30,8 @@ async function confluent({ packagePath, brokers, groupId, topic, service }) {
   return handle => consumer.run(runOptions(service, handle))
 }
 
-async function platformatic({ brokers, groupId, topic, service }) {
-  const { Consumer } = await import('@platformatic/kafka')
+async function platformatic({ packagePath, brokers, groupId, topic, service }) {
+  const { Consumer } = require(require.resolve('@platformatic/kafka', { paths: [packagePath] }))
   const consumer = new Consumer({ clientId: 'bench', groupId, bootstrapBrokers: brokers, ...service.fetch })
   await consumer.metadata({ topics: [topic] })
   async function read(stream, handle) {

@@ -1,7 +1,7 @@
 /** Tests a group while one of three brokers is killed, or is frozen with SIGSTOP so that its connections stay open but silent. */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { Kafka, logLevel } from 'kafkajs'
-import { javaHashCode } from '../../src/tools/kafka-sticky/java-hash'
+import { javaHashCode } from '../../src/tools/kafka-sticky'
 import type { Group } from '../../test/support/group'
 import { inspect } from '../../test/support/inspect'
 import { type KafkaNode, type RunningKafka, startKafka } from '../../test/support/kafka'

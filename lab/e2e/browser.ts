@@ -46,9 +46,9 @@ export const board = (name: string) => page.getByLabel(name, { exact: true })
 
 /**
  * Reads the assignment that a board shows, as a map from `topic-partition` to consumer id. `chips` is a CSS selector for the
- * partition buttons to read. The default leaves out partitions that still wait for their old owner to revoke them.
+ * partitions to read. The default leaves out partitions that are still on their way.
  */
-export const ownersOn = (name: string, chips = '.chip:not(.waiting)'): Promise<Record<string, string>> =>
+export const ownersOn = (name: string, chips = '.chip:not(.coming)'): Promise<Record<string, string>> =>
   board(name)
     .locator(chips)
     .evaluateAll((all: HTMLElement[]) =>
@@ -57,5 +57,5 @@ export const ownersOn = (name: string, chips = '.chip:not(.waiting)'): Promise<R
       ),
     )
 
-/** Reads a board's counts: moved, stopped and per-consumer partitions, idle consumers and, with racks, cross-rack partitions. */
+/** Reads a board's counts: moved, stopped and per-consumer partitions and, with racks, cross-rack partitions. */
 export const figuresOn = (name: string) => board(name).locator('dd').allTextContents()

@@ -49,7 +49,7 @@ browserTest(
 
     await page.getByText('Try changes in the lab').click()
     await page.getByRole('heading', { name: 'one-more joins' }).waitFor()
-    expect(await figuresOn('sticky')).toEqual(['2', '8', '2', '0'])
+    expect(await figuresOn('sticky')).toEqual(['2', '8', '2'])
     await page.goBack()
     await untilShown(owners)
 

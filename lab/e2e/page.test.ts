@@ -1,7 +1,8 @@
 /** Tests the page that compares strategies in a real browser: mouse, keyboard, screen sizes and shared URLs. */
 
 import { expect } from '@jest/globals'
-import { planRequest } from '../../src/tools/plan/plan-request'
+import { planFromJson } from '../../src/tools/plan/plan-request'
+import { podId } from '../model/scenario'
 import { board, browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
 const button = (name: string) => page.getByRole('button', { name, exact: true })
@@ -9,7 +10,6 @@ const field = (label: string) => page.locator('form').getByLabel(label)
 const press = (key: string) => page.keyboard.press(key)
 const untilAt = (name: string | RegExp) => page.getByRole('heading', { name }).waitFor()
 const note = () => page.getByRole('alert').textContent()
-const focused = () => page.evaluate(() => document.activeElement?.ariaLabel ?? '')
 /** Reads the titles of the scenario's steps from their buttons, such as `api-4 joins`. Step 0, the start, is left out. */
 const steps = () => page.locator('.step').evaluateAll(all => all.slice(1).map(step => step.getAttribute('title')))
 
@@ -22,11 +22,11 @@ async function fill(fields: Record<string, string>): Promise<void> {
 }
 
 browserTest('buttons and keys go to other steps, and update the URL', async () => {
-  await open('')
-  await click('Step 2: 088-v1 leaves', 'Step back')
-  await untilAt('Step 1 of 8 b3f-v2 joins')
-  expect(page.url()).toContain('#preset=deploy&step=1')
-  expect(await page.locator('.visually-hidden').textContent()).toContain('5 consumers')
+  await open('#preset=there-and-back')
+  await click('Step 2: c3 joins', 'Step back')
+  await untilAt('Step 1 of 2 c3 leaves')
+  expect(page.url()).toContain('#preset=there-and-back&step=1')
+  expect(await page.locator('.visually-hidden').textContent()).toContain('2 consumers')
   await press('Home')
   await press('ArrowLeft')
   expect(await button('Step back').isDisabled()).toBe(true)
@@ -37,12 +37,13 @@ browserTest('buttons and keys go to other steps, and update the URL', async () =
 browserTest('playback can be paused, and ends at the last step', async () => {
   await open('')
   await click('Play')
-  await untilAt(/Step [1-7] of 8/)
+  await untilAt(/Step [1-4] of 5/)
   await click('Pause')
   await button('Play').waitFor()
-  await page.getByLabel('Scenario').selectOption('one-crashes')
+  await page.getByLabel('Scenario').selectOption('there-and-back')
   await page.locator('h1').click()
   await press('Space')
+  await button('Pause').waitFor()
   await untilAt('Step 2 of 2')
   await button('Play').waitFor()
 })
@@ -60,7 +61,7 @@ browserTest('an edit drops later steps, and Back restores them', async () => {
 
 browserTest('every kind of edit becomes a step and is stored in the URL, without treating names as HTML', async () => {
   await open('#preset=one-crashes&step=0')
-  await click('+ 1', 'api-4', 'Crash', 'Restart', 'Restart', 'Remove', 'api-1')
+  await click('+ 1', 'api-4', 'Crash', '+ 1', 'Remove', 'api-1')
   for (const label of ['every topic', 'payments']) await field(label).uncheck()
   await click('Apply', 'A orders × 6')
   await fill({ Partitions: '8' })
@@ -68,15 +69,15 @@ browserTest('every kind of edit becomes a step and is stored in the URL, without
   await fill({ Name: '<b>ö</b>', Partitions: '3' })
   await click('Add', 'B payments × 6', 'Delete', '+ consumers …')
   await fill({ Name: 'spare-1', 'How many': '2' })
-  await field('in the same rebalance').check()
   await click('Add')
   await page.reload()
   expect(await steps()).toEqual([
-    ...['joins', 'crashes', 'restarts', 'crashes', 'restarts', 'leaves'].map(verb => `api-4 ${verb}`),
+    ...['joins', 'crashes', 'joins', 'leaves'].map(verb => `api-4 ${verb}`),
     'api-1 subscribes to orders',
     'topic orders has 8 partitions',
     'topic <b>ö</b> has 3 partitions',
-    'topic payments is deleted, spare-1 and spare-2 join',
+    'topic payments is deleted',
+    'spare-1 and spare-2 join',
   ])
   await button('B <b>ö</b> × 3').waitFor()
   expect(await figuresOn('sticky')).toContain('2–3')
@@ -87,57 +88,40 @@ browserTest('an invalid URL and impossible edits are rejected with a reason', as
   expect(await note()).toContain('The URL is invalid: it is truncated')
   await click('Dismiss', '+ consumers …')
   expect(await page.getByRole('alert').count()).toBe(0)
-  await fill({ Name: 'b3f-v2' })
+  await fill({ Name: podId(0, 2) })
   await click('Add', '+ topic')
-  expect(await note()).toContain('"b3f-v2" is already in the group')
+  expect(await note()).toContain('is already in the group')
   await fill({ Name: 'large', Partitions: '399' })
   await click('Add')
-  expect(await note()).toContain('419 partitions exceed')
-  expect(await steps()).toHaveLength(8)
+  expect(await note()).toContain('471 partitions exceed')
+  expect(await steps()).toHaveLength(5)
 })
 
-browserTest('editing the start keeps the steps that remain possible', async () => {
-  await open('#preset=one-crashes&step=2')
-  await click('Change the start', '+ topic')
-  await fill({ Name: 'audit', Partitions: '3', 'Broker racks': 'r1 r2 r3' })
-  await click('Add', 'api-1')
-  await fill({ Rack: 'r2' })
-  for (const label of ['every topic', 'orders', 'payments']) await field(label).uncheck()
-  await click('Apply')
-  expect(await steps()).toHaveLength(2)
-  // The figures are: partitions per consumer, idle consumers, and partitions read from another rack. The last is 2, because api-1
-  // is in rack r2 and reads all of audit, which has one partition in each of r1, r2 and r3.
-  expect((await figuresOn('sticky')).slice(2)).toEqual(['3–6', '0', '2'])
-  await click('api-3', 'Remove')
-  expect(await steps()).toEqual([])
+browserTest('a group of one’s own can be deployed, and given racks', async () => {
+  await open('')
+  await click('start with my own …')
+  await fill({ Topics: 'orders=6, audit=3', Consumers: '3' })
+  await click('Start', 'deploy')
+  expect(await steps()).toHaveLength(6)
+  await page.getByText('least possible: 9').waitFor()
+  await click('B audit × 3')
+  await fill({ 'Broker racks': 'r1 r2' })
+  await click('Apply', '+ consumers …')
+  await fill({ Rack: 'r1' })
+  await click('Add')
+  await page.getByText('kafka-sticky is not modelled for racks').waitFor()
+  expect(await figuresOn('sticky')).toHaveLength(4)
 })
 
 browserTest('shows both rounds of a rebalance, and why each partition moved', async () => {
   await open('#preset=worked-trace')
   expect(await ownersOn('sticky', '.moved')).toEqual({ 't-0': 'Z', 't-1': 'Z', 't-2': 'Y', 't-6': 'Z' })
-  expect(await figuresOn('cooperative-sticky')).toEqual(['4', '4', '3', '0'])
+  expect(await figuresOn('cooperative-sticky')).toEqual(['4', '4', '3'])
   await click('1 · revoke')
-  expect(await ownersOn('cooperative-sticky', '.waiting')).toEqual({ 't-6': 'Z' })
+  expect(await ownersOn('cooperative-sticky', '.coming')).toEqual({ 't-6': 'Z' })
   await board('sticky').getByText('Why').click()
   expect((await board('sticky').locator('pre').textContent())?.match(/^t-\d/gm)).toHaveLength(4)
-  await board('sticky').getByLabel('t 6, moved from X to Z').click()
-  await page.getByRole('row', { name: /^sticky X → Z X owned 4, target 3/ }).waitFor()
-  await screenshot('details')
-  await press('Escape')
-  expect(await page.getByLabel('Partition t-6').count()).toBe(0)
-})
-
-browserTest('partitions are reachable by keyboard: Tab to a board, arrows inside it, Enter for details', async () => {
-  await open('#preset=there-and-back')
-  await page.locator('.step').last().focus()
-  for (const [key, partition] of Object.entries({ Tab: 0, ArrowRight: 1, End: 11, ArrowUp: 7, Enter: 7 })) {
-    await press(key)
-    expect(await focused()).toContain(`orders ${partition},`)
-  }
-  await page.getByLabel('Partition orders-7').waitFor()
-  await press('Tab')
-  await press('Shift+Tab')
-  expect(await focused()).toContain('orders 7,')
+  await board('sticky').getByTitle('t-6: X → Z, X owned 4, target 3').waitFor()
 })
 
 browserTest('copies a link and the plan request of the round shown; without a clipboard it opens a tab', async () => {
@@ -146,12 +130,12 @@ browserTest('copies a link and the plan request of the round shown; without a cl
   await click('Copy link', '1 · revoke')
   expect(await clipboard()).toMatch(/^file:.*index\.html#preset=worked-trace&step=1$/)
   await button('Copy request').last().click()
-  expect(planRequest(await clipboard()).withheld).toEqual({ Z: { t: [6] } })
+  expect(planFromJson(await clipboard()).withheld).toEqual({ Z: { t: [6] } })
   await press('Home')
   expect(await button('Copy request').first().isDisabled()).toBe(true)
   await page.evaluate(() => void Object.defineProperty(navigator, 'clipboard', { value: undefined }))
-  const [tab] = await Promise.all([page.waitForEvent('popup'), click('Copy table')])
-  expect(await tab.locator('pre').textContent()).toContain('| Y | t 3-5 |')
+  const [tab] = await Promise.all([page.waitForEvent('popup'), click('Copy link')])
+  expect(await tab.locator('pre').textContent()).toContain('#preset=worked-trace')
 })
 
 browserTest.each([
@@ -165,10 +149,10 @@ browserTest.each([
     forward.click()
     const moves = document.getAnimations().filter(animation => !(animation instanceof CSSTransition))
     const boards = new Set(moves.map(({ effect }) => (effect as KeyframeEffect).target!.closest('.board')))
-    return { animatedBoards: boards.size, waiting: document.querySelectorAll('.waiting').length }
+    return { animatedBoards: boards.size, waiting: document.querySelectorAll('.coming').length }
   })
   expect(seen).toEqual(expected)
-  await page.locator('.waiting').first().waitFor({ state: 'detached' })
+  await page.locator('.coming').first().waitFor({ state: 'detached' })
 })
 
 browserTest('follows the dark colour scheme, and gives every control an accessible name', async () => {
@@ -181,12 +165,12 @@ browserTest('follows the dark colour scheme, and gives every control an accessib
 })
 
 browserTest.each([360, 768, 1280])('fits a screen %i pixels wide, with one board at a time on a phone', async width => {
-  await open('', { viewport: { width, height: 844 }, isMobile: true })
+  await open('#preset=deploy', { viewport: { width, height: 844 }, isMobile: true })
   if (width < 768) await click('range')
   expect(await page.locator('.board:visible').count()).toBe(width < 768 ? 1 : 5)
   const box = await board('range').boundingBox()
   expect(box!.y + box!.height).toBeLessThanOrEqual(844)
-  await click('Step back', 'b3f-v2')
+  await click('Step back', podId(0, 2))
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(width)
   await screenshot(`width-${width}`)
 })

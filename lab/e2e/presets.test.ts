@@ -4,20 +4,18 @@
  */
 
 import { expect } from '@jest/globals'
-import { strategies } from '../../src/tools/kafka-sticky'
-import { simulate } from '../../src/tools/scenario/simulate'
 import { presets } from '../model/presets'
+import { simulate } from '../model/simulate'
 import { browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
 browserTest.each(presets)('shows every step of preset $key', async preset => {
   await open(`#preset=${preset.key}&step=0`)
-  const { groups, outcomes } = simulate(preset, strategies)
-  for (const step of groups.keys()) {
-    for (const strategy of strategies) {
-      const { owners, moved, stopped } = outcomes.get(strategy)![step]!
-      const expected = [...owners].flatMap(([topic, list]) => list.map((owner, p) => [`${topic}-${p}`, owner]))
-      expect(await ownersOn(strategy)).toEqual(Object.fromEntries(expected))
-      expect((await figuresOn(strategy)).slice(0, 2).map(Number)).toEqual([moved, stopped])
+  const runs = simulate(preset).filter(({ refusal }) => !refusal)
+  for (let step = 0; step <= preset.steps.length; step++) {
+    for (const { setup, outcomes } of runs) {
+      const { owners, moved, stopped } = outcomes[step]!
+      expect(await ownersOn(setup.name)).toEqual(Object.fromEntries(owners))
+      expect((await figuresOn(setup.name)).slice(0, 2).map(Number)).toEqual([moved, stopped])
     }
     await page.keyboard.press('ArrowRight')
   }

@@ -1,84 +1,113 @@
 /** The presets are the built-in scenarios of the page's menu, chosen to show how the strategies differ. */
 
-import { readScenario } from '../../src/tools/scenario/json'
+import { type Action, type Consumer, deployOf, podId, type Scenario, type Topic } from './scenario'
 
-/**
- * The member ids before and after the rolling deploy. Assignments depend on the order of the ids, so these start with random
- * characters, as in a real group. presets.test.ts checks that they cause about as many moves as other random ids do.
- */
-const oldIds = ['088-v1', '110-v1', 'cd3-v1', 'f62-v1']
-const newIds = ['b3f-v2', '93f-v2', 'a83-v2', '9c9-v2']
+interface Preset extends Scenario {
+  /** The preset's name in the URL. */
+  readonly key: string
+  readonly title: string
+  readonly about: string
+}
 
-/** Scenarios in the format of docs/compare.md. `key` goes into the URL. The page opens at `initialStep`, or at the last step. */
-export const presets = [
+const topicsOf = (counts: Record<string, number>): Topic[] =>
+  Object.entries(counts).map(([topic, partitions]) => ({ topic, partitions }))
+const named = (ids: string): Consumer[] => ids.split(' ').map(id => ({ id }))
+const all = (verb: 'join' | 'leave' | 'crash', ids: string): Action[] =>
+  named(ids).map(consumer => ({ do: verb, consumer }))
+
+const pods = Array.from({ length: 8 }, (_, i) => ({ id: podId(i, 1) }))
+const deployed = { topics: topicsOf({ orders: 72 }), consumers: pods }
+const fewer = ['t1', 't3', 't5']
+
+export const presets: readonly Preset[] = [
   {
     key: 'deploy',
-    title: 'A rolling deploy of four',
+    title: 'A deploy of 8 pods over 72 partitions',
     about:
-      'Four consumers are replaced one by one. An eager group stops completely eight times; a cooperative group pauses only the partitions that move.',
-    topics: { orders: 20 },
-    consumers: oldIds,
-    steps: oldIds.flatMap((id, i) => [{ join: newIds[i] }, { leave: id }]),
+      'Kubernetes replaces eight pods in waves. Every partition needs a new owner, so 72 moves are the least possible. Each move can mean a cache to rebuild.',
+    start: deployed,
+    steps: deployOf(pods),
+  },
+  {
+    key: 'deploy-surge',
+    title: 'The same deploy, new pod first',
+    about: 'With maxSurge: 1 and maxUnavailable: 0, each new pod starts before an old one stops.',
+    start: deployed,
+    steps: deployOf(pods, 1, 0),
+  },
+  {
+    key: 'deploy-no-surge',
+    title: 'The same deploy, old pod first',
+    about: 'With maxSurge: 0 and maxUnavailable: 1, each old pod is told to stop before a new one starts.',
+    start: deployed,
+    steps: deployOf(pods, 0, 1),
   },
   {
     key: 'one-crashes',
     title: 'One of three crashes',
     about:
       'When a consumer crashes, roundrobin reassigns everything. sticky moves only the partitions of that consumer.',
-    topics: { orders: 6, payments: 6 },
-    consumers: ['api-1', 'api-2', 'api-3'],
-    steps: [{ crash: 'api-3' }, { restart: 'api-3' }],
-    initialStep: 1,
+    start: { topics: topicsOf({ orders: 6, payments: 6 }), consumers: named('api-1 api-2 api-3') },
+    steps: [all('crash', 'api-3')],
   },
   {
     key: 'fleet',
     title: '3 × 24 partitions, 6 → 8 → 4 consumers',
-    about: 'A service scales out for the day and in for the night. Each move can mean a cache to rebuild.',
-    topics: { clicks: 24, orders: 24, views: 24 },
-    consumers: ['pod-8', 'pod-2', 'pod-3', 'pod-7', 'pod-1', 'pod-4'],
-    steps: [{ join: ['pod-6', 'pod-5'] }, { leave: ['pod-2', 'pod-7', 'pod-1', 'pod-6'] }],
+    about: 'A service scales out for the day and in for the night.',
+    start: {
+      topics: topicsOf({ clicks: 24, orders: 24, views: 24 }),
+      consumers: named('pod-8 pod-2 pod-3 pod-7 pod-1 pod-4'),
+    },
+    steps: [all('join', 'pod-6 pod-5'), all('leave', 'pod-2 pod-7 pod-1 pod-6')],
   },
   {
     key: 'there-and-back',
     title: '12 partitions, 3 → 2 → 3 consumers',
     about: 'A consumer leaves and returns. Balance comes before stickiness, so the group ends at 4/4/4 again.',
-    topics: { orders: 12 },
-    consumers: 3,
-    steps: [{ leave: 'c3' }, { join: 'c3' }],
+    start: { topics: topicsOf({ orders: 12 }), consumers: named('c1 c2 c3') },
+    steps: [all('leave', 'c3'), all('join', 'c3')],
   },
   {
     key: 'worked-trace',
     title: 'A worked example: W crashes, Z joins',
     about:
       'W owned partitions 0–2, X 3–6 and Y 7–8. With sticky, X gives up its highest partition, and each free partition goes to the consumer with the fewest. Four partitions move.',
-    topics: { t: 9 },
-    consumers: ['W', 'X', 'Y'],
-    owned: { W: { t: [0, 1, 2] }, X: { t: [3, 4, 5, 6] }, Y: { t: [7, 8] } },
-    steps: [{ crash: 'W', join: 'Z' }],
+    start: {
+      topics: topicsOf({ t: 9 }),
+      consumers: [
+        { id: 'W', owned: ['t-0', 't-1', 't-2'] },
+        { id: 'X', owned: ['t-3', 't-4', 't-5', 't-6'] },
+        { id: 'Y', owned: ['t-7', 't-8'] },
+      ],
+    },
+    steps: [[...all('crash', 'W'), ...all('join', 'Z')]],
   },
   {
     key: 'idle',
     title: 'Ten consumers for nine partitions',
     about: 'range assigns each of the three topics separately, and leaves seven consumers idle.',
-    topics: { t3a: 3, t3b: 3, t3c: 3 },
-    consumers: 1,
-    steps: [{ join: Array.from({ length: 9 }, (_, i) => `c${i + 2}`) }],
+    start: { topics: topicsOf({ t3a: 3, t3b: 3, t3c: 3 }), consumers: named('c1') },
+    steps: [all('join', 'c2 c3 c4 c5 c6 c7 c8 c9 c10')],
   },
   {
     key: 'own-topics',
     title: 'Different subscriptions',
-    about: 'Two of four consumers subscribe to only three of five topics. roundrobin gives 3/3/2/0, sticky 2/2/2/2.',
-    topics: { t1: 2, t2: 1, t3: 2, t4: 1, t5: 2 },
-    consumers: ['c1', { id: 'c2', topics: ['t1', 't3', 't5'] }, { id: 'c3', topics: ['t1', 't3', 't5'] }, 'c4'],
-    steps: [{ crash: 'c1' }, { restart: 'c1' }],
+    about: 'Two of four consumers subscribe to only three of five topics. roundrobin gives 3/3/0/2, sticky 2/2/2/2.',
+    start: {
+      topics: topicsOf({ t1: 2, t2: 1, t3: 2, t4: 1, t5: 2 }),
+      consumers: [{ id: 'c1' }, { id: 'c2', topics: fewer }, { id: 'c3', topics: fewer }],
+    },
+    steps: [all('join', 'c4')],
   },
   {
     key: 'racks',
     title: 'Three racks',
     about:
       'Consumers get partitions with a replica in their rack, if balance allows (KIP-881). roundrobin ignores racks.',
-    topics: { orders: { partitions: 9, racks: ['r1', 'r2', 'r3'], replicas: 1 } },
-    consumers: ['r2', 'r3', 'r1'].map((rack, i) => ({ id: `c${i + 1}`, rack })),
-    steps: [{ join: { id: 'c4', rack: 'r1' } }, { crash: 'c2' }, { restart: 'c2' }],
+    start: {
+      topics: [{ topic: 'orders', partitions: 9, racks: ['r1', 'r2', 'r3'] }],
+      consumers: ['r2', 'r3', 'r1'].map((rackId, i) => ({ id: `c${i + 1}`, rackId })),
+    },
+    steps: [[{ do: 'join', consumer: { id: 'c4', rackId: 'r1' } }], all('crash', 'c2')],
   },
-].map(({ key, title, about, initialStep, ...json }) => ({ key, title, about, initialStep, ...readScenario(json) }))
+]

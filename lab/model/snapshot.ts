@@ -1,7 +1,7 @@
 /** Functions on the snapshots of a live group that the server sends: finding what changed, and converting one to a scenario. */
 
 import type { Snapshot } from '../../src/tools/lab/poller'
-import { partitionsOf, type Scenario, type Topic } from '../../src/tools/scenario/scenario'
+import type { Scenario, Topic } from './scenario'
 
 /** What changed between two snapshots of a group. A partition that moved several times in between counts as one move at most. */
 export interface Change extends Pick<Snapshot, 'at'> {
@@ -45,23 +45,15 @@ export function scenarioOf(snapshot: Snapshot): Scenario {
   const { members } = snapshot
   const isRead = (topic: string) => members.some(({ subscription }) => subscription.topics.includes(topic))
   const topics = topicsOf(snapshot).filter(({ topic }) => isRead(topic))
-  const consumers = members.map(({ memberId, subscription }) => {
-    const subscribed = topics.map(({ topic }) => topic).filter(topic => subscription.topics.includes(topic))
-    return {
-      id: memberId,
-      topics: subscribed.length < topics.length ? subscribed : null,
-      rackId: subscription.rackId ?? undefined,
-    }
-  })
-  // A faulty leader can assign a partition to two members, or assign a partition that does not exist. `readScenario`
-  // rejects both, so `owned` is built from the existing partitions, with at most one owner for each.
-  const owners = ownersOf(snapshot)
-  const owned = Object.fromEntries(members.map(({ memberId }) => [memberId, Object.create(null)]))
-  for (const { topic, partition } of partitionsOf(topics)) {
-    const owner = owners.get(`${topic}-${partition}`)
-    if (owner !== undefined) (owned[owner][topic] ??= []).push(partition)
-  }
-  return { start: { topics, consumers, owned }, steps: [] }
+  // A faulty leader can assign a partition to two members. In `ownersOf`, it has one owner.
+  const owners = [...ownersOf(snapshot)]
+  const consumers = members.map(({ memberId, subscription }) => ({
+    id: memberId,
+    topics: topics.every(({ topic }) => subscription.topics.includes(topic)) ? undefined : subscription.topics,
+    rackId: subscription.rackId ?? undefined,
+    owned: owners.flatMap(([name, owner]) => (owner === memberId ? name : [])),
+  }))
+  return { start: { topics, consumers }, steps: [] }
 }
 
 /** Returns the group's topics with their partition counts. Topics that do not exist, which have the count 0, are left out. */

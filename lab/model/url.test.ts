@@ -8,13 +8,19 @@ test.each([...presets])('preset $key can be opened by its key, and stored as a c
   expect(decode(encode(position))).toEqual(position)
 })
 
+const group = (topics: object[], steps: object[]) =>
+  `#group=${btoa(JSON.stringify({ start: { topics, consumers: [] }, steps }))}`
+
 test.each([
   ['#preset=nope', 'neither a known preset nor a group'],
   ['#preset=fleet&step=3', 'there is no step 3'],
   ['#preset=fleet&step=1.5', 'there is no step 1.5'],
   ['#group=abc', 'truncated or corrupt'],
-  [`#group=${btoa('null')}`, 'scenario: expected an object'],
-  [`#group=${btoa('{"topics":{},"consumers":65}')}`, "65 consumers exceed this page's limit of 64"],
+  [`#group=${btoa('null')}`, 'truncated or corrupt'],
+  [group([{ topic: 't', partitions: -1 }], []), 'truncated or corrupt'],
+  [group([], [[{ do: 'fly', consumer: { id: 'a' } }]]), 'truncated or corrupt'],
+  [group([], [[{ do: 'leave', consumer: { id: 'a' } }]]), '"a" is not in the group'],
+  [group([{ topic: 't', partitions: 1e9 }], []), "1000000000 partitions exceed this page's limit of 400"],
 ])('rejects %s: %s', (hash, message) => {
   expect(() => decode(hash)).toThrow(message)
 })

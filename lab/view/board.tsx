@@ -1,58 +1,67 @@
 /** Draws a board for each strategy: a card that shows which consumer has which partitions, and which of them just moved. */
 
-import { type Strategy, strategies } from '../../src/tools/kafka-sticky'
-import { partitionsOf } from '../../src/tools/scenario/scenario'
-import { countsOf, type Outcome, type Round, subscription } from '../../src/tools/scenario/simulate'
-import { formatRange, hasStayed, idleOf, otherRackOf } from '../model/figures'
+import { partitionsOf } from '../model/scenario'
+import type { Setup } from '../model/setups'
+import { countsOf, type Outcome } from '../model/simulate'
 import { CopyButton, Switch } from './controls'
-import { descriptions, isSticky } from './descriptions'
 import { type Chip, Rows } from './rows'
-import { group, outcomeOf, showRound, state, update } from './state'
+import { runs, service, showRound, state, update } from './state'
 
 /** If no consumer has more than this many partitions, they are drawn beside the consumer's name instead of below it. */
 const BESIDE_NAME = 4
-/** If any consumer has more than this many partitions, they are all drawn without their ids, so that the boards fit the screen. */
-const WITH_NUMBERS = 10
+/** If any consumer has more than this many partitions, all are drawn without their ids, so that the boards fit the screen. */
+const WITH_NUMBERS = 8
 
 export function Boards() {
+  const boards = runs.flatMap(({ setup, outcomes }) =>
+    outcomes[state.step] ? { setup, outcome: outcomes[state.step]! } : [],
+  )
+  const front = Math.min(state.frontBoard ?? boards.length, boards.length - 1)
   // All boards share one CSS grid, so that a consumer's row is at the same height on every board. The grid has a row
   // for each consumer, and one more for unassigned partitions.
-  const rows = group().consumers.length + 1
-  const shares = strategies.flatMap(strategy => [...countsOf(group(), outcomeOf(strategy).owners).values()])
-  const most = Math.max(0, ...shares)
+  const rows = Math.max(...boards.map(({ outcome }) => (outcome.rounds[0] ?? outcome).members.length)) + 1
+  const most = Math.max(0, ...runs.flatMap(({ outcomes }) => outcomes.flatMap(countsOf)))
   const size = most <= BESIDE_NAME ? 'compact' : most > WITH_NUMBERS ? 'dense' : ''
+  const names = boards.map(({ setup }) => setup.name)
   return (
     <section aria-label="Boards">
-      <Switch
-        name="Strategy"
-        options={strategies}
-        value={strategies.indexOf(state.frontBoard)}
-        onChange={i => update({ frontBoard: strategies[i]! })}
-      />
+      <Switch name="Strategy" options={names} value={front} onChange={frontBoard => update({ frontBoard })} />
       <div class={`boards ${size}`} style={`--rows:${rows}`}>
-        {strategies.map(strategy => (
-          <Board key={strategy} strategy={strategy} />
+        {boards.map((board, i) => (
+          <Board key={board.setup.name} {...board} isFront={i === front} />
         ))}
       </div>
     </section>
   )
 }
 
-function Board({ strategy }: { strategy: Strategy }) {
-  const outcome = outcomeOf(strategy)
+function Board({ setup, outcome, isFront }: { setup: Setup; outcome: Outcome; isFront: boolean }) {
+  const { topics } = service()
   const round = outcome.rounds.at(state.showsFirstRound ? 0 : -1)
-  const all = partitionsOf(group().topics).map(({ topic, partition }) => chipOf(outcome, round, topic, partition))
-  const rows = group().consumers.map(consumer => {
-    const { id, down, rackId } = consumer
-    const chips = all.filter(chip => chip.to === id)
-    const count = chips.filter(chip => chip.status !== 'waiting').length
-    const ifNone = chips.length > 0 ? 'waits' : subscription(group(), consumer).length > 0 ? 'idle' : 'no topic'
-    return { id, name: rackId ? `${id} (${rackId})` : id, summary: down ? 'down' : count || ifNone, chips }
+  const { members, owners, coming } = (state.showsFirstRound && round) || outcome
+  const reasons = setup.strategy.endsWith('sticky') ? outcome.rounds.flatMap(({ plan }) => plan.reasons()) : []
+  const chipOf = (partition: Pick<Chip, 'name' | 'topic' | 'partition'>, id: string): Chip | [] => {
+    const from = outcome.before.get(partition.name)
+    if (coming.get(partition.name) === id) return { ...partition, status: 'coming', description: `comes from ${from}` }
+    if (owners.get(partition.name) !== id) return []
+    if (from === id) return { ...partition, status: 'kept', description: 'stays' }
+    const why = reasons.find(line => line.startsWith(`${partition.name}: `))?.slice(partition.name.length + 2)
+    return { ...partition, status: 'moved', description: why ?? `${from ?? 'nobody'} → ${id}` }
+  }
+  const all = partitionsOf(topics)
+  const rows = members.map(({ memberId: id, rackId, topics }) => {
+    const chips = all.flatMap(partition => chipOf(partition, id))
+    const count = chips.filter(chip => chip.status !== 'coming').length
+    const ifNone = chips.length > 0 ? 'waits' : topics.length > 0 ? 'idle' : 'no topic'
+    return { id, name: rackId ? `${id} (${rackId})` : id, summary: count || ifNone, chips }
   })
+  const unassigned = all
+    .filter(({ name }) => !owners.has(name) && !coming.has(name))
+    .map((partition): Chip => ({ ...partition, status: 'kept', description: 'unassigned' }))
   return (
-    <article class={`board card ${state.frontBoard === strategy ? '' : 'wide-only'}`} aria-label={strategy}>
+    <article class={`board card ${isFront ? '' : 'wide-only'}`} aria-label={setup.name}>
       <h2>
-        {strategy} <small>{descriptions[strategy].subtitle}</small>
+        {setup.name} <small>{setup.subtitle}</small>
       </h2>
       <Figures outcome={outcome} />
       {outcome.rounds.length > 1 && (
@@ -63,58 +72,36 @@ function Board({ strategy }: { strategy: Strategy }) {
           onChange={i => showRound(i === 0)}
         />
       )}
-      <Rows topics={group().topics} rows={rows} unassigned={all.filter(chip => chip.to === null)} />
+      <Rows board={setup.name} topics={topics} rows={rows} unassigned={unassigned} />
       <footer>
-        <Why outcome={outcome} />
+        <details>
+          <summary>Why</summary>
+          <p>{setup.rule}</p>
+          {reasons.length > 0 && <pre>{reasons.join('\n\n')}</pre>}
+        </details>
         <CopyButton label="Copy request" text={round && (() => JSON.stringify(round.request))} />
       </footer>
     </article>
   )
 }
 
-/** Describes a partition's button ("chip") after `round`. `to` is its owner or, while it is being revoked, its next owner. */
-function chipOf(outcome: Outcome, round: Round | undefined, topic: string, partition: number) {
-  const from = outcome.before.get(topic)?.[partition] ?? null
-  const owner = (round ?? outcome).owners.get(topic)![partition] ?? null
-  const to = owner ?? round?.withheld.get(topic)?.[partition] ?? null
-  const isSelected = state.selected?.topic === topic && state.selected.partition === partition
-  const onClick = () => update({ selected: isSelected ? undefined : { topic, partition } })
-  const common = { key: `${outcome.strategy} ${topic}-${partition}`, topic, partition, to, isSelected, onClick }
-  const chip = (status: Chip['status'], description: string) => ({ ...common, status, description })
-  if (to === null) return chip('kept', 'unassigned')
-  if (owner === null) return chip('waiting', `waits for ${from} to revoke it`)
-  if (state.step === 0 || hasStayed(outcome, topic, partition, owner)) return chip('kept', 'stays')
-  return chip('moved', from === null || from === to ? `assigned to ${to}` : `moved from ${from} to ${to}`)
-}
-
-const Figures = ({ outcome: { moved, stopped, minimum, owners } }: { outcome: Outcome }) => (
-  <dl class="figures">
-    <Figure name="moved" value={moved} isBad={moved > minimum} />
-    <Figure name="stopped" value={stopped} isBad={stopped > minimum} />
-    <Figure name="each has" value={formatRange([...countsOf(group(), owners).values()])} />
-    <Figure name="idle" value={idleOf(group(), owners).length} />
-    <Figure name="other rack" value={otherRackOf(group(), owners)} />
-  </dl>
-)
-
-const Figure = ({ name, value, isBad }: { name: string; value: number | string | undefined; isBad?: boolean }) =>
-  value === undefined ? null : (
-    <div>
-      <dt class="faint">{name}</dt>
-      <dd class={isBad ? 'bad' : undefined}>{value}</dd>
-    </div>
-  )
-
-function Why({ outcome: { strategy, rounds } }: { outcome: Outcome }) {
-  const lines = rounds.flatMap(({ plan, generation }, i) => [
-    ...(rounds.length > 1 ? [`Round ${i + 1}, generation ${generation}:`] : []),
-    ...plan.reasons(),
-  ])
+function Figures({ outcome }: { outcome: Outcome }) {
+  const counts = countsOf(outcome)
+  const hasRacks = outcome.members.some(({ rackId }) => rackId)
+  const figures = {
+    moved: outcome.moved,
+    stopped: outcome.stopped,
+    'each has': counts.length > 0 ? [...new Set([Math.min(...counts), Math.max(...counts)])].join('–') : '–',
+    ...(hasRacks && { 'other rack': outcome.rounds.at(-1)?.plan.report.rackMismatches ?? '–' }),
+  }
   return (
-    <details>
-      <summary>Why</summary>
-      <p>{descriptions[strategy].rule}</p>
-      {isSticky(strategy) && <pre>{lines.join('\n\n') || 'Nothing moved.'}</pre>}
-    </details>
+    <dl class="figures">
+      {Object.entries(figures).map(([name, value]) => (
+        <div key={name}>
+          <dt class="faint">{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
   )
 }

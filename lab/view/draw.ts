@@ -1,14 +1,12 @@
 import { render, type VNode } from 'preact'
-import { keepTabStops } from './focus'
 import './styles.css'
 
 export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
 
-/** Renders the page. The button of each partition that has changed its place slides from its old position to the new one. */
+/** Renders the page. Each partition that has changed its place slides from its old position to the new one. */
 export function draw(page: VNode): void {
   const before = chipPositions()
   render(page, document.body)
-  keepTabStops()
   if (reducedMotion.matches) return
   for (const [key, { chip, left, top }] of chipPositions()) {
     const old = before.get(key)
@@ -18,7 +16,7 @@ export function draw(page: VNode): void {
   }
 }
 
-/** Finds each partition's button and its position. `offsetLeft` and `offsetTop` are not affected by scrolling or animations. */
+/** Finds each partition's chip and its position. `offsetLeft` and `offsetTop` are not affected by scrolling or animations. */
 function chipPositions() {
   const chips = [...document.querySelectorAll<HTMLElement>('.chip')]
   return new Map(chips.map(chip => [chip.dataset.key, { chip, left: chip.offsetLeft, top: chip.offsetTop }]))

@@ -1,105 +1,104 @@
-/** The forms for topics and consumers. An edit adds a step to the scenario, or changes its start if `state.editsStart` is set. */
+/** The forms for topics and consumers, each of which adds a step to the scenario, and the form that starts a new one. */
 
 import type { ComponentChildren, ComponentProps } from 'preact'
-import type { Action, Consumer, Member, Topic } from '../../src/tools/scenario/scenario'
-import { nextNames } from '../model/edit'
+import { type Action, type Consumer, nextNames, podId, type Topic } from '../model/scenario'
 import { limits } from '../model/url'
-import { edit, state, update } from './state'
+import { addSteps, openScenario, state, update } from './state'
 
-/** A form that edits `topic`, or creates a new topic if `topic` is undefined. */
-export function TopicEditor({ topic }: { topic: Topic | undefined }) {
-  // As in Kafka, a topic can only gain partitions. But in the scenario's initial state the user may choose any count.
-  const min = topic && !state.editsStart ? topic.partitions + 1 : 1
-  const initial = Math.max(min, topic?.partitions ?? 6)
-  const read = (form: FormData): Topic => ({
-    topic: topic?.topic ?? text(form, 'Name'),
-    partitions: Number(text(form, 'Partitions')),
-    racks: text(form, 'Broker racks').match(/[^\s,]+/g) ?? undefined,
-    replicas: Number(text(form, 'Replicas')) || 1,
-  })
+export function NewGroup() {
+  const submit = (form: FormData) => {
+    const topics = new Map(words(form, 'Topics').map(word => [word.split('=')[0]!, Number(word.split('=')[1])]))
+    const start = {
+      topics: [...topics].map(([topic, partitions]) => ({ topic, partitions })),
+      consumers: Array.from({ length: Number(text(form, 'Consumers')) }, (_, i) => ({ id: podId(i, 1) })),
+    }
+    openScenario({ start, steps: [] })
+  }
   return (
-    <Form title={topic?.topic ?? 'New topic'} actionsOf={form => [{ do: 'topic', topic: read(form) }]}>
-      {!topic && <Field name="Name" required pattern=".*\S.*" />}
-      <Field name="Partitions" type="number" min={min} max={limits.partitions} required defaultValue={initial} />
-      <Field name="Broker racks" placeholder="none" defaultValue={topic?.racks?.join(' ') ?? ''} />
-      <Field name="Replicas" type="number" min={1} max={9} defaultValue={topic?.replicas ?? 1} />
-      <button type="submit">{topic ? 'Apply' : 'Add'}</button>
-      {topic && <ActionButton label="Delete" steps={[{ do: 'delete', topic: topic.topic }]} />}
+    <Form title="New group" verb="Start" submit={submit}>
+      <Field name="Topics" required pattern="\s*([^\s,=]+=[1-9]\d*([\s,]+|$))+" defaultValue="orders=12 audit=3" />
+      <Field name="Consumers" type="number" min={1} max={limits.consumers} required defaultValue="4" />
     </Form>
   )
 }
 
-export function ConsumerEditor({ consumer, topics }: { consumer: Member; topics: readonly Topic[] }) {
-  const { id, down, rackId } = consumer
-  const crash: Action[] = down ? [] : [{ do: 'crash', id }]
-  const actionsOf = (form: FormData): Action[] => {
-    const edited = readConsumer(id, form)
-    return [state.editsStart ? { do: 'join', consumer: edited } : { do: 'subscribe', id, topics: edited.topics }]
-  }
+/** A form that adds partitions to `topic`, or creates a new topic if `topic` is undefined. */
+export function TopicEditor({ topic }: { topic: Topic | undefined }) {
+  const min = (topic?.partitions ?? 0) + 1
+  const read = (form: FormData): Topic => ({
+    topic: topic?.topic ?? text(form, 'Name'),
+    partitions: Number(text(form, 'Partitions')),
+    racks: words(form, 'Broker racks'),
+  })
+  const submit = (form: FormData) => addSteps([{ do: 'grow', topic: read(form) }])
   return (
-    <Form title={id} actionsOf={actionsOf}>
-      {!state.editsStart && !down && <ActionButton label="Crash" steps={crash} />}
-      {!state.editsStart && <ActionButton label="Restart" steps={[...crash, { do: 'restart', id }]} />}
-      <ActionButton label="Remove" steps={[{ do: 'leave', id }]} />
-      {state.editsStart && <Field name="Rack" placeholder="none" defaultValue={rackId ?? ''} />}
-      {!down && <Subscription topics={topics} chosen={consumer.topics} />}
-      {!down && <button type="submit">Apply</button>}
+    <Form title={topic?.topic ?? 'New topic'} verb={topic ? 'Apply' : 'Add'} submit={submit}>
+      {topic ? (
+        <Act label="Delete" action={{ do: 'delete', topic }} />
+      ) : (
+        <Field name="Name" required pattern=".*\S.*" />
+      )}
+      <Field
+        name="Partitions"
+        type="number"
+        min={min}
+        max={limits.partitions}
+        required
+        defaultValue={topic ? min : 6}
+      />
+      <Field name="Broker racks" placeholder="none" defaultValue={topic?.racks?.join(' ') ?? ''} />
+    </Form>
+  )
+}
+
+export function ConsumerEditor({ consumer, topics }: { consumer: Consumer; topics: readonly Topic[] }) {
+  const submit = (form: FormData) => addSteps([{ do: 'subscribe', consumer: { ...consumer, topics: chosenIn(form) } }])
+  return (
+    <Form title={consumer.id} verb="Apply" submit={submit}>
+      <Act label="Crash" action={{ do: 'crash', consumer }} />
+      <Act label="Remove" action={{ do: 'leave', consumer }} />
+      <Subscription topics={topics} chosen={consumer.topics} />
     </Form>
   )
 }
 
 export function NewConsumers({ topics, taken }: { topics: readonly Topic[]; taken: readonly string[] }) {
-  const actionsOf = (form: FormData): Action[] => {
+  const submit = (form: FormData) => {
     const first = text(form, 'Name')
     const ids = [first, ...nextNames([...taken, first], Number(text(form, 'How many')) - 1)]
-    return ids.map(id => ({ do: 'join', consumer: readConsumer(id, form) }))
+    const settings = { topics: chosenIn(form), rackId: text(form, 'Rack') || undefined }
+    addSteps(ids.map(id => ({ do: 'join', consumer: { id, ...settings } })))
   }
   return (
-    <Form title="New consumers" actionsOf={actionsOf}>
+    <Form title="New consumers" verb="Add" submit={submit}>
       <Field name="Name" required pattern=".*\S.*" defaultValue={nextNames(taken, 1)[0]} />
       <Field name="How many" type="number" min={1} max={limits.consumers} required defaultValue="1" />
       <Field name="Rack" placeholder="none" />
-      <Subscription topics={topics} chosen={null} />
-      <button type="submit">Add</button>
+      <Subscription topics={topics} chosen={undefined} />
     </Form>
   )
 }
 
-function Form(props: { title: string; actionsOf: (form: FormData) => Action[]; children: ComponentChildren }) {
-  const submit = (event: SubmitEvent) => {
+function Form(props: { title: string; verb: string; submit: (form: FormData) => void; children: ComponentChildren }) {
+  const submit = (event: SubmitEvent & { currentTarget: HTMLFormElement }) => {
     event.preventDefault()
-    const form = new FormData(event.target as HTMLFormElement)
-    edit(props.actionsOf(form), form.has('sameRebalance'))
+    props.submit(new FormData(event.currentTarget))
     if (state.editor?.startsWith('new-')) update({ editor: undefined })
   }
   return (
     <form class="line card" onSubmit={submit}>
       <h3>{props.title}</h3>
-      {!state.editsStart && state.step > 0 && (
-        <label>
-          <input type="checkbox" name="sameRebalance" /> in the same rebalance as this step
-        </label>
-      )}
       {props.children}
+      <button type="submit">{props.verb}</button>
     </form>
   )
 }
 
-/**
- * A button that adds each action in `steps` to the scenario as a step of its own. If the form's checkbox "in the same
- * rebalance" is ticked, the first action is added to the current step instead.
- */
-function ActionButton({ label, steps }: { label: string; steps: readonly Action[] }) {
-  const click = (event: MouseEvent) => {
-    const sameRebalance = new FormData((event.target as HTMLButtonElement).form!).has('sameRebalance')
-    for (const [i, action] of steps.entries()) edit([action], sameRebalance && i === 0)
-  }
-  return (
-    <button type="button" onClick={click}>
-      {label}
-    </button>
-  )
-}
+const Act = ({ label, action }: { label: string; action: Action }) => (
+  <button type="button" onClick={() => addSteps([action])}>
+    {label}
+  </button>
+)
 
 const Field = (props: ComponentProps<'input'>) => (
   <label class="field">
@@ -107,11 +106,11 @@ const Field = (props: ComponentProps<'input'>) => (
   </label>
 )
 
-const Subscription = ({ topics, chosen }: { topics: readonly Topic[]; chosen: readonly string[] | null }) => (
+const Subscription = ({ topics, chosen }: { topics: readonly Topic[]; chosen: Consumer['topics'] }) => (
   <fieldset class="line" aria-label="Subscription">
     Subscribes to
     <label>
-      <input type="checkbox" name="every" defaultChecked={chosen === null} /> every topic
+      <input type="checkbox" name="every" defaultChecked={!chosen} /> every topic
     </label>
     {topics.map(({ topic }) => (
       <label key={topic}>
@@ -122,9 +121,5 @@ const Subscription = ({ topics, chosen }: { topics: readonly Topic[]; chosen: re
 )
 
 const text = (form: FormData, field: string): string => String(form.get(field) ?? '').trim()
-
-const readConsumer = (id: string, form: FormData): Consumer => ({
-  id,
-  topics: form.has('every') ? null : form.getAll('topics').map(String),
-  rackId: text(form, 'Rack') || undefined,
-})
+const words = (form: FormData, field: string): string[] => text(form, field).match(/[^\s,]+/g) ?? []
+const chosenIn = (form: FormData) => (form.has('every') ? undefined : form.getAll('topics').map(String))

@@ -1,26 +1,26 @@
 /** Shows a button for each topic and consumer of the scenario's group. Clicking one opens a form that edits it (editors.tsx). */
 
-import { nextNames } from '../model/edit'
-import { Switch } from './controls'
-import { ConsumerEditor, NewConsumers, TopicEditor } from './editors'
+import { deployOf, nextNames } from '../model/scenario'
+import { ConsumerEditor, NewConsumers, NewGroup, TopicEditor } from './editors'
 import { hueOf, topicLabel } from './rows'
-import { edit, simulation, state, update } from './state'
+import { addSteps, service, state, update } from './state'
 
 export function GroupStrip() {
-  const { editsStart, editor } = state
-  const { topics, consumers } = simulation.groups[editsStart ? 0 : state.step]!
+  const { editor } = state
+  const { topics, consumers } = service()
   const ids = consumers.map(({ id }) => id)
   const topic = topics.find(({ topic }) => editor === `topic-${topic}`)
   const consumer = consumers.find(({ id }) => editor === `consumer-${id}`)
-  const addOne = () => edit([{ do: 'join', consumer: { id: nextNames(ids, 1)[0]!, topics: null } }])
+  const addOne = () => addSteps([{ do: 'join', consumer: { id: nextNames(ids, 1)[0]! } }])
   return (
     <section class="strip" aria-label="Group">
-      <Switch
-        name="What to change"
-        options={['Act at this step', 'Change the start']}
-        value={Number(editsStart)}
-        onChange={i => update({ editsStart: i === 1, editor: undefined })}
-      />
+      <div class="line">
+        <small>Group</small>
+        <button type="button" class="token add" onClick={() => addSteps(...deployOf(consumers))}>
+          deploy
+        </button>
+        <Token opens="new-group" kind="add" label="start with my own …" />
+      </div>
       <div class="line">
         <small>Topics</small>
         {topics.map(({ topic }, t) => (
@@ -30,8 +30,8 @@ export function GroupStrip() {
       </div>
       <div class="line">
         <small>Consumers</small>
-        {consumers.map(({ id, down }) => (
-          <Token key={id} opens={`consumer-${id}`} kind={down ? 'down' : ''} label={id} />
+        {ids.map(id => (
+          <Token key={id} opens={`consumer-${id}`} kind="" label={id} />
         ))}
         <button type="button" class="token add" onClick={addOne}>
           + 1
@@ -42,6 +42,7 @@ export function GroupStrip() {
         {(topic || editor === 'new-topic') && <TopicEditor topic={topic} />}
         {consumer && <ConsumerEditor consumer={consumer} topics={topics} />}
         {editor === 'new-consumer' && <NewConsumers topics={topics} taken={ids} />}
+        {editor === 'new-group' && <NewGroup />}
       </div>
     </section>
   )

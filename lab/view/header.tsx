@@ -1,9 +1,7 @@
-import { compareStrategies } from '../../src/tools/compare/comparison'
-import { renderers } from '../../src/tools/compare/render'
 import { presets } from '../model/presets'
 import { encode } from '../model/url'
 import { CopyButton } from './controls'
-import { simulation, state } from './state'
+import { state } from './state'
 
 export function Header() {
   const preset = presets.find(preset => preset === state.scenario)
@@ -11,7 +9,7 @@ export function Header() {
     <header>
       <div>
         <h1>Rebalance lab</h1>
-        <p class="faint wide-only">Five assignment strategies on the same consumer group</p>
+        <p class="faint wide-only">Assignment strategies side by side, on the same consumer group</p>
       </div>
       <div class="line">
         <select
@@ -27,9 +25,6 @@ export function Header() {
           ))}
         </select>
         <CopyButton label="Copy link" text={() => new URL(encode(state), location.href).href} />
-        <span class="wide-only">
-          <CopyButton label="Copy table" text={() => renderers.markdown(compareStrategies(simulation))} />
-        </span>
       </div>
       <p class="about">{preset?.about ?? 'This custom scenario is stored in the URL: copy the link to share it.'}</p>
     </header>

@@ -1,7 +1,7 @@
 /** The entry point of live.html, which `lab --group` serves. The page shows a real group's assignment and logs its changes. */
 
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
-import { enumerate, partitionsOf } from '../../src/tools/scenario/scenario'
+import { enumerate, partitionsOf } from '../model/scenario'
 import { type Change, changeBetween, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { encode, tooLarge } from '../model/url'
 import { draw } from './draw'
@@ -83,7 +83,7 @@ const timeOf = (at: number): string => new Date(at).toLocaleTimeString()
 
 /** A link to the page that compares strategies, with a scenario in which one more consumer joins the live group. */
 function LabLink({ snapshot }: { snapshot: Snapshot }) {
-  const steps = [[{ do: 'join' as const, consumer: { id: 'one-more', topics: null } }]]
+  const steps = [[{ do: 'join' as const, consumer: { id: 'one-more' } }]]
   const scenario = { ...scenarioOf(snapshot), steps }
   const problem = tooLarge(scenario)
   if (problem) return <span class="faint">Too large for the lab: {problem}</span>
@@ -92,11 +92,10 @@ function LabLink({ snapshot }: { snapshot: Snapshot }) {
 
 function Members({ snapshot }: { snapshot: Snapshot }) {
   const topics = topicsOf(snapshot)
-  const all = partitionsOf(topics).map(({ topic, partition }): Chip => {
-    const key = `${topic}-${partition}`
-    if (!changes[0]?.moved.has(key)) return { key, topic, partition, status: 'kept', description: 'stays' }
-    const from = changes[0].moved.get(key)
-    return { key, topic, partition, status: 'moved', description: from ? `moved from ${from}` : 'newly assigned' }
+  const all = partitionsOf(topics).map((each): Chip => {
+    if (!changes[0]?.moved.has(each.name)) return { ...each, status: 'kept', description: 'stays' }
+    const from = changes[0].moved.get(each.name)
+    return { ...each, status: 'moved', description: from ? `moved from ${from}` : 'newly assigned' }
   })
   const rows = snapshot.members.map(({ memberId: id, clientId, host, subscription, assigned, lag }) => {
     const chips = all.filter(
@@ -121,7 +120,7 @@ function Members({ snapshot }: { snapshot: Snapshot }) {
           </span>
         ))}
       </p>
-      <Rows topics={topics} rows={rows} unassigned={all.filter(({ key }) => !owners.has(key))} />
+      <Rows board="live" topics={topics} rows={rows} unassigned={all.filter(({ name }) => !owners.has(name))} />
     </section>
   )
 }

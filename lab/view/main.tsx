@@ -1,13 +1,10 @@
-import { strategies } from '../../src/tools/kafka-sticky'
-import { running } from '../../src/tools/scenario/simulate'
 import { Boards } from './board'
-import { Details } from './details'
 import { draw } from './draw'
 import { GroupStrip } from './group-strip'
 import { Header } from './header'
 import { handleShortcut, Player } from './player'
 import { Scores } from './scores'
-import { group, lastStep, loadUrl, outcomeOf, state, stepTitle, update } from './state'
+import { lastStep, loadUrl, runs, service, state, stepTitle, update } from './state'
 
 const App = () => (
   <>
@@ -27,7 +24,6 @@ const App = () => (
       <GroupStrip />
       <Legend />
     </main>
-    <Details />
     <p class="visually-hidden" aria-live="polite">
       {screenReaderSummary()}
     </p>
@@ -37,8 +33,8 @@ const App = () => (
 const Legend = () => (
   <section class="legend faint" aria-label="Legend">
     <p>
-      <b>Solid</b> partitions have just moved, <b>dashed</b> ones wait to be revoked, and <b>pale</b> ones stayed. Click
-      one to see why. <b>Too many</b> counts the moves that balance did not require.
+      <b>Solid</b> partitions have just moved, <b>dashed</b> ones are on their way, and <b>pale</b> ones stayed. Point
+      at one to see why. <b>Too many</b> counts the moves beyond the least possible, over a whole deploy.
     </p>
     <p>
       A partition stops until every member has noticed the rebalance. That takes up to one heartbeat interval: 3 s in
@@ -52,10 +48,11 @@ const Legend = () => (
 )
 
 function screenReaderSummary(): string {
-  const costs = strategies
-    .map(outcomeOf)
-    .map(each => `${each.strategy} moved ${each.moved} and stopped ${each.stopped}`)
-  const step = `Step ${state.step} of ${lastStep()}, ${stepTitle(state.step)}, ${running(group()).length} consumers`
+  const costs = runs.flatMap(({ setup, outcomes }) => {
+    const outcome = outcomes[state.step]
+    return outcome ? `${setup.name} moved ${outcome.moved} and stopped ${outcome.stopped}` : []
+  })
+  const step = `Step ${state.step} of ${lastStep()}, ${stepTitle(state.step)}, ${service().consumers.length} consumers`
   return state.step > 0 ? `${step}: ${costs.join(', ')}.` : step
 }
 

@@ -1,6 +1,6 @@
 /** The controls that go through a scenario: a button for each step, back, forward and play/pause, and their keyboard shortcuts. */
 
-import { goTo, lastStep, state, stepTitle, togglePlayback, update } from './state'
+import { goTo, lastStep, state, stepTitle, togglePlayback } from './state'
 
 export function Player() {
   const { step } = state
@@ -39,11 +39,10 @@ export function Player() {
   )
 }
 
-/** Arrow keys, Home and End go to another step, space plays or pauses, and Escape closes a partition's details. */
+/** Arrow keys, Home and End go to another step, and space plays or pauses. */
 export function handleShortcut(event: KeyboardEvent): void {
   const target = event.target as Element
-  if (event.key === 'Escape') update({ selected: undefined })
-  if (event.ctrlKey || event.metaKey || event.altKey || target.closest('input, select, .chip')) return
+  if (event.ctrlKey || event.metaKey || event.altKey || target.closest('input, select')) return
   const step = { ArrowLeft: state.step - 1, ArrowRight: state.step + 1, Home: 0, End: lastStep() }[event.key]
   if (step !== undefined) goTo(step)
   else if (event.key === ' ' && !target.closest('button, summary')) togglePlayback()

@@ -1,34 +1,39 @@
-/** Draws an assignment. Each consumer has a row, and each of its partitions is a small button in that row, called a chip. */
+/** Draws an assignment. Each consumer has a row, and each of its partitions is a small box in that row, called a chip. */
 
 import type { ComponentChildren } from 'preact'
-import type { Topic } from '../../src/tools/scenario/scenario'
-import { moveFocus, moveTabStop } from './focus'
+import type { Topic } from '../model/scenario'
 
 export interface Chip {
-  readonly key: string
+  /** Such as `orders-3`. */
+  readonly name: string
   readonly topic: string
   readonly partition: number
-  /** `waiting`: the partition is drawn in the row of its future owner, but its previous owner has not revoked it yet. */
-  readonly status: 'kept' | 'moved' | 'waiting'
+  /** `coming`: the partition is drawn in the row of its next owner, which cannot consume it yet. */
+  readonly status: 'kept' | 'moved' | 'coming'
   readonly description: string
-  readonly isSelected?: boolean
-  readonly onClick?: () => void
 }
 
 interface Row {
   /** The consumer's id. Undefined for the extra row that shows unassigned partitions. */
   readonly id?: string
   readonly name: ComponentChildren
-  /** The text at the end of the row: the consumer's partition count, or a word such as `idle` or `down`. */
+  /** The text at the end of the row: the consumer's partition count, or a word such as `idle`. */
   readonly summary: string | number
   readonly chips: readonly Chip[]
 }
 
-export function Rows({ topics, rows, unassigned }: { topics: readonly Topic[]; rows: Row[]; unassigned: Chip[] }) {
+interface RowsProps {
+  /** Tells apart the chips of several boards, for the animation in draw.ts. */
+  readonly board: string
+  readonly topics: readonly Topic[]
+  readonly rows: readonly Row[]
+  readonly unassigned: readonly Chip[]
+}
+
+export function Rows({ board, topics, rows, unassigned }: RowsProps) {
   const lastRow: Row = { name: <em class="faint">unassigned</em>, summary: unassigned.length, chips: unassigned }
   return (
-    // biome-ignore lint/a11y/noStaticElementInteractions: arrow keys move between the buttons inside
-    <div class="rows" onKeyDown={moveFocus} onFocusIn={moveTabStop}>
+    <div class="rows">
       {(unassigned.length > 0 ? [...rows, lastRow] : rows).map(({ id, name, summary, chips }) => (
         <div key={id} class="row" data-member={id} data-summary={summary}>
           <span class="name">{name}</span>
@@ -36,7 +41,7 @@ export function Rows({ topics, rows, unassigned }: { topics: readonly Topic[]; r
           <span class="chips">
             {topics.map(({ topic }, t) => (
               <span key={topic} style={hueOf(t)}>
-                {chips.filter(chip => chip.topic === topic).map(chip => chipButton(chip, letterOf(t, topics)))}
+                {chips.filter(chip => chip.topic === topic).map(chip => drawChip(chip, letterOf(t, topics), board))}
               </span>
             ))}
           </span>
@@ -46,21 +51,11 @@ export function Rows({ topics, rows, unassigned }: { topics: readonly Topic[]; r
   )
 }
 
-const chipButton = ({ key, topic, partition, status, description, isSelected, onClick }: Chip, letter: string) => (
-  <button
-    key={key}
-    type="button"
-    class={`chip ${status}`}
-    data-key={key}
-    tabIndex={-1}
-    aria-pressed={isSelected}
-    aria-label={`${topic} ${partition}, ${description}`}
-    title={`${topic}-${partition}: ${description}`}
-    onClick={onClick}
-  >
+const drawChip = ({ name, partition, status, description }: Chip, letter: string, board: string) => (
+  <span key={name} class={`chip ${status}`} data-key={`${board} ${name}`} role="img" title={`${name}: ${description}`}>
     <span>{letter}</span>
     {partition}
-  </button>
+  </span>
 )
 
 const hues = [250, 155, 55, 320, 195, 105, 285, 20]

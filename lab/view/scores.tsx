@@ -1,68 +1,77 @@
 /** A table with bars that shows, for each strategy, how many partitions moved and how many paused up to the current step. */
 
-import { type Strategy, strategies } from '../../src/tools/kafka-sticky'
-import { sumOf } from '../../src/tools/scenario/simulate'
-import { lastStep, simulation, state } from './state'
-
-const isCooperative = (strategy: Strategy): boolean => strategy === 'cooperative-sticky'
-/**
- * A partition pauses until all members have noticed the rebalance, which takes up to one heartbeat interval. That interval
- * defaults to 1 s with `cooperativeStickyAssignor()`, and to 3 s in kafkajs.
- */
-const maxStopSeconds = (strategy: Strategy): number => (isCooperative(strategy) ? 1 : 3)
+import { totalOf } from '../model/simulate'
+import { lastStep, runs, state } from './state'
 
 export function Scores() {
   const { step } = state
-  const sumAt = (strategy: Strategy, at: number) => sumOf(simulation.outcomes.get(strategy)!.slice(0, at + 1))
-  const secondsOf = (strategy: Strategy, stopped: number) => stopped * maxStopSeconds(strategy)
-  // A full bar stands for the highest total at the scenario's last step, so that the scale does not change from step to step.
-  const ends = strategies.map(strategy => ({ strategy, ...sumAt(strategy, lastStep()) }))
+  // A full bar stands for the highest total at the scenario's end, so that the scale does not change from step to step.
+  const ends = runs.map(({ outcomes }) => totalOf(outcomes))
   const mostMoved = Math.max(1, ...ends.map(({ moved }) => moved))
-  const mostSeconds = Math.max(1, ...ends.map(({ strategy, stopped }) => secondsOf(strategy, stopped)))
+  const mostStopped = Math.max(1, ...ends.map(({ stopped }) => stopped))
+  const rows = runs.map(run => ({ ...run, ...totalOf(run.outcomes.slice(0, step + 1)) }))
   return (
     <section class="scores card" aria-label="Scores">
       <table>
         <thead>
           <tr>
             <th scope="col">{step === lastStep() ? 'Total' : `After step ${step}`}</th>
-            <th scope="col">Partitions that moved</th>
-            <th scope="col">Partitions that stopped, and for how long</th>
+            <th scope="col">Partitions that moved (least possible: {rows.at(-1)?.least})</th>
+            <th scope="col">Partitions that stopped</th>
+            <th scope="col">Most on one consumer</th>
           </tr>
         </thead>
         <tbody>
-          {strategies.map(strategy => {
-            const { moved, minimum, stopped } = sumAt(strategy, step)
-            const needed = Math.min(moved, minimum)
-            return (
-              <tr key={strategy} class={isCooperative(strategy) ? 'best' : undefined}>
-                <th scope="row">{strategy}</th>
-                <td>
-                  <div class="score">
-                    <b>{moved}</b>
-                    <small>{moved > needed && `${moved - needed} too many`}</small>
-                    <Bar parts={{ needed, excess: moved - needed }} most={mostMoved} />
-                  </div>
+          {rows.map(({ setup, refusal, moved, least, stopped, peak }, i) => (
+            <tr key={setup.name} class={i === rows.length - 1 ? 'best' : undefined}>
+              <th scope="row">
+                {setup.name} <small class="wide-only">{setup.subtitle}</small>
+              </th>
+              {refusal ? (
+                <td class="faint" colSpan={3}>
+                  {refusal}
                 </td>
-                <td>
-                  <div class="score">
-                    <b>{stopped}</b>
-                    <small>{stopped > 0 && `up to ${maxStopSeconds(strategy)} s each`}</small>
-                    <Bar parts={{ stopped: secondsOf(strategy, stopped) }} most={mostSeconds} />
-                  </div>
-                </td>
-              </tr>
-            )
-          })}
+              ) : (
+                <>
+                  <Score
+                    needed={Math.min(moved, least)}
+                    total={moved}
+                    most={mostMoved}
+                    note={moved > least && `${moved - least} too many`}
+                  />
+                  <Score
+                    needed={Math.min(stopped, least)}
+                    total={stopped}
+                    most={mostStopped}
+                    note={stopped > 0 && `up to ${setup.strategy === 'cooperative-sticky' ? 1 : 3} s each`}
+                  />
+                  <td>
+                    <b>{peak}</b>
+                  </td>
+                </>
+              )}
+            </tr>
+          ))}
         </tbody>
       </table>
     </section>
   )
 }
 
-const Bar = ({ parts, most }: { parts: Record<string, number>; most: number }) => (
-  <span class="bar" aria-hidden="true">
-    {Object.entries(parts).map(([kind, count]) => (
-      <i key={kind} class={kind} style={{ width: `${(100 * count) / most}%` }} />
-    ))}
-  </span>
+const Score = ({
+  needed,
+  total,
+  most,
+  note,
+}: Record<'needed' | 'total' | 'most', number> & { note: string | false }) => (
+  <td class="with-bar">
+    <div class="score">
+      <b>{total}</b>
+      <small>{note}</small>
+      <span class="bar" aria-hidden="true">
+        <i class="needed" style={{ width: `${(100 * needed) / most}%` }} />
+        <i class="excess" style={{ width: `${(100 * (total - needed)) / most}%` }} />
+      </span>
+    </div>
+  </td>
 )

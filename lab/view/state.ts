@@ -1,41 +1,34 @@
 /** The state of the page that compares strategies, and the functions that change it: going to a step, playback and editing. */
 
-import { type Strategy, strategies } from '../../src/tools/kafka-sticky'
-import { type Action, describeStep, type Group } from '../../src/tools/scenario/scenario'
-import { type Outcome, type Simulation, simulate } from '../../src/tools/scenario/simulate'
-import { editStart } from '../model/edit'
+import { describeStep, type Scenario, type Service, type Step, servicesOf } from '../model/scenario'
+import { type Run, simulate } from '../model/simulate'
 import { decode, encode, type Position, tooLarge } from '../model/url'
 import { reducedMotion } from './draw'
 
 interface State extends Position {
-  /** The strategy whose assignment is shown on a narrow screen, which has room for only one. */
-  frontBoard: Strategy
+  /** The index of the board that is shown on a narrow screen, which has room for only one. By default the last. */
+  frontBoard?: number | undefined
   /** True if the page shows the assignment after the first of the two rounds of a cooperative rebalance, not the final one. */
   showsFirstRound?: boolean
   isPlaying?: boolean
-  /** True if the user's edits change the scenario's initial group. False if they add a step after the step on screen. */
-  editsStart: boolean
   /** A message at the top of the page, such as why an edit was impossible. Stays until dismissed or the scenario changes. */
   note?: string | undefined
-  /** The partition that the user clicked. The panel of details.tsx explains what happened to it. */
-  selected?: { topic: string; partition: number } | undefined
-  /** Which form of editors.tsx is open, if any: `topic-NAME`, `consumer-ID`, `new-topic` or `new-consumer`. */
+  /** Which form of editors.tsx is open, if any: `topic-NAME`, `consumer-ID`, `new-topic`, `new-consumer` or `new-group`. */
   editor?: string | undefined
 }
 
-export let state: Readonly<State> = { ...decode(''), frontBoard: 'cooperative-sticky', editsStart: false }
-export let simulation: Simulation = simulate(state.scenario, strategies)
+export let state: Readonly<State> = decode('')
+export let runs: readonly Run[] = simulate(state.scenario)
 
 /** Applies `changes`, simulates the scenario if it has changed, and fires `statechange`, on which main.tsx redraws the page. */
 export function update(changes: Partial<State>): void {
+  if (changes.scenario && changes.scenario !== state.scenario) runs = simulate(changes.scenario)
   state = { ...state, ...changes }
-  if (simulation.scenario !== state.scenario) simulation = simulate(state.scenario, strategies)
   dispatchEvent(new Event('statechange'))
 }
 
 export const lastStep = (): number => state.scenario.steps.length
-export const group = (): Group => simulation.groups[state.step]!
-export const outcomeOf = (strategy: Strategy): Outcome => simulation.outcomes.get(strategy)![state.step]!
+export const service = (): Service => servicesOf(state.scenario)[state.step]!
 export const stepTitle = (step: number): string =>
   step > 0 ? describeStep(state.scenario.steps[step - 1]!) : 'the initial assignment'
 
@@ -74,39 +67,30 @@ export function togglePlayback(): void {
   if (state.isPlaying) stepTimer = window.setTimeout(advance, STEP_MS / 3)
 }
 
-/** Applies an edit to the scenario, or shows why it is impossible. The browser's Back button undoes the edit. */
-export function edit(actions: readonly Action[], sameRebalance = false): void {
+/** Shows the end of a scenario that the user has made, or why it is impossible. The browser's Back button undoes it. */
+export function openScenario(scenario: Scenario, note?: string): void {
   try {
-    const { dropped, ...position } = state.editsStart ? withStart(actions) : withStep(actions, sameRebalance)
-    const problem = tooLarge(position.scenario)
+    const problem = tooLarge(scenario)
     if (problem) throw new Error(problem)
-    const note = dropped > 0 ? `${dropped} of the steps had to be dropped. Your browser's Back undoes this.` : undefined
-    show({ ...position, note }, !state.editsStart)
+    show({ scenario, step: scenario.steps.length, note }, true)
     history.pushState(null, '', encode(state))
   } catch (error) {
-    update({ note: `Not possible: ${(error as Error).message}.` })
+    update({ note: `Not possible: ${error instanceof Error ? error.message : error}.` })
   }
 }
 
-function withStart(actions: readonly Action[]) {
-  const scenario = editStart(state.scenario, actions)
-  return { scenario, step: Math.min(state.step, scenario.steps.length), dropped: lastStep() - scenario.steps.length }
-}
-
-/**
- * Returns the scenario with `actions` as a new step after the current one or, with `sameRebalance`, appended to the
- * current step. All later steps are removed, and `dropped` is their number.
- */
-function withStep(actions: readonly Action[], sameRebalance: boolean) {
-  const steps = state.scenario.steps.slice(0, state.step)
-  steps.push(sameRebalance ? [...steps.pop()!, ...actions] : actions)
-  return { scenario: { start: state.scenario.start, steps }, step: steps.length, dropped: lastStep() - state.step }
+/** Continues the scenario with `added` after the step on screen, in place of its later steps. */
+export function addSteps(...added: Step[]): void {
+  const { start, steps } = state.scenario
+  const dropped = steps.length - state.step
+  const note = dropped > 0 ? `${dropped} of the steps had to be dropped. Your browser's Back undoes this.` : undefined
+  openScenario({ start, steps: [...steps.slice(0, state.step), ...added] }, note)
 }
 
 /** Loads the scenario from the URL. If the URL is invalid, shows the default scenario and a notice. */
 export function loadUrl(): void {
   try {
-    show({ ...decode(location.hash), selected: undefined, note: undefined })
+    show({ ...decode(location.hash), frontBoard: undefined, note: undefined })
   } catch (error) {
     show({ ...decode(''), note: `The URL is invalid: ${(error as Error).message}. This is the default scenario.` })
   }

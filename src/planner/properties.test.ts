@@ -3,7 +3,6 @@ import { describe, expect, test } from '@jest/globals'
 import fc from 'fast-check'
 import { canonicalPartitions } from '../protocol'
 import { countPartitions } from '../report/topics'
-import { plan as planAny, type Strategy } from '../tools/kafka-sticky'
 import { plan } from './index'
 import { expectValid } from './testing/expect-best-plan'
 import { assignments, nextRequest, text } from './testing/notation'
@@ -134,7 +133,7 @@ describe('malformed claims', () => {
     instanceId: fc.constantFrom(null, undefined, '', 'i'),
   }) as unknown as fc.Arbitrary<PlanMember>
   const topics = { t: 5, u: 3, ['__proto__']: 2 }
-  const strategies: Strategy[] = ['sticky', 'cooperative-sticky', 'range', 'roundrobin', 'kafka-sticky']
+  const strategies = ['sticky', 'cooperative-sticky', 'range', 'roundrobin'] as const
 
   test('no claim makes a strategy throw or leave a partition out', () => {
     const property = fc.property(fc.array(member, { maxLength: 5 }), given => {
@@ -142,7 +141,7 @@ describe('malformed claims', () => {
       const subscribed = Object.entries(topics).filter(([name]) => members.some(each => each.topics.includes(name)))
       const partitions = subscribed.reduce((sum, [, count]) => sum + count, 0)
       for (const strategy of strategies) {
-        const { report } = planAny({ strategy, topics, members })
+        const { report } = plan({ strategy, topics, members })
         expect(report.kept + report.moved + report.withheld).toBe(partitions)
       }
     })

@@ -1,5 +1,4 @@
 import type { Group } from './group'
-import { doRacksMatter } from './range'
 import type { PlanRequest } from './types'
 import type { Work } from './work'
 
@@ -50,6 +49,15 @@ export function* readRacks(group: Group, specs: PlanRequest['topics']): Work<Rac
   })
   const localRacks = [...distinctSets.keys()].map(key => new Set<string>(JSON.parse(key)))
   return { rackOf, localRacksOf: listOf.map(list => setOfList[list]!), localRacks }
+}
+
+/**
+ * Kafka's rule for when to assign by rack (KIP-881): some member must be in a rack that holds a replica, and the partitions
+ * must not all have replicas in the same racks. `racks` lists the distinct replica racks of each partition.
+ */
+export function doRacksMatter(memberRacks: readonly string[], racks: readonly (readonly string[])[]): boolean {
+  const all = new Set(racks.flat())
+  return memberRacks.some(rack => all.has(rack)) && racks.some(each => each.length < all.size)
 }
 
 function indexIn(indexes: Map<string, number>, key: string): number {

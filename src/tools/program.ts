@@ -1,6 +1,5 @@
 import { StickyAssignorError } from '../errors'
 import { type Command, CommandError, type Io, UsageError, write } from './command'
-import { compareCommand } from './compare'
 import { inspectCommand } from './inspect'
 import { labCommand } from './lab'
 import { leaveCommand } from './leave'
@@ -9,7 +8,6 @@ import { printable } from './printable'
 
 const commands = new Map<string, Command>([
   ['plan', planCommand],
-  ['compare', compareCommand],
   ['inspect', inspectCommand],
   ['leave', leaveCommand],
   ['lab', labCommand],

@@ -134,10 +134,6 @@ describe('the command', () => {
     expect(responses.map(line => JSON.parse(line))).toMatchObject([planned, broken, planned])
   })
 
-  test('compare', () => {
-    expect(cli(['compare', '--topics', 't=4', '--consumers', '1,2'])).toContain('c2 joins; 2 consumers, 4 partitions')
-  })
-
   test('inspect', () => {
     writeFileSync(join(app, 'request.json'), request)
     expect(cli(['inspect', '--replay', 'request.json', '--add', '1'])).toContain('What if 1 member joins')

@@ -10,8 +10,9 @@ const program = (name: string) => join(root, 'integration/long/leaving', name)
 /** Installs Node 22 and returns its folder. These members run on it, because @platformatic/kafka needs Node 22.22 or newer. */
 const node22 = () => installed('node', '22.23.3')
 
+/** Only the consumer benchmark uses this client, so it has no test member. */
 export async function platformatic(): Promise<string[]> {
-  return [join(await node22(), 'bin/node'), program('platformatic-member.mjs')]
+  return [join(await node22(), 'bin/node'), '', await installed('@platformatic/kafka', '2.15.0')]
 }
 
 export async function confluent(): Promise<string[]> {

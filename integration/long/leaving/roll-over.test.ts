@@ -2,7 +2,7 @@
 import { test } from '@jest/globals'
 import type { Group } from '../../../test/support/group'
 import { startGroup } from '../../../test/support/shared-kafka'
-import { confluent, platformatic } from './clients'
+import { confluent } from './clients'
 
 const pods = ['a', 'b', 'c']
 
@@ -28,23 +28,9 @@ async function overAndBack(name: string, client: string[]): Promise<void> {
   await group.nothingLost()
 }
 
-test('to @platformatic/kafka and back', async () => {
-  await overAndBack('to-platformatic', await platformatic())
-})
-
 // The timeout is long, because Confluent's client is compiled from source if its binary cannot be downloaded.
 test(
   'to @confluentinc/kafka-javascript and back',
   async () => overAndBack('to-confluent', await confluent()),
   30 * 60_000,
 )
-
-test('@platformatic/kafka: every topic is assigned when subscriptions differ', async () => {
-  const client = await platformatic()
-  const [both, one, other] = ['both', 'one', 'other'].map(name => `platformatic-${name}`) as [string, string, string]
-  const group = await startGroup({ topics: { [both]: 3, [one]: 2, [other]: 4 } })
-  const reads = { a: [one, both], b: [other], c: [both, other] }
-  await Promise.all(Object.entries(reads).map(([name, topics]) => group.addWith(name, { topics }, client)))
-  await group.settled()
-  await group.nothingLost()
-})

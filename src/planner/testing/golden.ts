@@ -13,7 +13,6 @@ interface Row extends Record<'range' | 'roundrobin' | 'sticky', Assignment> {
   partitions: Record<string, number>
   partitionRacks: Record<string, string[]> | null
   members: { id: string; topics: string[]; owned: string[]; generation: number; rack?: string; instance?: string }[]
-  hashMapOrder: string[]
 }
 
 export function goldenRows() {
@@ -21,7 +20,7 @@ export function goldenRows() {
   return lines.map(line => readRow(JSON.parse(line)))
 }
 
-function readRow({ n, kind, partitions, partitionRacks, members, hashMapOrder, range, roundrobin, sticky }: Row) {
+function readRow({ n, kind, partitions, partitionRacks, members, range, roundrobin, sticky }: Row) {
   const specOf = (topic: string, count: number): TopicSpec =>
     partitionRacks ? Array.from({ length: count }, (_, id) => partitionRacks[`${topic}-${id}`]!) : count
   return {
@@ -31,7 +30,6 @@ function readRow({ n, kind, partitions, partitionRacks, members, hashMapOrder, r
     members: members.map(({ id, topics, owned, generation, instance, rack }): PlanMember => {
       return { memberId: id, topics, owned: owned.map(readClaim), generation, instanceId: instance, rackId: rack }
     }),
-    hashMapOrder,
     answers: { range, roundrobin, sticky },
   }
 }

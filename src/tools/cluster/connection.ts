@@ -125,7 +125,7 @@ function clusterOf({ brokers, ssl, sasl, timeoutMs }: ClusterSettings, groupId: 
   return cluster as KafkaJSCluster
 }
 
-/** Loads kafkajs only when a command connects, so that `plan` and `compare` also work where kafkajs is not installed. */
+/** Loads kafkajs only when a command connects, so that `plan` and `lab` also work where kafkajs is not installed. */
 function loadKafkajs(): typeof import('kafkajs') {
   try {
     return require('kafkajs') as typeof import('kafkajs')

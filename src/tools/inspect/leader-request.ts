@@ -1,9 +1,9 @@
 import { partitionsByTopic } from '../../report/topics'
-import type { LiveGroup, LiveMember } from '../cluster/group'
-import type { PlanRequest, Strategy } from '../kafka-sticky'
+import type { LiveGroup, LiveMember } from '../cluster/live-group'
+import type { ToolRequest, ToolStrategy } from '../strategies'
 
 /** Builds the planner's input for the group's next rebalance. Each member is taken to own its current assignment. */
-export function currentRequest(group: LiveGroup, strategy: Strategy): PlanRequest {
+export function currentRequest(group: LiveGroup, strategy: ToolStrategy): ToolRequest {
   const generation = nextGeneration(group.members)
   return {
     strategy,
@@ -21,7 +21,7 @@ export function currentRequest(group: LiveGroup, strategy: Strategy): PlanReques
 }
 
 /** Rebuilds the planner's input of the group's last rebalance, from the bytes that the members sent in their last JoinGroup. */
-export function joinedRequest(group: LiveGroup, strategy: Strategy) {
+export function joinedRequest(group: LiveGroup, strategy: ToolStrategy) {
   return {
     strategy,
     topics: existingTopics(group),

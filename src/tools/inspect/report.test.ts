@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals'
-import { planRequest } from '../plan/plan-request'
+import { planFromJson } from '../plan/plan-request'
 import { readRequest } from '../plan/read-request'
 import { currentRequest, joinedRequest } from './leader-request'
 import { reportOn } from './report'
-import { liveGroup } from './testing/group'
+import { liveGroup } from './testing/fake-group'
 import { renderText } from './text'
 import { whatIf } from './what-if'
 
@@ -149,12 +149,12 @@ test.each<[string, Record<string, number[]>, object]>([
 test('plans start from the current assignment, or from the claims in the last JoinGroup', () => {
   const member = { owned: { orders: [5, 6, 7], audit: [2] }, generation: 8, rackId: 'r1' }
   expect(currentRequest(group, 'sticky').members[3]).toMatchObject(member)
-  expect(planRequest(joinedRequest(group, 'sticky')).balanceBefore).toEqual({ min: 0, max: 7 })
+  expect(planFromJson(joinedRequest(group, 'sticky')).balanceBefore).toEqual({ min: 0, max: 7 })
 })
 
 test('a member with unreadable userData is planned as owning nothing, as a real leader would plan it', () => {
   const a = { metadata: '0000 00000001 0001 74 00000002 7b7d', assigned: { t: [0] } }
-  expect(planRequest(currentRequest(liveGroup({ t: 1 }, { a }), 'sticky'))).toMatchObject({ kept: 0, unclaimed: 1 })
+  expect(planFromJson(currentRequest(liveGroup({ t: 1 }, { a }), 'sticky'))).toMatchObject({ kept: 0, unclaimed: 1 })
 })
 
 test.each([currentRequest, joinedRequest])('%p includes instance ids and the topics of new members', requestOf => {

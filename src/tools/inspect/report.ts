@@ -1,9 +1,8 @@
 import { describeProblem } from '../../protocol'
 import { stockName } from '../../report/rebalance-report'
-import { partitionsByTopic } from '../../report/topics'
-import type { LiveGroup, LiveMember, LiveTopic } from '../cluster/group'
-import { strategies } from '../kafka-sticky'
-import type { PartitionsByTopic } from '../plan/plan-request'
+import { type PartitionsByTopic, partitionsByTopic } from '../../report/topics'
+import type { LiveGroup, LiveMember, LiveTopic } from '../cluster/live-group'
+import { strategies } from '../strategies'
 import { type Verdict, verdictOn } from './verdict'
 import type { WhatIf } from './what-if'
 

@@ -1,5 +1,4 @@
-import { counted, describePartitions, sizeOf } from '../../report/topics'
-import type { PartitionsByTopic } from '../plan/plan-request'
+import { counted, describePartitions, type PartitionsByTopic, sizeOf } from '../../report/topics'
 import { printable } from '../printable'
 import type { GroupReport, Lag, MemberReport, Report } from './report'
 import type { Verdict } from './verdict'

@@ -1,7 +1,6 @@
 import { plan } from '../../planner'
-import { countPartitions, partitionsByTopic, subtract } from '../../report/topics'
-import type { LiveGroup } from '../cluster/group'
-import type { PartitionsByTopic } from '../plan/plan-request'
+import { countPartitions, type PartitionsByTopic, partitionsByTopic, subtract } from '../../report/topics'
+import type { LiveGroup } from '../cluster/live-group'
 import { existingTopics } from './leader-request'
 
 /** An evaluation of a group's current assignment: whether it covers every partition once, and whether it is balanced. */

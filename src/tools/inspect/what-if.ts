@@ -1,11 +1,10 @@
-import type { PlanMember, TopicSpec } from '../../planner/types'
+import type { ClaimedPartitions, PartitionList, PlanMember, TopicSpec } from '../../planner/types'
 import { canonicalPartitions } from '../../protocol'
-import { counted, partitionsByTopic, subtract } from '../../report/topics'
+import { counted, type PartitionsByTopic, partitionsByTopic, subtract } from '../../report/topics'
 import { CommandError } from '../command'
-import type { PlanRequest } from '../kafka-sticky'
-import { claimedBy } from '../kafka-sticky/group'
-import { type PartitionsByTopic, type PlanAnswer, responseTo } from '../plan/plan-request'
+import { type PlanAnswer, responseTo } from '../plan/plan-request'
 import type { DryRunRequest } from '../plan/read-request'
+import type { ToolRequest } from '../strategies'
 
 /** One `--add` flag: `count` members join and subscribe to `topics`, or to the group's most common subscription if that is null. */
 export interface NewMembers {
@@ -74,15 +73,15 @@ export function whatIf({ request, reasons, metadataProblems }: DryRunRequest, ch
   return { changes: descriptions, answer, members: moves }
 }
 
-function* newIds({ members }: PlanRequest): Generator<string, never> {
+function* newIds({ members }: ToolRequest): Generator<string, never> {
   const taken = new Set(members.map(({ memberId }) => memberId))
   for (let n = 1; ; n++) if (!taken.has(`new-${n}`)) yield `new-${n}`
 }
 
 function moveOf(member: PlanMember, isNew: boolean, { assignment, withheld }: PlanAnswer): MemberMove {
   const { memberId } = member
-  const before = canonicalPartitions(claimedBy(member))
-  const after = canonicalPartitions(claimedBy({ owned: assignment[memberId], released: withheld[memberId] }))
+  const before = merged(member.owned, member.released)
+  const after = merged(assignment[memberId], withheld[memberId])
   return {
     memberId,
     isNew,
@@ -92,6 +91,15 @@ function moveOf(member: PlanMember, isNew: boolean, { assignment, withheld }: Pl
     givesUp: partitionsByTopic(subtract(before, after)),
   }
 }
+
+const merged = (...all: (ClaimedPartitions | undefined)[]): readonly PartitionList[] =>
+  canonicalPartitions(
+    all.flatMap(claims =>
+      Array.isArray(claims)
+        ? claims
+        : Object.entries(claims ?? {}).map(([topic, partitions]) => ({ topic, partitions })),
+    ),
+  )
 
 function findMember(members: readonly PlanMember[], wanted: string): PlanMember {
   const exact = members.find(({ memberId }) => memberId === wanted)
@@ -122,7 +130,7 @@ function resize(topics: Map<string, TopicSpec>, topic: string, count: number): s
 }
 
 /** Returns the set of topics that the most members subscribe to. In a tie, the set whose topic names sort first is chosen. */
-function commonTopics({ members }: PlanRequest): readonly string[] {
+function commonTopics({ members }: ToolRequest): readonly string[] {
   const counts = new Map<string, number>()
   for (const member of members) {
     if (member.topics.length === 0) continue

@@ -1,5 +1,5 @@
 import { type ClusterSettings, GroupConnection } from '../cluster/connection'
-import { readGroup } from '../cluster/group'
+import { readGroup } from '../cluster/live-group'
 import { CommandError } from '../command'
 import { type GroupReport, reportOn } from '../inspect/report'
 

@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'
 import { describeError, StickyAssignorError } from '../../errors'
 import { type Command, type Io, write } from '../command'
-import { planRequest } from './plan-request'
+import { planFromJson } from './plan-request'
 
 const help = `Usage: kafkajs-sticky-assignor plan [--jsonl] < request.json
 
@@ -18,7 +18,8 @@ A request:
    "members":[{"memberId":"X","topics":["orders"],"owned":{"orders":[3,4]},"generation":7,"rackId":"r1"},
               {"memberId":"Y","metadata":"AAMAAAAB..."}]}
 
-  strategy   sticky, cooperative-sticky, range, roundrobin, or kafka-sticky (Kafka's own algorithm, to compare with)
+  strategy   sticky, cooperative-sticky, range, roundrobin, or kafka-sticky (a model of Kafka's own sticky
+             assignor, for equal subscriptions without racks)
   topics     for each topic its partition count, or one list of replica racks for each partition
   members    each with its topics, what it owned and in which generation, instanceId and rackId where it has them;
              or with metadata: the base64 of the subscription bytes that it sends in JoinGroup
@@ -66,7 +67,7 @@ const isBlank = (line: Uint8Array): boolean => line.every(byte => byte === 32 ||
 function respond(bytes: Uint8Array): { text: string; failed: boolean } {
   try {
     const request = new TextDecoder().decode(bytes)
-    return { text: `${JSON.stringify(planRequest(request))}\n`, failed: false }
+    return { text: `${JSON.stringify(planFromJson(request))}\n`, failed: false }
   } catch (error) {
     return { text: `${JSON.stringify({ error: errorFields(error) })}\n`, failed: true }
   }

@@ -2,20 +2,20 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
 import { encodeStickyUserData, encodeSubscription } from '../../protocol'
-import { planRequest } from './plan-request'
+import { planFromJson } from './plan-request'
 
 const base64 = (bytes: Uint8Array) => Buffer.from(bytes).toString('base64')
 
 test('the example request in docs/dry-run.md gets the documented response', () => {
   const page = readFileSync(join(__dirname, '../../../docs/dry-run.md'), 'utf8')
   const [request, response] = [...page.matchAll(/```json(.*?)```/gs)].map(([, json]) => JSON.parse(json!))
-  expect(planRequest(request)).toMatchObject({ ...response, planMs: expect.any(Number) })
-  expect(planRequest(request)).not.toHaveProperty('reasons')
-  expect(planRequest({ ...request, reasons: true }).reasons).toHaveLength(4)
+  expect(planFromJson(request)).toMatchObject({ ...response, planMs: expect.any(Number) })
+  expect(planFromJson(request)).not.toHaveProperty('reasons')
+  expect(planFromJson({ ...request, reasons: true }).reasons).toHaveLength(4)
 })
 
 test('cooperative-sticky withholds what another member still holds, and lists what each member revokes', () => {
-  const response = planRequest({
+  const response = planFromJson({
     strategy: 'cooperative-sticky',
     topics: { t: 4 },
     members: [
@@ -35,7 +35,7 @@ test('cooperative-sticky withholds what another member still holds, and lists wh
 
 test.each(['sticky', 'cooperative-sticky', 'range', 'roundrobin', 'kafka-sticky'])('%s is a strategy', strategy => {
   const members = [{ memberId: 'A', topics: ['t', 'gone'], generation: null }]
-  const response = planRequest({ strategy, topics: { t: 2 }, members })
+  const response = planFromJson({ strategy, topics: { t: 2 }, members })
   expect(response).toMatchObject({ strategy, assignment: { A: { t: [0, 1] } }, missingTopics: ['gone'] })
 })
 
@@ -43,7 +43,7 @@ test('accepts names like __proto__ and constructor', () => {
   const request = `{"strategy":"sticky","topics":{"__proto__":2,"constructor":1,"10":1},"members":[
     {"memberId":"__proto__","topics":["__proto__","constructor"],"owned":{"__proto__":[1]},"generation":1},
     {"memberId":"toString","topics":["10","hasOwnProperty"]}]}`
-  const { assignment, missingTopics } = planRequest(request)
+  const { assignment, missingTopics } = planFromJson(request)
   expect(JSON.stringify(assignment)).toBe('{"__proto__":{"__proto__":[0,1],"constructor":[0]},"toString":{"10":[0]}}')
   expect(missingTopics).toEqual(['hasOwnProperty'])
 })
@@ -51,7 +51,7 @@ test('accepts names like __proto__ and constructor', () => {
 describe('members given by their metadata', () => {
   const topics = ['t']
   const plan = (strategy: string, metadata: Uint8Array, other: object = {}) =>
-    planRequest({
+    planFromJson({
       strategy,
       topics: { t: 4 },
       members: [
@@ -90,7 +90,7 @@ describe('members given by their metadata', () => {
   })
 
   test('instanceId and rackId can be given next to the metadata', () => {
-    const response = planRequest({
+    const response = planFromJson({
       strategy: 'range',
       topics: { t: 1 },
       members: [
@@ -99,7 +99,7 @@ describe('members given by their metadata', () => {
       ],
     })
     expect(response.assignment).toEqual({ A: {}, Z: { t: [0] } })
-    const racks = planRequest({
+    const racks = planFromJson({
       strategy: 'range',
       topics: { t: [['r1'], ['r2']] },
       members: [
@@ -153,12 +153,12 @@ describe('the error for an invalid request names the field', () => {
   ]
 
   test.each(broken)('%s in %j', (field, value) => {
-    expect(() => planRequest(value)).toThrow(expect.objectContaining({ code: 'STICKY_ERR_INVALID_REQUEST', field }))
+    expect(() => planFromJson(value)).toThrow(expect.objectContaining({ code: 'STICKY_ERR_INVALID_REQUEST', field }))
   })
 
   test('invalid claims are rejected without failing the request', () => {
     const claims = { t: [0, -1, 99, null, '0', 1.5, [], {}], other: [0] }
-    const response = planRequest({ ...request, members: [{ ...member, owned: claims }] })
+    const response = planFromJson({ ...request, members: [{ ...member, owned: claims }] })
     expect(response.kept).toBe(1)
     expect(response.rejectedClaims.reduce((sum, { count }) => sum + count, 0)).toBe(8)
   })
@@ -166,5 +166,5 @@ describe('the error for an invalid request names the field', () => {
 
 test('accepts metadata in base64url', () => {
   const members = [{ memberId: 'A', metadata: 'AAAAAAABAAF0_____w' }]
-  expect(planRequest({ strategy: 'range', topics: { t: 1 }, members }).assignment).toEqual({ A: { t: [0] } })
+  expect(planFromJson({ strategy: 'range', topics: { t: 1 }, members }).assignment).toEqual({ A: { t: [0] } })
 })

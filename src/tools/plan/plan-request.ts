@@ -1,14 +1,10 @@
 import type { PartitionList, PlanReport } from '../../planner/types'
+import { type PartitionsByTopic, partitionsByTopic } from '../../report/topics'
 import { parseJson } from '../fields'
-import { fewestMoves, plan } from '../kafka-sticky'
+import { fewestMoves, planAny } from '../strategies'
 import { type DryRunRequest, type MetadataProblem, readRequest } from './read-request'
 
-export type { MetadataProblem }
-
-/** Partition ids by topic name, such as `{ orders: [0, 1], audit: [2] }`. */
-export type PartitionsByTopic = Record<string, readonly number[]>
-
-/** The result of `planRequest`, which the `plan` command prints as JSON. docs/dry-run.md shows an example. */
+/** The result of `planFromJson`, which the `plan` command prints as JSON. docs/dry-run.md shows an example. */
 export interface PlanAnswer extends Omit<PlanReport, 'members' | 'partitions' | 'withheld' | 'waiting' | 'changes'> {
   /**
    * The fewest partitions that must be moved or withheld to reach the best balance. A strategy that leaves the group
@@ -40,13 +36,13 @@ export interface PlanAnswer extends Omit<PlanReport, 'members' | 'partitions' | 
  *   the request and the response.
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST and the name of the invalid field.
  */
-export function planRequest(request: unknown): PlanAnswer {
+export function planFromJson(request: unknown): PlanAnswer {
   return responseTo(readRequest(typeof request === 'string' ? parseJson(request, 'request') : request))
 }
 
 export function responseTo({ request, reasons, metadataProblems }: DryRunRequest): PlanAnswer {
   const start = performance.now()
-  const result = plan(request)
+  const result = planAny(request)
   const planMs = Math.round((performance.now() - start) * 1000) / 1000
   const { memberIds } = result
   const { strategy, members, partitions, waiting, changes, ...figures } = result.report
@@ -69,7 +65,4 @@ export function responseTo({ request, reasons, metadataProblems }: DryRunRequest
 const byMember = (
   memberIds: readonly string[],
   listsOf: (memberId: string) => readonly PartitionList[],
-): Record<string, PartitionsByTopic> =>
-  Object.fromEntries(
-    memberIds.map(id => [id, Object.fromEntries(listsOf(id).map(({ topic, partitions }) => [topic, partitions]))]),
-  )
+): Record<string, PartitionsByTopic> => Object.fromEntries(memberIds.map(id => [id, partitionsByTopic(listsOf(id))]))

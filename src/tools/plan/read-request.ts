@@ -1,7 +1,7 @@
 import type { PlanMember, TopicSpec } from '../../planner/types'
 import { claimsOf, decodeSubscription, describeProblem, NameTable } from '../../protocol'
 import { fieldOf, invalid, isObject, readNames } from '../fields'
-import { type PlanRequest, type Strategy, strategies } from '../kafka-sticky'
+import { strategies, type ToolRequest, type ToolStrategy } from '../strategies'
 
 /**
  * Names a member whose `metadata` bytes could not be fully decoded, and says why. The request does not fail: as in a
@@ -14,14 +14,14 @@ export interface MetadataProblem {
 
 /** The validated input of the `plan` command, which computes an assignment without touching a cluster (a dry run). */
 export interface DryRunRequest {
-  readonly request: PlanRequest
+  readonly request: ToolRequest
   /** True if the response should explain why each partition moved. */
   readonly reasons: boolean
   readonly metadataProblems: readonly MetadataProblem[]
 }
 
-/** The most partitions in a request or scenario. The limit only keeps a mistyped count from exhausting the memory. */
-export const maxPartitions = 10_000_000
+/** The most partitions in a request. The limit only keeps a mistyped count from exhausting the memory. */
+const maxPartitions = 10_000_000
 
 /**
  * Validates the structure of a parsed JSON request, and decodes the members' metadata. Invalid claims, such as one on a
@@ -32,7 +32,8 @@ export const maxPartitions = 10_000_000
 export function readRequest(value: unknown): DryRunRequest {
   if (!isObject(value)) throw invalid('request', 'a JSON object', value)
   const { strategy, topics, members, reasons = false } = value
-  if (!strategies.includes(strategy as Strategy)) throw invalid('strategy', `one of ${strategies.join(', ')}`, strategy)
+  if (!strategies.includes(strategy as ToolStrategy))
+    throw invalid('strategy', `one of ${strategies.join(', ')}`, strategy)
   if (typeof reasons !== 'boolean') throw invalid('reasons', 'true or false', reasons)
   checkTopics(topics)
   if (!Array.isArray(members)) throw invalid('members', 'a list of members', members)
@@ -49,11 +50,11 @@ export function readRequest(value: unknown): DryRunRequest {
     const bytes = decodeBase64(metadata)
     if (!bytes) throw invalid(`${field}.metadata`, 'the base64 of subscription bytes', metadata)
     const subscription = decodeSubscription(bytes, names)
-    const { problem, ...claims } = claimsOf(subscription, strategy as Strategy, names)
+    const { problem, ...claims } = claimsOf(subscription, strategy as ToolStrategy, names)
     if (problem) metadataProblems.push({ memberId, message: describeProblem(problem) })
     return { memberId, topics: subscription.topics, ...claims, instanceId, rackId: subscription.rackId || rackId }
   })
-  return { request: { strategy: strategy as Strategy, topics, members: read }, reasons, metadataProblems }
+  return { request: { strategy: strategy as ToolStrategy, topics, members: read }, reasons, metadataProblems }
 }
 
 function checkTopics(topics: unknown): asserts topics is Record<string, TopicSpec> {

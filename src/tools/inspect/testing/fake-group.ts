@@ -1,6 +1,6 @@
 import { encodeAssignment, encodeStickyUserData, encodeSubscription, type PartitionList } from '../../../protocol'
 import { bytesOf } from '../../../protocol/testing/write'
-import { type LiveGroup, type LiveTopic, readMembers } from '../../cluster/group'
+import { type LiveGroup, type LiveTopic, readMembers } from '../../cluster/live-group'
 
 type ByTopic = Record<string, number[]>
 

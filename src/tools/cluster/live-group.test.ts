@@ -3,7 +3,7 @@ import { KafkaJSConnectionError } from 'kafkajs'
 import type { Broker, PartitionMetadata } from '../../cluster/requests'
 import { encodeAssignment, encodeSubscription } from '../../protocol'
 import { GroupConnection, offsetsTopic } from './connection'
-import { readGroup } from './group'
+import { readGroup } from './live-group'
 
 const { createErrorFromCode } = require('kafkajs/src/protocol/error')
 

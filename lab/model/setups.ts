@@ -1,0 +1,41 @@
+import type { ToolStrategy } from '../../src/tools/strategies'
+
+/** A way to configure the consumers. The page plays each scenario with each of them. */
+export interface Setup {
+  readonly name: string
+  readonly strategy: ToolStrategy
+  readonly subtitle: string
+  readonly rule: string
+  /** Whether stopping consumers call `handOver()`, and new ones wait for them and warm up. */
+  readonly handsOver?: boolean
+}
+
+const setup = (strategy: ToolStrategy, subtitle: string, rule: string) => ({ name: strategy, strategy, subtitle, rule })
+
+export const setups: readonly Setup[] = [
+  setup(
+    'roundrobin',
+    'kafkajs’ default',
+    'Assigns all partitions in turn, in order of member ids, and ignores previous owners. kafkajs’ own assigner does the same if all subscriptions are equal.',
+  ),
+  setup(
+    'range',
+    'Java’s default',
+    'Splits each topic separately into ranges, in order of member ids. Ignores previous owners.',
+  ),
+  setup(
+    'kafka-sticky',
+    'Java’s, modelled',
+    'A model of Kafka’s sticky assignor, for equal subscriptions without racks.',
+  ),
+  setup(
+    'sticky',
+    'this package, eager',
+    'Balance first, then as few moves as any plan of that balance can have, then topics spread evenly.',
+  ),
+  setup(
+    'cooperative-sticky',
+    'this package',
+    'The same plan as sticky, in two rounds: moving partitions are revoked first, and the others keep being consumed.',
+  ),
+]

@@ -1,0 +1,72 @@
+import { createHash } from 'node:crypto'
+import { expect, test } from '@jest/globals'
+import { presets } from './presets'
+import { nextNames, podId, type Scenario, servicesOf } from './scenario'
+import { countsOf, simulate, totalOf } from './simulate'
+
+const presetOf = (key: string) => presets.find(preset => preset.key === key)!
+const runOf = (scenario: Scenario, name: string) => simulate(scenario).find(({ setup }) => setup.name === name)!
+
+test.each([
+  ['there-and-back', 'sticky', [4, 4, 4], { moved: 8, least: 8, stopped: 24, peak: 6 }],
+  ['fleet', 'cooperative-sticky', [18, 18, 18, 18], { moved: 54, least: 54, stopped: 54 }],
+  ['idle', 'range', [3, 3, 0, 0, 0, 0, 0, 0, 0, 3], { moved: 6, least: 8 }],
+  ['own-topics', 'roundrobin', [3, 3, 0, 2], {}],
+  ['own-topics', 'sticky', [2, 2, 2, 2], {}],
+  ['deploy-surge', 'cooperative-sticky', Array(8).fill(9), { moved: 128, least: 72 }],
+  ['deploy-no-surge', 'cooperative-sticky', Array(8).fill(9), { moved: 144, least: 72 }],
+])('%s with %s ends with the shares %j and the totals %j', (key, name, counts, total) => {
+  const { outcomes } = runOf(presetOf(key), name)
+  expect(countsOf(outcomes.at(-1)!)).toEqual(counts)
+  expect(totalOf(outcomes)).toMatchObject(total)
+})
+
+test.each(['own-topics', 'racks'])('kafka-sticky says that %s is not modelled', key => {
+  expect(runOf(presetOf(key), 'kafka-sticky').refusal).toContain('not modelled')
+})
+
+test.each(['deploy', 'deploy-surge', 'deploy-no-surge', 'one-crashes', 'fleet', 'there-and-back'])(
+  'preset %s moves about as many partitions as with random ids',
+  key => {
+    const hash = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 8)
+    const withRandomIds = Array.from({ length: 20 }, (_, i) =>
+      JSON.parse(JSON.stringify(presetOf(key)), (field, value) => (field === 'id' ? hash(`${i} ${value}`) : value)),
+    )
+    const [shown, ...others] = [presetOf(key), ...withRandomIds].map(each =>
+      simulate(each).map(({ outcomes }) => totalOf(outcomes).moved),
+    )
+    for (const [s, moved] of shown!.entries()) {
+      const average = others.reduce((sum, moves) => sum + moves[s]!, 0) / others.length
+      expect(Math.abs(moved - average)).toBeLessThan(0.2 * average)
+    }
+  },
+)
+
+test('names like __proto__ are ordinary, and a given start has only existing partitions, with one owner each', () => {
+  const consumers = ['__proto__', 'constructor'].map(id => ({ id, owned: ['__proto__-0', 'gone-0'] }))
+  const start = { topics: [{ topic: '__proto__', partitions: 2 }], consumers }
+  const { outcomes } = runOf({ start, steps: [[]] }, 'sticky')
+  expect(outcomes.map(countsOf)).toEqual([
+    [0, 1],
+    [1, 1],
+  ])
+})
+
+test('a topic cannot shrink', () => {
+  const steps = [[{ do: 'grow' as const, topic: { topic: 'orders', partitions: 9 } }]]
+  expect(() => servicesOf({ ...presetOf('deploy'), steps })).toThrow('"orders" already has 72 partitions')
+})
+
+test('the pods of a deploy have distinct ids', () => {
+  for (let version = 1; version <= 100; version++)
+    expect(new Set(Array.from({ length: 64 }, (_, i) => podId(i, version))).size).toBe(64)
+})
+
+test.each([
+  [[], 'c1'],
+  [['api-7', 'api-1'], 'api-8'],
+  [['W', 'X'], 'X1'],
+  [['088-v1'], 'c1'],
+])('the consumer after %j is named %s', (taken, name) => {
+  expect(nextNames(taken, 1)).toEqual([name])
+})

@@ -1,0 +1,135 @@
+/** Plays a scenario through the planner. In each round, the consumers claim what the last round gave them. */
+
+import { byTopic, groupBy } from '../../src/cluster/requests'
+import { StickyAssignorError } from '../../src/errors'
+import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
+import { fewestMoves, planAny, type ToolRequest } from '../../src/tools/strategies'
+import { type Consumer, isDeploy, partitionsOf, type Scenario, type Service, servicesOf, type Topic } from './scenario'
+import { type Setup, setups } from './setups'
+
+/** Consumer ids by the name of a partition, such as `orders-3`. */
+export type Owners = ReadonlyMap<string, string>
+
+/** The group at one moment. */
+export interface Picture {
+  readonly members: readonly PlanMember[]
+  readonly owners: Owners
+  /** The next owners of the partitions that are on their way. */
+  readonly coming: Owners
+}
+
+export interface Round extends Picture {
+  readonly request: ToolRequest
+  readonly plan: Plan
+}
+
+/** What one step of a scenario leads to. Its figures count partitions. */
+export interface Outcome extends Picture {
+  /** Empty for a start that the scenario gives. */
+  readonly rounds: readonly Round[]
+  readonly before: Owners
+  readonly moved: number
+  /** The fewest moves that reach the best balance. A deploy counts as one change, which its first step carries. */
+  readonly least: number
+  /** Partitions whose consumption paused, including those that returned to the same consumer. */
+  readonly stopped: number
+}
+
+export interface Run {
+  readonly setup: Setup
+  /** The start (index 0) and each step. Empty if there is a `refusal`. */
+  readonly outcomes: readonly Outcome[]
+  /** Why the strategy has no answer for this scenario. */
+  readonly refusal?: string
+}
+
+export const simulate = (scenario: Scenario): Run[] => setups.map(setup => runOf(setup, scenario))
+
+function runOf(setup: Setup, scenario: Scenario): Run {
+  const services = servicesOf(scenario)
+  const { steps } = scenario
+  try {
+    const outcomes = [begin(setup, scenario.start)]
+    for (const [i, step] of steps.entries()) {
+      const last = outcomes[i]!
+      let end = i + 1
+      while (isDeploy(step) && isDeploy(steps[end])) end++
+      const direct = planRound(setup, services[end]!, last.owners)
+      const least = isDeploy(step) && isDeploy(steps[i - 1]) ? 0 : fewestMoves(direct.request, direct.plan)
+      outcomes.push({ ...rebalance(setup, services[i + 1]!, last), least })
+    }
+    return { setup, outcomes }
+  } catch (error) {
+    if (!(error instanceof StickyAssignorError)) throw error
+    return { setup, outcomes: [], refusal: error.message }
+  }
+}
+
+function begin(setup: Setup, service: Service): Outcome {
+  const claimed = new Map(service.consumers.flatMap(({ id, owned = [] }) => owned.map(name => [name, id])))
+  const existing = new Set(partitionsOf(service.topics).map(({ name }) => name))
+  const given = new Map([...claimed].filter(([name]) => existing.has(name)))
+  const round = planRound(setup, service, given)
+  const start =
+    given.size > 0 ? { ...round, owners: given, coming: new Map(), rounds: [] } : { ...round, rounds: [round] }
+  return { ...start, before: start.owners, moved: 0, least: 0, stopped: 0 }
+}
+
+function rebalance(setup: Setup, service: Service, { owners: before }: Outcome): Omit<Outcome, 'least'> {
+  let round = planRound(setup, service, before)
+  const rounds = [round]
+  while (round.coming.size > 0) rounds.push((round = planRound(setup, service, round.owners)))
+  const moved = [...round.owners].filter(([name, owner]) => before.get(name) !== owner).length
+  return {
+    ...round,
+    rounds,
+    before,
+    moved,
+    stopped: setup.strategy === 'cooperative-sticky' ? moved : round.owners.size,
+  }
+}
+
+function planRound({ strategy }: Setup, { topics, consumers }: Service, owners: Owners): Round {
+  const owned = sharesOf(topics, owners)
+  const members = consumers.map(consumer => memberOf(consumer, topics, owned.get(consumer.id) ?? []))
+  const request = { strategy, topics: Object.fromEntries(topics.map(each => [each.topic, specOf(each)])), members }
+  const plan = planAny(request)
+  const ownersBy = (listsOf: (id: string) => PartitionList[]): Owners =>
+    new Map(
+      plan.memberIds.flatMap(id =>
+        listsOf(id).flatMap(({ topic, partitions }) => partitions.map(p => [`${topic}-${p}`, id])),
+      ),
+    )
+  return {
+    request,
+    plan,
+    members,
+    owners: ownersBy(id => plan.assignment(id)),
+    coming: ownersBy(id => plan.withheld(id)),
+  }
+}
+
+function memberOf({ id, rackId, topics: chosen }: Consumer, all: readonly Topic[], owned: PartitionList[]): PlanMember {
+  const topics = all.map(({ topic }) => topic).filter(topic => chosen?.includes(topic) ?? true)
+  return { memberId: id, topics, owned: owned.filter(({ topic }) => topics.includes(topic)), rackId }
+}
+
+/** Inverts `owners`: returns the partitions of each consumer, by its id. */
+function sharesOf(topics: readonly Topic[], owners: Owners): Map<string | undefined, PartitionList[]> {
+  const shares = groupBy(partitionsOf(topics), ({ name }) => owners.get(name))
+  return new Map([...shares].map(([id, share]) => [id, byTopic(share, ({ partition }) => partition)]))
+}
+
+const specOf = ({ partitions, racks = [] }: Topic): TopicSpec =>
+  racks.length === 0 ? partitions : Array.from({ length: partitions }, (_, p) => [racks[p % racks.length]!])
+
+/** The number of partitions of each member, in the order of `members`. */
+export const countsOf = ({ members, owners }: Picture): number[] =>
+  members.map(({ memberId }) => [...owners.values()].filter(owner => owner === memberId).length)
+
+/** Sums up the steps. `peak` is the most partitions that any consumer had. */
+export function totalOf(outcomes: readonly Outcome[]) {
+  const sum = (figure: 'moved' | 'least' | 'stopped') => outcomes.reduce((total, each) => total + each[figure], 0)
+  const peak = Math.max(0, ...outcomes.flatMap(countsOf))
+  return { moved: sum('moved'), least: sum('least'), stopped: sum('stopped'), peak }
+}

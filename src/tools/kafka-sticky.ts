@@ -1,0 +1,64 @@
+/**
+ * A model of the shares that Kafka's own sticky assignor gives, for comparisons only. It describes groups with equal
+ * subscriptions, without racks and without conflicting claims, and is tested against assignments recorded from Kafka.
+ */
+import { StickyAssignorError } from '../errors'
+import { type Claims, nobody } from '../planner/claims'
+import { type Group, topicsByPartition } from '../planner/group'
+import type { Racks } from '../planner/racks'
+import { forEach, type Work } from '../planner/work'
+
+/**
+ * Everybody gets an equal share, and the remainder makes some shares larger by one. Members keep their lowest
+ * partitions. The free ones are dealt out in turn, by member id: first up to the equal share, then the remainder.
+ *
+ * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST for a group that the model does not describe.
+ */
+export function* kafkaSticky(group: Group, claims: Claims, racks: Racks | undefined): Work<Int32Array> {
+  if (group.classes.length > 1) throw notModelled('different subscriptions')
+  if (racks) throw notModelled('racks')
+  if (claims.rejected.some(({ reason }) => reason.endsWith('-generation'))) throw notModelled('conflicting claims')
+
+  const owners = new Int32Array(claims.owner.length).fill(nobody)
+  const share = Math.floor(owners.length / group.members.length)
+  const members = group.members.map(({ memberId }, index) => ({ memberId, index, owned: [] as number[], count: 0 }))
+  const topicOf = topicsByPartition(group)
+  const idOf = (p: number) => p - group.start[topicOf[p]!]!
+  for (const p of [...owners.keys()].sort((a, b) => idOf(a) - idOf(b))) members[claims.owner[p]!]?.owned.push(p)
+
+  const larger = new Set(
+    inHashOrder(members)
+      .filter(({ owned }) => owned.length > share)
+      .slice(0, owners.length % members.length),
+  )
+  yield* forEach(members, member => {
+    const kept = member.owned.slice(0, larger.has(member) ? share + 1 : share)
+    for (const p of kept) owners[p] = member.index
+    member.count = kept.length
+  })
+
+  // Each free partition fills one vacancy. A member's first vacancy has the turn 0, its second the turn 1, and so on.
+  const vacancies = members.flatMap(({ index, count }) =>
+    Array.from({ length: share + 1 - count }, (_, turn) => ({ index, turn, isRemainder: count + turn === share })),
+  )
+  vacancies.sort((a, b) => Number(a.isRemainder) - Number(b.isRemainder) || a.turn - b.turn)
+  let next = 0
+  return owners.map(owner => (owner === nobody ? vacancies[next++]!.index : owner))
+}
+
+const notModelled = (what: string) =>
+  new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', 'strategy', `kafka-sticky is not modelled for ${what}`)
+
+/** Which members keep a larger share in Kafka depends on the order in which a Java HashMap lists their ids. */
+function inHashOrder<Member extends { memberId: string }>(members: readonly Member[]): Member[] {
+  const buckets = Math.max(16, 2 ** Math.ceil(Math.log2(members.length / 0.75)))
+  const bucketOf = ({ memberId }: Member) => {
+    const hash = javaHashCode(memberId)
+    return (hash ^ (hash >>> 16)) & (buckets - 1)
+  }
+  return members.toSorted((a, b) => bucketOf(a) - bucketOf(b))
+}
+
+/** The value of Java's `String.hashCode()`. */
+export const javaHashCode = (text: string): number =>
+  text.split('').reduce((hash, unit) => (31 * hash + unit.charCodeAt(0)) | 0, 0)

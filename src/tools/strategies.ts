@@ -1,0 +1,27 @@
+/** The strategies that the tools offer: the planner's, and a model of Kafka's sticky assignor to compare them with. */
+import { plan, planBy } from '../planner'
+import type { Plan, PlanRequest } from '../planner/types'
+import { runAtOnce } from '../planner/work'
+import { kafkaSticky } from './kafka-sticky'
+
+export const strategies = ['range', 'roundrobin', 'kafka-sticky', 'sticky', 'cooperative-sticky'] as const
+
+export type ToolStrategy = (typeof strategies)[number]
+
+export interface ToolRequest extends Omit<PlanRequest, 'strategy'> {
+  readonly strategy: ToolStrategy
+}
+
+/** @throws StickyAssignorError if the strategy is `kafka-sticky` and its model does not describe the group. */
+export function planAny({ strategy, ...group }: ToolRequest): Plan {
+  if (strategy !== 'kafka-sticky') return plan({ ...group, strategy })
+  return runAtOnce(planBy({ ...group, strategy }, kafkaSticky, false))
+}
+
+/**
+ * Returns the fewest moves that bring the group to the best balance. A plan that is proven optimal has that number in
+ * its report. Otherwise the moves of a `sticky` plan are counted, as that strategy never moves more than necessary.
+ */
+export function fewestMoves(request: ToolRequest, { report }: Plan): number {
+  return report.spread.proven ? report.minimumMoves : plan({ ...request, strategy: 'sticky' }).report.moved
+}
