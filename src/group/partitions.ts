@@ -42,6 +42,8 @@ export class Partition {
 
 export class Partitions {
   private readonly byName = new Map<string, Partition>()
+  /** Kept apart, because a hand-over asks for them each time that any handler returns. */
+  private readonly revoked = new Set<Partition>()
 
   /** @param onChange called with a partition each time its `phase` has changed */
   constructor(private readonly onChange: (partition: Partition) => void = () => {}) {}
@@ -57,7 +59,7 @@ export class Partitions {
   }
 
   get draining(): Partition[] {
-    return this.held.filter(({ phase }) => phase === 'draining')
+    return [...this.revoked]
   }
 
   get active(): Partition[] {
@@ -101,6 +103,8 @@ export class Partitions {
   private move(partition: Partition, phase: Phase): void {
     if (partition.phase === phase) return
     partition.phase = phase
+    if (phase === 'draining') this.revoked.add(partition)
+    else this.revoked.delete(partition)
     this.onChange(partition)
   }
 }

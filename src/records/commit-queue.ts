@@ -41,6 +41,8 @@ export class CommitQueue {
   readonly changed = new Condition()
   private readonly queued = new Map<string, Pending>()
   private readonly inFlight = new Map<string, Pending>()
+  /** The names of the queued commits that `send()` has not yet found to be backing off, or behind one in flight. */
+  private readonly unchecked = new Set<string>()
   private retryTimer: NodeJS.Timeout | undefined
 
   constructor(private readonly run: RunState) {}
@@ -65,11 +67,22 @@ export class CommitQueue {
     if (!pending)
       this.queued.set(commit.name, { ...commit, callbacks: [callback], backoff: new Backoff(), isBackingOff: false })
     else if (!pending.callbacks.includes(callback)) pending.callbacks.push(callback)
+    this.unchecked.add(commit.name)
+  }
+
+  /** Rejects the queued commit of a partition that the member has released or lost. */
+  drop(name: string): void {
+    this.unchecked.add(name)
+    this.send()
+    this.changed.notify()
   }
 
   send(): void {
     const commits: Pending[] = []
-    for (const [name, pending] of this.queued) {
+    for (const name of this.unchecked) {
+      this.unchecked.delete(name)
+      const pending = this.queued.get(name)
+      if (!pending) continue
       const isLost = pending.state ? pending.state.partition.phase === 'gone' : !this.run.membership.isAlive
       if (!isLost && (pending.isBackingOff || this.inFlight.has(name))) continue
       this.queued.delete(name)
@@ -95,6 +108,7 @@ export class CommitQueue {
     this.isStalled = accepted.length < commits.length
     commits.forEach((pending, i) => {
       this.inFlight.delete(pending.name)
+      this.unchecked.add(pending.name)
       if (errors[i]) this.failed(pending, errors[i])
       else this.settle(pending, null)
     })
@@ -147,7 +161,10 @@ export class CommitQueue {
   retryNow(): void {
     timers.clearTimeout(this.retryTimer)
     this.retryTimer = undefined
-    for (const each of this.queued.values()) each.isBackingOff = false
+    for (const pending of this.queued.values()) {
+      pending.isBackingOff = false
+      this.unchecked.add(pending.name)
+    }
     this.send()
   }
 

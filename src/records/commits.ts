@@ -17,8 +17,15 @@ export class Commits {
    */
   areDeferred: boolean | null = null
   private readonly queue: CommitQueue
-  /** The partitions whose position has changed since their last commit was queued. An auto commit checks only these. */
-  private readonly dirty = new Set<PartitionState>()
+  /**
+   * The partitions whose position has changed since their last commit was queued. An auto commit checks only these.
+   * The values are their shares of `resolvedCount`.
+   */
+  private readonly dirty = new Map<PartitionState, number>()
+  /** The offsets that count towards `autoCommitThreshold`; 0 without that option. */
+  private resolvedCount = 0
+  /** Every partition whose position may differ from its committed offset. `uncommitted()` weeds out the others. */
+  private readonly maybeUncommitted = new Set<PartitionState>()
   private lastCommitAt = now()
 
   constructor(private readonly run: RunState) {
@@ -28,7 +35,21 @@ export class Commits {
   /** Marks the records before `position` as handled, so that the next auto commit includes them. */
   resolve(state: PartitionState, position: bigint): void {
     state.position = position
-    this.dirty.add(state)
+    this.markDirty(state)
+  }
+
+  private markDirty(state: PartitionState): void {
+    const count = this.run.service.autoCommitThreshold == null ? 0 : Number(state.position - this.sentOffset(state))
+    const before = this.dirty.get(state)
+    if (count === before) return
+    this.resolvedCount += count - (before ?? 0)
+    this.dirty.set(state, count)
+    this.maybeUncommitted.add(state)
+  }
+
+  private markClean(state: PartitionState): void {
+    this.resolvedCount -= this.dirty.get(state) ?? 0
+    this.dirty.delete(state)
   }
 
   handlerReturned(state: PartitionState): void {
@@ -39,7 +60,7 @@ export class Commits {
   moved(state: PartitionState): void {
     // An auto commit skips a position that equals `initial`, where reading began. Clear it, so that a seek there is committed.
     if (this.run.service.autoCommit) state.initial = -1n
-    this.dirty.add(state)
+    this.markDirty(state)
     this.autoCommitIdlePartitions()
   }
 
@@ -53,10 +74,10 @@ export class Commits {
   get isDue(): boolean {
     const { autoCommitInterval: interval, autoCommitThreshold: threshold } = this.run.service
     if (interval != null && now() - this.lastCommitAt >= interval) return true
-    if (threshold == null) return false
-    let resolved = 0n
-    for (const state of this.dirty) resolved += state.position - this.sentOffset(state)
-    return resolved >= threshold
+    if (threshold == null || !(this.resolvedCount >= threshold)) return false
+    // A transaction or a manual commit may have covered some of the offsets since they were counted.
+    for (const state of this.dirty.keys()) this.markDirty(state)
+    return this.resolvedCount >= threshold
   }
 
   get isOverdue(): boolean {
@@ -69,7 +90,7 @@ export class Commits {
    */
   autoCommit(isUrgent = false): void {
     if (this.run.service.autoCommit) this.lastCommitAt = now()
-    this.commitResolved([...this.dirty], isUrgent)
+    this.commitResolved(() => true, isUrgent)
   }
 
   /**
@@ -79,13 +100,14 @@ export class Commits {
    */
   autoCommitIdlePartitions(): void {
     const { service, turns } = this.run
-    this.commitResolved([...this.dirty].filter(({ name }) => service.eachMessage || !turns.has(name)))
+    this.commitResolved(({ name }) => Boolean(service.eachMessage) || !turns.has(name))
   }
 
-  private commitResolved(states: readonly PartitionState[], isUrgent = false): void {
+  private commitResolved(isIncluded: (state: PartitionState) => boolean, isUrgent = false): void {
     if (!this.run.service.autoCommit) return
-    for (const state of states) {
-      this.dirty.delete(state)
+    for (const state of this.dirty.keys()) {
+      if (!isIncluded(state)) continue
+      this.markClean(state)
       if (state.position !== this.sentOffset(state)) this.addPosition(state)
     }
     if (isUrgent || this.queue.isIdle) this.queue.send()
@@ -128,18 +150,25 @@ export class Commits {
     this.queue.retryNow()
   }
 
-  /** Called when the member has released or lost the partition. `queue.send()` rejects the partition's queued commit. */
+  /** Called when the member has released or lost the partition. */
   drop(state: PartitionState): void {
-    this.dirty.delete(state)
-    this.queue.send()
-    this.queue.changed.notify()
+    this.markClean(state)
+    this.maybeUncommitted.delete(state)
+    this.queue.drop(state.name)
   }
 
   /** Implements `uncommittedOffsets()` of `eachBatch`: the positions that differ from the committed offsets. */
   uncommitted(): Offsets {
-    const states = [...this.run.partitions.values()].filter(
-      state => state.position >= 0n && state.position !== this.committedOffset(state),
-    )
+    const states: PartitionState[] = []
+    for (const state of this.maybeUncommitted) {
+      if (state.partition.phase !== 'gone' && state.position >= 0n && state.position !== this.committedOffset(state))
+        states.push(state)
+      else if (!this.queue.latest(state.name)) {
+        this.markClean(state)
+        this.maybeUncommitted.delete(state)
+      }
+    }
+    states.sort((a, b) => a.index - b.index)
     return { topics: byTopic(states, entryOf) }
   }
 
@@ -170,7 +199,8 @@ export class Commits {
         `A commit for partition ${entry.partition} of ${topic} was left out: this member has released it, so its records may be handled again. To avoid that, let onPartitionsRevoked commit, and wait there for writes that are under way`,
       )
     if (turn) turn.pendingCommits++
-    if (state && offset >= state.position) this.dirty.delete(state)
+    if (state && offset >= state.position) this.markClean(state)
+    if (state) this.maybeUncommitted.add(state)
     const error = await new Promise(resolve => this.queue.add({ topic, name, entry: { ...entry }, state }, resolve))
     if (turn) {
       turn.pendingCommits--

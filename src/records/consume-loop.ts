@@ -28,7 +28,8 @@ export interface Obstacle {
  * The consume loop of one `consumer.run()`. Its stages are: look up where to start reading (`positions`), fetch records into a
  * buffer per partition (`fetcher`), and call the handler (`workers`), after which the worker has `commits` commit the offset.
  * Any event that may create work, such as a response or a timer, calls `wake()`. That schedules `update()`, in which each stage
- * starts the work that is due. "One record" in docs/design.md follows a record through the files of this folder.
+ * starts the work that is due for the partitions concerned.
+ * "One record" in docs/design.md follows a record through the files of this folder.
  */
 export class ConsumeLoop implements PartitionConsumer {
   readonly commits: Commits
@@ -43,18 +44,13 @@ export class ConsumeLoop implements PartitionConsumer {
   constructor(service: Service, membership: Membership, crash: (error: unknown) => void) {
     // `update()` starts the handlers, so it is bound to the async context of `consumer.run()`. Otherwise a handler would
     // inherit the AsyncLocalStorage values of whatever woke the loop, such as an HTTP request that called `resume()`.
-    this.run = new RunState(
-      service,
-      membership,
-      AsyncResource.bind(() => this.update()),
-      crash,
-    )
+    this.run = new RunState(service, membership, membership.group.cluster, AsyncResource.bind(this.update), crash)
     this.retries = new Retries(this.run)
     this.commits = new Commits(this.run)
     this.seeks = new Seeks(this.run, this.commits)
     this.positions = new Positions(this.run, this.commits, this.retries)
     this.fetcher = new Fetcher(this.run, this.retries)
-    this.progress = new Progress(this.run, this.fetcher)
+    this.progress = new Progress(this.run)
     this.workers = new Workers(this.run, this.commits, this.seeks, this.retries)
   }
 
@@ -66,10 +62,8 @@ export class ConsumeLoop implements PartitionConsumer {
   async findStartOffsets(): Promise<void> {
     const { positions, run } = this
     if ([...run.partitions.values()].every(({ topic }) => run.service.fromBeginning(topic))) return
-    await within(
-      positions.update().then(() => positions.update()),
-      startOffsetsMs,
-    )
+    const lookUp = () => positions.update([...run.partitions.values()])
+    await within(lookUp().then(lookUp), startOffsetsMs)
   }
 
   start(): void {
@@ -89,12 +83,19 @@ export class ConsumeLoop implements PartitionConsumer {
     this.run.wake()
   }
 
-  private update(): void {
-    this.run.membership.group.cluster.refreshIfOld()
-    this.seeks.update()
-    void this.positions.update()
-    this.workers.update()
-    this.fetcher.update()
+  pauseChanged(topic: string, ids?: readonly number[]): void {
+    this.run.pauseChanged(topic, ids)
+  }
+
+  private readonly update = (changed: readonly PartitionState[], isAll: boolean): void => {
+    if (isAll) {
+      this.run.cluster.refreshIfOld()
+      this.retries.update()
+    }
+    for (const state of changed) this.seeks.update(state)
+    void this.positions.update(changed)
+    const started = this.workers.update(changed)
+    if (isAll || this.fetcher.isUpdateDue([...changed, ...started])) this.fetcher.update()
   }
 
   /** Called after each JoinGroup/SyncGroup round, with the partitions that this member has gained in it. */
@@ -118,6 +119,8 @@ export class ConsumeLoop implements PartitionConsumer {
       this.run.partitions.delete(name)
       this.seeks.drop(state)
       this.commits.drop(state)
+      this.retries.drop(state)
+      this.workers.drop(state)
     }
     this.wake()
   }
@@ -174,7 +177,7 @@ export class ConsumeLoop implements PartitionConsumer {
   private whyNotRead(state: PartitionState): string | null {
     const { partition, backoff, buffer, lookup } = state
     const cause = backoff.error ? `: ${describeError(backoff.error)}` : ''
-    const broker = this.fetcher.brokerOf(state)
+    const broker = this.run.brokerOf(state)
     if (!this.run.membership.hasSession) return 'the coordinator does not respond'
     if (!this.run.membership.mayConsume) return 'no broker responds'
     if (partition.phase === 'waiting') return 'onPartitionsAssigned has not returned'

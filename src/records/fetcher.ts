@@ -19,43 +19,59 @@ const lingerMs = 100
 const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
 const overdueMs = 500
+/**
+ * `Fetcher.update()` looks at all partitions, so it cannot follow every turn. Instead each turn pays for looking at
+ * `perChange` partitions, and for one more with each `bytesPerPartition` of its batch, which take as long to decode.
+ */
+const credit = { perChange: 16, bytesPerPartition: 100 }
 
 /** Fetches records into the partitions' buffers while the handlers run. Keeps one `BrokerFetcher` for each broker. */
 export class Fetcher {
   private readonly brokers = new Map<number, BrokerFetcher>()
+  /** For how many partitions the changes since the last `update()` have paid. */
+  private credit = 0
+  private hasStarvedPartition = false
 
   constructor(
     private readonly run: RunState,
     private readonly retries: Retries,
   ) {}
 
+  /** Whether changes of single partitions call for an `update()`: they have paid for it, or a worker lacks records. */
+  isUpdateDue(changed: readonly PartitionState[]): boolean {
+    const { run, brokers } = this
+    for (const state of changed) {
+      this.credit += credit.perChange + state.buffer.openBytes / credit.bytesPerPartition
+      this.hasStarvedPartition ||= brokers.get(run.brokerOf(state) ?? -1)?.isStarved(state) ?? false
+    }
+    return this.credit >= run.partitions.size || (this.hasStarvedPartition && run.idleWorkers > 0)
+  }
+
   update(): void {
     const { run, brokers } = this
-    const { cluster } = run.membership.group
+    const { cluster } = run
+    this.credit = 0
+    this.hasStarvedPartition = false
     for (const [nodeId, fetcher] of brokers) {
       const address = cluster.brokers.get(nodeId)
       if (address && keyOf(address) === keyOf(fetcher.address)) continue
       fetcher.close()
       brokers.delete(nodeId)
     }
-    const byBroker = groupBy(run.partitions.values(), state => this.brokerOf(state))
+    const byBroker = groupBy(run.partitions.values(), state => run.brokerOf(state))
     if (byBroker.has(undefined)) void cluster.refresh()
     for (const [nodeId, address] of cluster.brokers) {
       if (!brokers.has(nodeId)) brokers.set(nodeId, new BrokerFetcher(address, run, this.retries))
-      brokers.get(nodeId)!.update(byBroker.get(nodeId) ?? [])
+      const fetcher = brokers.get(nodeId)!
+      const states = byBroker.get(nodeId) ?? []
+      fetcher.update(states)
+      this.hasStarvedPartition ||= states.some(state => fetcher.isStarved(state))
     }
   }
 
   /** Closes the fetch connections, without waiting for the responses to Fetch requests in flight. */
   close(): void {
     for (const fetcher of this.brokers.values()) fetcher.close()
-  }
-
-  /** The id of the broker to fetch from: the partition's preferred read replica (KIP-392), or else its leader, if it has one. */
-  brokerOf({ topic, partition, readReplica }: PartitionState): number | undefined {
-    const { cluster } = this.run.membership.group
-    const hasReplica = readReplica && readReplica.until > now() && cluster.brokers.has(readReplica.nodeId)
-    return hasReplica ? readReplica.nodeId : cluster.leaderOf(topic, partition.id)?.nodeId
   }
 }
 
@@ -105,9 +121,8 @@ class BrokerFetcher {
     private readonly run: RunState,
     private readonly retries: Retries,
   ) {
-    const { cluster } = run.membership.group
-    this.main = { connection: cluster.connect(address), inFlight: null }
-    this.second = { connection: cluster.connect(address), inFlight: null }
+    this.main = { connection: run.cluster.connect(address), inFlight: null }
+    this.second = { connection: run.cluster.connect(address), inFlight: null }
     this.events = new FetchEvents(address.nodeId, run)
   }
 
@@ -119,11 +134,22 @@ class BrokerFetcher {
   }
 
   update(states: readonly PartitionState[]): void {
-    const canSend = !(this.main.inFlight && this.second.inFlight) && this.run.isDueOrWake(this.retryAt)
-    const demand = canSend && this.demandOf(states)
+    const demand = this.canSend && this.demandOf(states)
     if (demand && this.main.inFlight) this.shortPoll(demand)
     else if (demand) this.longPoll(demand)
     this.events.update(states, this.main.inFlight !== null)
+  }
+
+  private get canSend(): boolean {
+    return !(this.main.inFlight && this.second.inFlight) && this.run.isDueOrWake(this.retryAt)
+  }
+
+  /** Whether the partition has no records, and no Fetch asks for any although one could be sent. */
+  isStarved(state: PartitionState): boolean {
+    const { buffer, lookup, retryAt } = state
+    if (!buffer.isEmpty || isInFlight(this.main, state) || isInFlight(this.second, state)) return false
+    if (this.leftOutAt !== null && !buffer.mayHaveBacklog) return false
+    return this.canSend && !lookup && !this.isSuspended(state) && this.run.isDueOrWake(retryAt)
   }
 
   /** Determines which of this broker's partitions can be fetched now. Returns null if no Fetch should be sent yet. */
@@ -217,7 +243,7 @@ class BrokerFetcher {
     states: readonly PartitionState[],
     { maxWaitTime, minBytes, maxBytes }: Demand['size'] & { maxWaitTime: number },
   ): Promise<void> {
-    const { service, membership } = this.run
+    const { service, cluster } = this.run
     const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
     // The partitions to which the response still applies. If a seek or the other connection's Fetch has changed a
     // partition's fetch offset since this request was sent, the result for that partition is ignored.
@@ -233,9 +259,9 @@ class BrokerFetcher {
         broker.fetch({ ...service.fetch, maxWaitTime, minBytes, maxBytes, topics }),
       )
       const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
-      const results = byName(await whileOverdue(response, timing, () => membership.group.cluster.refresh()))
+      const results = byName(await whileOverdue(response, timing, () => cluster.refresh()))
       const hasRecords = [...results.values()].some(({ records }) => records.length > 0)
-      if (hasRecords) this.run.receivedAt.set(this.address.nodeId, now())
+      if (hasRecords) this.retries.receivedAt.set(this.address.nodeId, now())
       if (hasRecords) this.shortWaitMs = shortWait.minMs
       else if (maxWaitTime <= this.shortWaitMs) this.shortWaitMs = Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
       this.retryAt = 0
@@ -257,15 +283,15 @@ class BrokerFetcher {
   }
 
   private received(state: PartitionState, fetched: FetchedPartition, responseHasRecords: boolean): void {
-    const { service, membership } = this.run
+    const { service, cluster } = this.run
     const { buffer } = state
     const { preferredReadReplica: nodeId, lastStableOffset, highWatermark } = fetched
     state.backoff.succeeded()
     state.retryAt = 0
     if (nodeId >= 0) {
       if (nodeId !== state.readReplica?.nodeId) service.events.readReplicaChanged(state.partition, nodeId)
-      state.readReplica = { nodeId, until: now() + membership.group.cluster.maxAgeMs }
-      if (!membership.group.cluster.brokers.has(nodeId))
+      state.readReplica = { nodeId, until: now() + cluster.maxAgeMs }
+      if (!cluster.brokers.has(nodeId))
         this.retries.requestFailed(state, retriableError(`Replica ${nodeId} is not in the metadata`))
       return
     }

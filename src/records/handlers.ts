@@ -128,7 +128,7 @@ export class HandlerTurn implements Turn {
     this.hasResolved = true
     run.handledAt = this.progressAt = now()
     this.commits.resolve(state, position)
-    if (run.turns.get(state.name) !== this) run.wake()
+    if (run.turns.get(state.name) !== this) run.wake(state)
   }
 
   /**

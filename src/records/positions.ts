@@ -28,9 +28,9 @@ export class Positions {
   ) {}
 
   /** Sends the offset lookups that are due, grouped by broker. Resolves when all have succeeded or failed; never rejects. */
-  async update(): Promise<void> {
-    const { cluster } = this.run.membership.group
-    const due = [...this.run.partitions.values()].filter(
+  async update(changed: readonly PartitionState[]): Promise<void> {
+    const { cluster } = this.run
+    const due = changed.filter(
       ({ lookup, partition, retryAt }) => lookup && partition.phase === 'active' && this.run.isDueOrWake(retryAt),
     )
     const targetOf = ({ lookup, topic, partition }: PartitionState) =>
@@ -45,7 +45,7 @@ export class Positions {
   }
 
   private async lookUp(target: number | 'coordinator', states: readonly PartitionState[]): Promise<void> {
-    const { cluster } = this.run.membership.group
+    const { cluster } = this.run
     const buffers = states.map(({ buffer }) => buffer)
     for (const state of states) this.inFlight.set(state, target)
     const request =
@@ -110,7 +110,7 @@ export class Positions {
     isolationLevel: number,
   ): Promise<Results> {
     if (states.length === 0) return new Map()
-    const { cluster } = this.run.membership.group
+    const { cluster } = this.run
     const topics = byTopic(states, ({ partition }) => ({ partition: partition.id, timestamp }))
     const response = cluster.send<OffsetsResponse>(leader, broker => broker.listOffsets({ isolationLevel, topics }))
     return byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh()))

@@ -1,5 +1,4 @@
 import { now } from '../timing'
-import type { Fetcher } from './fetcher'
 import type { PartitionState, RunState, Turn } from './state'
 
 /**
@@ -7,10 +6,7 @@ import type { PartitionState, RunState, Turn } from './state'
  * (`isStuck`), and whether it stops emitting the HEARTBEAT event (`hangsFor`).
  */
 export class Progress {
-  constructor(
-    private readonly run: RunState,
-    private readonly fetcher: Fetcher,
-  ) {}
+  constructor(private readonly run: RunState) {}
 
   /** Whether a handler has made no progress for so long that the member has to leave its group. */
   isStuck(): boolean {
@@ -31,10 +27,10 @@ export class Progress {
     // Stock kafkajs is evicted if the group rebalances while a handler hangs, because it rejoins only after its handlers return.
     if (silent.some(({ state, progressAt }) => state.partition.phase !== 'active' || progressAt < membership.syncedAt))
       return true
-    // Stock kafkajs is also evicted if its heartbeats stop. It sends them from one fetch loop per broker, and a loop stalls until
-    // its records are handled. So the heartbeats stop once records from every broker are held up by hanging handlers.
+    // Stock kafkajs is also evicted if its heartbeats stop. It sends them from its fetch loops, so they stop once
+    // records from every broker are held up by hanging handlers.
     const waitingForWorker = silent.length === service.concurrency ? this.withRecords : []
-    return this.coversAllBrokers([...silent.map(({ state }) => state), ...waitingForWorker])
+    return this.run.brokersWithout([...silent.map(({ state }) => state), ...waitingForWorker]).length === 0
   }
 
   /**
@@ -47,17 +43,12 @@ export class Progress {
     const { run } = this
     const silences = [...run.turns.values()].map(silenceOf)
     if (silences.length === 0 || Math.min(...silences, now() - run.handledAt) <= ms) return false
-    if (!this.coversAllBrokers(this.withRecords)) return false
+    if (run.brokersWithout(this.withRecords).length > 0) return false
     return run.idleWorkers === 0 || this.longestSilenceMs > run.membership.config.sessionTimeout
   }
 
   private get withRecords(): PartitionState[] {
     return [...this.run.partitions.values()].filter(({ buffer }) => !buffer.isEmpty)
-  }
-
-  private coversAllBrokers(states: readonly PartitionState[]): boolean {
-    const { brokers } = this.run.membership.group.cluster
-    return new Set(states.map(state => this.fetcher.brokerOf(state))).size >= brokers.size
   }
 
   /** The longest time for which any running handler has made no progress; 0 if no handler is running. */

@@ -10,11 +10,11 @@ interface Streak {
   /** Reports the outcome of the current retry to the retrier. Null during a back-off, when the handler must not be called. */
   attempt: { resolve(): void; reject(error: unknown): void } | null
   /**
-   * Delays the second and later retries, as stock kafkajs does by waiting for its pending Fetch requests. The delay ends when all
-   * `brokers` (those without a failing partition) have returned records after `since`, or after `maxWaitTimeInMs`. Without it,
-   * retries would run out sooner, and a database outage that stock kafkajs survives could crash the consumer.
+   * When the back-off before the second or a later retry ended. Like stock kafkajs, such a retry also waits for the
+   * pending Fetch requests: until all brokers without a failing partition have returned records, or for `maxWaitTimeInMs`.
+   * Otherwise retries would run out sooner, and a database outage that stock kafkajs survives could crash the consumer.
    */
-  awaited: { readonly brokers: readonly number[]; readonly since: number }
+  awaitsFetchesSince: number
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
   isForgiven: boolean
   /** True once kafkajs' retrier has given up on this streak. The consumer is then about to crash. */
@@ -23,17 +23,28 @@ interface Streak {
 
 /** Decides when to retry a partition whose handler, Fetch or offset lookup has failed, and when to crash the consumer instead. */
 export class Retries {
-  private readonly streaks = new WeakMap<PartitionState, Streak>()
+  private readonly streaks = new Map<PartitionState, Streak>()
   private readonly backoffEnded = new Condition()
+  /** By broker id, when that broker last returned records. `Fetcher` writes it. */
+  readonly receivedAt = new Map<number, number>()
+  /** The earliest `receivedAt` among the brokers without a failing partition. */
+  private othersReceivedAt = 0
+  private isGivingUp = false
 
   constructor(private readonly run: RunState) {}
+
+  update(): void {
+    if (this.streaks.size === 0) return
+    const others = this.run.brokersWithout([...this.streaks.keys()])
+    this.othersReceivedAt = Math.min(...others.map(nodeId => this.receivedAt.get(nodeId) ?? 0))
+  }
 
   /** Backs the partition off after its offset lookup or Fetch has failed. */
   requestFailed(state: PartitionState, error: unknown): void {
     if (!this.run.isRunning || state.partition.phase === 'gone') return
     try {
       state.retryAt = now() + state.backoff.failed(error)
-      void this.run.membership.group.cluster.refresh()
+      void this.run.cluster.refresh()
     } catch {
       // `backoff.failed()` throws for a fatal error, or if the broker has denied access for too long. A denial crashes the
       // consumer. A fatal error is treated like an error of the handler.
@@ -44,7 +55,7 @@ export class Retries {
 
   /** Passes an error, usually the handler's, to kafkajs' retrier, which backs the partition off or gives up. */
   failed(state: PartitionState, thrown: unknown): void {
-    if (!this.run.isRunning) return
+    if (!this.run.isRunning || state.partition.phase === 'gone') return
     // A handler can throw a group error such as ILLEGAL_GENERATION if it calls `transaction.sendOffsets()` during a rebalance.
     // Stock kafkajs then rejoins instead of crashing. To avoid a crash here too, the error is made retriable.
     const error = isRebalancing(thrown) || isMembershipLost(thrown) ? retriableError(describeError(thrown)) : thrown
@@ -67,7 +78,7 @@ export class Retries {
       since: now(),
       error,
       attempt: null,
-      awaited: { brokers: [], since: 0 },
+      awaitsFetchesSince: 0,
       isForgiven: false,
       isOver: false,
     }
@@ -77,19 +88,11 @@ export class Retries {
       new Promise<void>((resolve, reject) => {
         if (attempts++ === 0) return reject(error)
         streak.attempt = { resolve, reject }
-        if (attempts > 2) streak.awaited = { brokers: this.otherBrokers, since: now() }
+        if (attempts > 2) streak.awaitsFetchesSince = now()
         this.backoffEnded.notify()
-        this.run.wake()
+        this.run.wake(state)
       })
     this.run.service.retry(attempt).catch(final => this.giveUp(streak, final))
-  }
-
-  /** The brokers that lead none of the failing partitions. */
-  private get otherBrokers(): number[] {
-    const { cluster } = this.run.membership.group
-    const failing = [...this.run.partitions.values()].filter(state => this.streaks.has(state))
-    const leaders = new Set(failing.map(({ topic, partition }) => cluster.leaderOf(topic, partition.id)?.nodeId))
-    return [...cluster.brokers.keys()].filter(nodeId => !leaders.has(nodeId))
   }
 
   /**
@@ -100,7 +103,9 @@ export class Retries {
   private async giveUp(streak: Streak, error: { retryCount?: number }): Promise<void> {
     streak.isOver = true
     this.backoffEnded.notify()
-    const all = [...this.run.partitions.values()].flatMap(state => this.streaks.get(state) ?? [])
+    if (error.retryCount && this.isGivingUp) return
+    this.isGivingUp = true
+    const all = [...this.streaks.values()]
     while (error.retryCount && all.some(({ attempt, isOver }) => !attempt && !isOver)) await this.backoffEnded.wait()
     this.run.crash(error)
   }
@@ -110,30 +115,31 @@ export class Retries {
     this.streaks.delete(state)
   }
 
+  drop(state: PartitionState): void {
+    this.streaks.delete(state)
+  }
+
   /**
    * Resets the retry counts of all partitions after each rebalance round, as stock kafkajs does. This matters when all members
    * fail, say in a database outage: the first crash causes a rebalance, which gives the others new retries before they crash too.
    */
   forgiveAll(): void {
-    for (const state of this.run.partitions.values()) {
-      const streak = this.streaks.get(state)
-      if (streak) streak.isForgiven = true
-    }
+    for (const streak of this.streaks.values()) streak.isForgiven = true
   }
 
   get isFailing(): boolean {
     const { run, streaks } = this
     const progressAt = Math.max(run.handledAt, run.heartbeatCalledAt)
-    return [...run.partitions.values()].some(
-      state => run.isWanted(state) && state.buffer.mayHaveRecords && (streaks.get(state)?.since ?? -1) >= progressAt,
-    )
+    for (const [state, { since }] of streaks)
+      if (since >= progressAt && run.isWanted(state) && state.buffer.mayHaveRecords) return true
+    return false
   }
 
   isBackingOff(state: PartitionState): boolean {
     const streak = this.streaks.get(state)
     if (!streak) return false
-    const { brokers, since } = streak.awaited
-    const isAwaiting = brokers.some(nodeId => (this.run.receivedAt.get(nodeId) ?? -1) < since)
+    const since = streak.awaitsFetchesSince
+    const isAwaiting = this.othersReceivedAt < since
     return !streak.attempt || (isAwaiting && !this.run.isDueOrWake(since + this.run.service.fetch.maxWaitTime))
   }
 

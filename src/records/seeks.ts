@@ -35,7 +35,8 @@ export class Seeks {
     if (atGroupJoin.getStore()) this.soughtAtJoin.add(name)
     if (this.isOvertaken(name, offset) || this.isTooLate(name)) return
     this.pending.set(name, offset)
-    this.run.wake()
+    const state = this.run.partitions.get(name)
+    if (state) this.run.wake(state)
   }
 
   has({ name }: PartitionState): boolean {
@@ -64,22 +65,18 @@ export class Seeks {
     this.undone.clear()
   }
 
-  update(): void {
-    const { partitions, turns } = this.run
-    for (const [name, offset] of this.pending) {
-      const state = partitions.get(name)
-      if (!state || state.lookup === 'committed' || turns.has(name)) continue
-      this.pending.delete(name)
-      state.moveTo(offset)
-      state.stored = offset
-      state.retryAt = 0
-      this.appliedAfterTurn.set(state, state.lastTurn)
-      if (offset < 0n) state.lookup = this.lookupFor(state, offset)
-      else {
-        state.lookup = null
-        this.commits.moved(state)
-      }
-    }
+  update(state: PartitionState): void {
+    const { name, partition } = state
+    const offset = this.pending.get(name)
+    if (offset === undefined || partition.phase === 'gone') return
+    if (state.lookup === 'committed' || this.run.turns.has(name)) return
+    this.pending.delete(name)
+    state.moveTo(offset)
+    state.stored = offset
+    state.retryAt = 0
+    this.appliedAfterTurn.set(state, state.lastTurn)
+    state.lookup = offset < 0n ? this.lookupFor(state, offset) : null
+    if (offset >= 0n) this.commits.moved(state)
   }
 
   /**

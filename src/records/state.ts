@@ -1,14 +1,20 @@
+import type { Cluster } from '../cluster/cluster'
 import { Backoff } from '../cluster/failures'
+import { nameOf } from '../cluster/requests'
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
 import { now, timers } from '../timing'
 import { FetchBuffer } from './fetch-buffer'
 import type { Service } from './service'
 
+let statesCreated = 0
+
 /** The offsets, buffer and retry state of one assigned partition. Normally `committed` ≤ `position` ≤ `buffer.fetchOffset`. */
 export class PartitionState {
   readonly topic: string
   readonly name: string
+  /** Orders the partitions as they were assigned. */
+  readonly index = statesCreated++
   /** The offset after the last record that the handler has finished. Auto commit commits this offset. Negative while unknown. */
   position = -1n
   /** The group's committed offset as far as this member knows; -1 if there is none. */
@@ -93,8 +99,6 @@ export class RunState {
    * because a handler may still run after its partition was lost and assigned again with a new `PartitionState`.
    */
   readonly turns = new Map<string, Turn>()
-  /** By broker id, when that broker last returned records in a Fetch response. `Fetcher` writes it, `Retries` reads it. */
-  readonly receivedAt = new Map<number, number>()
   /** True from the consumer's first GROUP_JOIN event until `stop()`. */
   isRunning = false
   stoppedAt = Number.POSITIVE_INFINITY
@@ -103,13 +107,17 @@ export class RunState {
   heartbeatCalledAt = 0
   private timer: NodeJS.Timeout | undefined
   private timerAt = Number.POSITIVE_INFINITY
-  private isUpdateDue = false
+  /** What the next pass has to look at; null if no pass is scheduled. */
+  private changed: Set<PartitionState> | 'all' | null = null
+  /** By topic, the partitions that `isWanted()` has found paused. Only these need a pass when the topic is resumed. */
+  private readonly paused = new Map<string, Set<number>>()
 
   constructor(
     readonly service: Service,
     readonly membership: Membership,
+    readonly cluster: Cluster,
     /** One pass of the consume loop: starts the offset lookups, Fetch requests and handlers that are due. */
-    private readonly update: () => void,
+    private readonly update: (changed: readonly PartitionState[], isAll: boolean) => void,
     /** Stops the consumer with this error, and makes kafkajs emit its CRASH event. */
     readonly crash: (error: unknown) => void,
   ) {}
@@ -120,21 +128,55 @@ export class RunState {
 
   /** Whether the partition should be read: the consumer is running, and the partition is active and not paused. */
   isWanted({ partition }: PartitionState): boolean {
-    return this.isRunning && partition.phase === 'active' && !this.service.isPaused(partition)
+    if (!this.isRunning || partition.phase !== 'active') return false
+    if (!this.service.isPaused(partition)) return true
+    this.paused.set(partition.topic, (this.paused.get(partition.topic) ?? new Set<number>()).add(partition.id))
+    return false
+  }
+
+  /** Called after `pause()` or `resume()` of these partitions, or of the whole topic if there are no `ids`. */
+  pauseChanged(topic: string, ids: Iterable<number> = this.paused.get(topic) ?? []): void {
+    for (const id of ids) {
+      const state = this.partitions.get(nameOf(topic, id))
+      if (state) this.wake(state)
+      this.paused.get(topic)?.delete(id)
+    }
+  }
+
+  /** The id of the broker to fetch from: the partition's preferred read replica (KIP-392), or else its leader, if it has one. */
+  brokerOf({ topic, partition, readReplica }: PartitionState): number | undefined {
+    const hasReplica = readReplica && readReplica.until > now() && this.cluster.brokers.has(readReplica.nodeId)
+    return hasReplica ? readReplica.nodeId : this.cluster.leaderOf(topic, partition.id)?.nodeId
+  }
+
+  /**
+   * The brokers that serve none of these partitions. Stock kafkajs has one fetch loop for each broker, which stalls until
+   * its records are handled. So these are the brokers whose loop would go on while the partitions are held up.
+   */
+  brokersWithout(states: readonly PartitionState[]): number[] {
+    const serving = new Set(states.map(state => this.brokerOf(state)))
+    return [...this.cluster.brokers.keys()].filter(nodeId => !serving.has(nodeId))
   }
 
   mayHandle(state: PartitionState): boolean {
     return this.isWanted(state) && this.membership.mayConsume
   }
 
-  /** Schedules a pass of the consume loop. Calls within one iteration of the event loop share one pass. */
-  wake(): void {
-    if (this.isUpdateDue || !this.isRunning) return
-    this.isUpdateDue = true
-    timers.setImmediate(() => {
-      this.isUpdateDue = false
-      if (this.isRunning) this.update()
-    })
+  /**
+   * Schedules a pass of the consume loop over one partition, or else over all. Calls within one iteration of the event
+   * loop share one pass. Whatever can happen once for each record, batch or commit has to name its partition.
+   */
+  wake(state?: PartitionState): void {
+    if (!this.isRunning) return
+    if (!this.changed) timers.setImmediate(() => this.pass())
+    this.changed = state && this.changed !== 'all' ? (this.changed ?? new Set<PartitionState>()).add(state) : 'all'
+  }
+
+  private pass(): void {
+    const { changed } = this
+    this.changed = null
+    if (changed && this.isRunning)
+      this.update([...(changed === 'all' ? this.partitions.values() : changed)], changed === 'all')
   }
 
   /** Whether `time`, a value of `now()`, has been reached. If not, a timer makes the consume loop run again at that time. */

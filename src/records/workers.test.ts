@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import type { Cluster } from '../cluster/cluster'
 import type { FetchedPartition } from '../cluster/requests'
 import type { Membership } from '../group/membership'
 import { Partition } from '../group/partitions'
@@ -18,13 +19,13 @@ test.each([
   const decode = () => new Promise(() => {})
   const service = { concurrency: 1, fetch: { maxBytes: 100 }, isPaused: () => false, decode } as unknown as Service
   const ignore = () => {}
-  const run = new RunState(service, { mayConsume } as Membership, ignore, ignore)
+  const run = new RunState(service, { mayConsume } as Membership, {} as Cluster, ignore, ignore)
   run.isRunning = true
   const state = new PartitionState(Object.assign(new Partition('t', 0), { phase: 'active' }), service)
   state.moveTo(0n)
   state.buffer.add({ records: Buffer.alloc(10), nextOffset: 1n } as FetchedPartition)
   run.partitions.set(state.name, state)
   const commits = new Commits(run)
-  new Workers(run, commits, new Seeks(run, commits), new Retries(run)).update()
+  new Workers(run, commits, new Seeks(run, commits), new Retries(run)).update([state])
   expect(run.turns.size).toBe(turns)
 })

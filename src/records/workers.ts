@@ -5,6 +5,7 @@ import { HandlerTurn } from './handlers'
 import type { Retries } from './retries'
 import type { Seeks } from './seeks'
 import type { PartitionState, RunState } from './state'
+import { WaitingPartitions } from './waiting'
 
 /**
  * Calls the handlers for partitions that have buffered records. At most `partitionsConsumedConcurrently` handlers run at
@@ -12,8 +13,7 @@ import type { PartitionState, RunState } from './state'
  * that was served least recently.
  */
 export class Workers {
-  /** The partitions that have records and wait for a worker, least recently served first. */
-  private waiting: PartitionState[] = []
+  private readonly waiting: WaitingPartitions
   private turnsBegun = 0
 
   constructor(
@@ -21,32 +21,32 @@ export class Workers {
     private readonly commits: Commits,
     private readonly seeks: Seeks,
     private readonly retries: Retries,
-  ) {}
-
-  update(): void {
-    const { run } = this
-    const states = [...run.partitions.values()]
-    for (const state of states) this.skipResolved(state)
-    const ready = states.filter(state => this.isReady(state)).sort((a, b) => a.lastTurn - b.lastTurn)
-    let decodedBytes = ready.reduce((sum, { buffer }) => sum + buffer.openBytes, 0)
-    this.waiting = []
-    for (const state of ready) {
-      if (run.idleWorkers > 0 && run.membership.mayConsume && this.mayDecode(state, decodedBytes)) {
-        decodedBytes -= state.buffer.openBytes
-        void this.work(state)
-      } else this.waiting.push(state)
-    }
+  ) {
+    this.waiting = new WaitingPartitions(run.service.fetch.maxBytes)
   }
 
-  /**
-   * Whether a worker may take the partition, given that decoded records need much more memory than encoded ones. With
-   * `eachMessage`, a worker may switch partitions in mid-batch, so decoded batches pile up. Once that pile exceeds `maxBytes`,
-   * a worker only takes a partition whose batch is already decoded, or whose buffer is small.
-   * @param decodedBytes the size of the pile, measured as the bytes that its batches had before decoding
-   */
-  private mayDecode({ buffer }: PartitionState, decodedBytes: number): boolean {
-    const { maxBytes } = this.run.service.fetch
-    return buffer.open !== null || decodedBytes <= maxBytes || buffer.bytes * this.run.partitions.size <= maxBytes / 4
+  /** Queues the partitions that have become ready, and gives work to the free workers. Returns the partitions taken. */
+  update(changed: readonly PartitionState[]): PartitionState[] {
+    const { run, waiting } = this
+    for (const state of changed) {
+      this.skipResolved(state)
+      if (this.isReady(state)) waiting.set(state, run.partitions.size)
+      else waiting.delete(state)
+    }
+    const started: PartitionState[] = []
+    while (run.idleWorkers > 0 && waiting.next && run.membership.mayConsume) {
+      const state = waiting.next
+      waiting.delete(state)
+      // The partition may have been paused or revoked while it waited.
+      if (!this.isReady(state)) continue
+      started.push(state)
+      void this.work(state)
+    }
+    return started
+  }
+
+  drop(state: PartitionState): void {
+    this.waiting.delete(state)
   }
 
   private isReady(state: PartitionState): boolean {
@@ -80,7 +80,7 @@ export class Workers {
       this.retries.failed(state, error)
     }
     run.turns.delete(state.name)
-    this.seeks.update()
+    this.seeks.update(state)
     if (run.service.autoCommit && (!state.buffer.open || !run.mayHandle(state) || commits.isOverdue)) {
       commits.autoCommit()
       state.awaitsCommit = true
@@ -88,11 +88,12 @@ export class Workers {
       // until the request is sent. That saves a round trip, and a sent commit is stored even if this process then crashes.
       void commits.waitBriefly(state, state.buffer.hasBacklog ? 'sent' : 'accepted').then(() => {
         state.awaitsCommit = false
-        if (!state.buffer.isEmpty) run.wake()
+        if (!state.buffer.isEmpty) run.wake(state)
       })
     }
     run.membership.changed.notify()
-    run.wake()
+    // A partition that was lost and assigned again has a new state, which has waited for this handler.
+    run.wake(run.partitions.get(state.name) ?? state)
   }
 
   private async handle(turn: HandlerTurn, open: OpenBatch): Promise<void> {
@@ -108,7 +109,7 @@ export class Workers {
       if (callsEachBatch) timers.setImmediate(() => this.decodeAhead(state))
       const handled = await (callsEachBatch
         ? turn.eachBatch(open)
-        : turn.eachMessage(open, () => this.waiting.length > 0))
+        : turn.eachMessage(open, () => this.waiting.next !== undefined))
       this.retries.succeeded(state)
       state.batchesEnded++
       service.events.batchEnded(handled, now() - startedAt)
@@ -137,7 +138,7 @@ export class Workers {
 
   /** Decodes the batch that will be handled next, to use the CPU while the `eachBatch` handler of `current` waits for I/O. */
   private decodeAhead(current: PartitionState): void {
-    const [next = current] = this.waiting
+    const next = this.waiting.next ?? current
     if (this.run.turns.has(current.name)) next.buffer.decodeAhead()
   }
 }
