@@ -9,7 +9,7 @@ import { saveEvidence } from '../test/support/chaos/evidence'
 import { figureTable, problems } from '../test/support/chaos/figures'
 import { runChaos } from '../test/support/chaos/run'
 import { type KafkaNode, type RunningKafka, startKafka } from '../test/support/kafka'
-import type { Member } from '../test/support/member'
+import type { MemberProcess } from '../test/support/member-process'
 import { startGroup } from '../test/support/shared-kafka'
 import { topicsReady } from '../test/support/topics'
 import { say, until } from '../test/support/wait'
@@ -32,7 +32,7 @@ afterAll(() => kafka?.remove())
 const inRack = (rackId: string, topics: string[]) => ({
   topics,
   consumer: { rackId },
-  assigners: [{ name: 'cooperative-sticky', options: { rackId } }],
+  options: { rackId },
 })
 
 // The two cases put the members into different racks, so that an assignor that ignores racks cannot pass both by luck.
@@ -59,7 +59,7 @@ test.each([
 
 test('records are read from the nearest replica, before and after a join', async () => {
   const group = await startGroup({ topics: { near: 12 } }, kafka)
-  const readsFrom = ({ name, events }: Member, { address }: KafkaNode) =>
+  const readsFrom = ({ name, events }: MemberProcess, { address }: KafkaNode) =>
     until(`that ${name} reads from ${address} only`, () => {
       const brokers = events.filter(({ payload }) => payload.apiName === 'Fetch').map(({ payload }) => payload.broker)
       return brokers.length >= 10 && brokers.slice(-10).every(broker => broker === address)

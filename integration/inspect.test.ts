@@ -5,7 +5,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import type { Report } from '../src/tools/inspect/report'
 import type { WhatIf } from '../src/tools/inspect/what-if'
 import { movedBetween } from '../test/support/broker-view'
-import type { Group, Settled } from '../test/support/group'
+import type { GroupDriver, Settled } from '../test/support/driver'
 import { groupFlags, inspect, runCommand } from '../test/support/inspect'
 import { javaMember, javaMissing } from '../test/support/java-member'
 import { partitionKeys } from '../test/support/ledger'
@@ -24,7 +24,7 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
   await group.add('ours-2')
   if (!javaMissing) await group.addWith('java', {}, await javaMember())
   await group.addWith('one-topic', { topics: [orders] })
-  await group.addWith('malformed', { assigners: ['malformed'] })
+  await group.addWith('malformed', { assigner: 'malformed' })
   const before = await group.settled()
 
   const { group: shown } = await inspect(group)
@@ -74,7 +74,7 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
 })
 
 /** Stalls all handlers, produces records, and waits until `inspect` reports those records as the group's lag. */
-async function expectLag(group: Group, topic: string, partitions: number): Promise<void> {
+async function expectLag(group: GroupDriver, topic: string, partitions: number): Promise<void> {
   for (const member of group.running) await member.setHandlerDelay(3_600_000)
   const producer = new Kafka({ brokers: sharedKafka.brokers, logLevel: logLevel.NOTHING }).producer()
   await producer.connect()
@@ -97,7 +97,7 @@ const withoutPlanMs = ({ answer: { planMs, ...answer }, ...rest }: WhatIf) => ({
  * Checks that the group has changed from `before` to `after` exactly as `inspect` had predicted. `inspect --add` cannot know the
  * id of the added member, so a predicted id that no running member has is taken to mean the member `newcomer`.
  */
-function expectPredicted(group: Group, { members, answer }: WhatIf, before: Settled, after: Settled): void {
+function expectPredicted(group: GroupDriver, { members, answer }: WhatIf, before: Settled, after: Settled): void {
   for (const predicted of members) {
     const member = group.running.find(({ memberId }) => memberId === predicted.memberId) ?? group.member('newcomer')
     expect(partitionKeys(member.assignment)).toEqual(partitionKeys(predicted.after))

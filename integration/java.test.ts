@@ -1,20 +1,20 @@
 /** Tests groups that mix this package's consumers with Kafka's Java consumers. Both kinds of consumer take a turn as the leader. */
 import { beforeAll, describe, expect, test } from '@jest/globals'
 import { planFromJson } from '../src/tools/plan/plan-request'
-import type { Group } from '../test/support/group'
+import type { GroupDriver } from '../test/support/driver'
 import { groupFlags, runCommand } from '../test/support/inspect'
 import { javaMember, javaMissing } from '../test/support/java-member'
 import { partitionKeys } from '../test/support/ledger'
-import type { MemberConfig } from '../test/support/member'
+import type { AssignerName, MemberConfig } from '../test/support/member/protocol'
 import { startGroup } from '../test/support/shared-kafka'
 import { until } from '../test/support/wait'
 
 type Kind = 'ours' | 'java'
 
-const add = async (group: Group, name: string, kind: Kind, changes: Partial<MemberConfig> = {}) =>
+const add = async (group: GroupDriver, name: string, kind: Kind, changes: Partial<MemberConfig> = {}) =>
   group.addWith(name, changes, kind === 'java' ? await javaMember() : undefined)
 
-const eager: [string, Kind, Kind][] = [
+const eager: [AssignerName, Kind, Kind][] = [
   ['sticky', 'ours', 'java'],
   ['sticky', 'java', 'ours'],
 ]
@@ -23,13 +23,13 @@ const withJava = javaMissing ? describe.skip : describe
 withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
   beforeAll(javaMember)
 
-  test.each<[string, Kind, Kind]>([
+  test.each<[AssignerName, Kind, Kind]>([
     // The cases of the eager `sticky` strategy run only with FULL=1, because unit tests cover it with bytes recorded from Java.
     ...(process.env.FULL ? eager : []),
     ['cooperative-sticky', 'ours', 'java'],
     ['cooperative-sticky', 'java', 'ours'],
   ])('%s, %s leads, %s follows: members come and go with the fewest moves', async (strategy, leading, following) => {
-    const group = await startGroup({ topics: { [`${strategy}-${leading}`]: 12 }, assigners: [strategy] })
+    const group = await startGroup({ topics: { [`${strategy}-${leading}`]: 12 }, assigner: strategy })
     const { name } = await add(group, 'first', leading)
     await group.settled()
     const second = await add(group, 'second', following)
@@ -51,7 +51,7 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     async (strategy, leading, following) => {
       const [audit, orders] = [`${strategy}-audit`, `${strategy}-orders`]
       const topics = { [audit]: 5, [orders]: 7 }
-      const group = await startGroup({ topics, assigners: [strategy] })
+      const group = await startGroup({ topics, assigner: strategy })
       await add(group, 'first', leading)
       await group.settled()
       await Promise.all([add(group, 'second', following), add(group, 'third', following, { topics: [orders] })])
@@ -65,10 +65,10 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
   )
 
   test('a member whose protocol the group refuses logs one line, and joins once it can', async () => {
-    const group = await startGroup({ topics: { foreign: 4 }, assigners: ['range'] })
+    const group = await startGroup({ topics: { foreign: 4 }, assigner: 'range' })
     const foreign = await add(group, 'java', 'java')
     await group.settled()
-    const { logs } = await add(group, 'ours', 'ours', { assigners: ['cooperative-sticky'] })
+    const { logs } = await add(group, 'ours', 'ours', { assigner: 'cooperative-sticky' })
     const refusals = () => logs.filter(({ fields }) => fields.event === 'protocol-refused').map(line => line.message)
     await until('that ours logs why it waits', () => refusals().length > 0)
     await foreign.stop()
@@ -78,9 +78,7 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
   })
 
   test('in a KIP-848 group, our member revokes the partitions that a Java member gets, and regains them', async () => {
-    const observe = ['onPartitionsRevoked', 'onPartitionsLost']
-    const assigners = [{ name: 'cooperative-sticky', observe }]
-    const group = await startGroup({ topics: { 'kip-848': 6 }, assigners })
+    const group = await startGroup({ topics: { 'kip-848': 6 }, observe: ['onPartitionsRevoked', 'onPartitionsLost'] })
     const ours = await add(group, 'ours', 'ours')
     await group.settled()
     const newcomer = await add(group, 'java', 'java', { properties: { 'group.protocol': 'consumer' } })

@@ -1,27 +1,37 @@
 /** Checks how many partitions move when members join, are killed, freeze for longer than their session timeout, and shut down. */
 import { expect, test } from '@jest/globals'
+import { changeOverAndBack } from '../scripts/versions/scenarios'
 import { startGroup } from '../test/support/shared-kafka'
 
-test.each(['sticky', 'cooperative-sticky'])('%s: each change moves the fewest partitions, and logs it', async name => {
-  const group = await startGroup({ topics: { [`membership-${name}`]: 12 }, assigners: [name], traffic: 120 })
-  async function expectMoved(moved: number): Promise<void> {
-    const rebalance = { members: group.running.length, moved, kept: 12 - moved, minimumMoves: moved }
-    expect(await group.settled()).toMatchObject({ moved, rebalance })
-  }
-  const [a] = await group.add('a')
-  expect((await group.settled()).rebalance).toMatchObject({ members: 1, partitions: 12, moved: 0, kept: 0 })
-  const [b] = await group.add('b')
-  await expectMoved(6)
-  const [c] = await group.add('c')
-  await expectMoved(4)
-  await a!.kill()
-  await expectMoved(4)
-  b!.pause()
-  await expectMoved(6)
-  b!.resume()
-  await expectMoved(6)
-  await c!.terminate()
-  await expectMoved(6)
+test.each(['sticky', 'cooperative-sticky'] as const)(
+  '%s: each change moves the fewest partitions, and logs it',
+  async name => {
+    const group = await startGroup({ topics: { [`membership-${name}`]: 12 }, assigner: name, traffic: 120 })
+    async function expectMoved(moved: number): Promise<void> {
+      const rebalance = { members: group.running.length, moved, kept: 12 - moved, minimumMoves: moved }
+      expect(await group.settled()).toMatchObject({ moved, rebalance })
+    }
+    const [a] = await group.add('a')
+    expect((await group.settled()).rebalance).toMatchObject({ members: 1, partitions: 12, moved: 0, kept: 0 })
+    const [b] = await group.add('b')
+    await expectMoved(6)
+    const [c] = await group.add('c')
+    await expectMoved(4)
+    await a!.kill()
+    await expectMoved(4)
+    b!.pause()
+    await expectMoved(6)
+    b!.resume()
+    await expectMoved(6)
+    await c!.terminate()
+    await expectMoved(6)
+    await group.everyRecordOnce()
+    expect(b!.crashes).toEqual([])
+  },
+)
+
+test('a group changes from stock kafkajs to this package and back, one member at a time', async () => {
+  const group = await startGroup({ topics: { changeover: 12 } })
+  await changeOverAndBack(group)
   await group.everyRecordOnce()
-  expect(b!.crashes).toEqual([])
 })

@@ -2,15 +2,15 @@
  * OpenTelemetry's kafkajs instrumentation wraps `kafka.consumer`, `run` and the handlers, and this package replaces the
  * consume loop that calls those handlers. These tests check that the records are still traced.
  */
-import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { SpanStatusCode } from '@opentelemetry/api'
+import { compile } from '../test/support/compile'
 import { recordKey } from '../test/support/ledger'
-import { kafkajsMember } from '../test/support/member'
+import { kafkajsMember } from '../test/support/member-process'
 import { startGroup } from '../test/support/shared-kafka'
 import { until } from '../test/support/wait'
 
-const traced = [process.execPath, '--require', join(__dirname, 'tracing.cjs'), kafkajsMember]
+const traced = [process.execPath, '--require', compile('integration/tracing.ts'), kafkajsMember()]
 
 test.each(['eachMessage', 'eachBatch'] as const)(
   '%s: each record has a span, across a join and a leave',

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import type { Report } from '../src/tools/inspect/report'
-import { Group } from '../test/support/group'
+import { GroupDriver } from '../test/support/driver'
 import { groupFlags, runCommand } from '../test/support/inspect'
 import type { RunningKafka } from '../test/support/kafka'
 import { keytoolMissing, passwords, saslSessionMs, startSecuredKafka } from '../test/support/secured'
@@ -20,11 +20,11 @@ const secured = keytoolMissing ? describe.skip : describe
 
 secured(`TLS, SASL and ACLs${keytoolMissing ? ' (no keytool to make a certificate)' : ''}`, () => {
   let kafka: RunningKafka & { ca: string }
-  let group: Group
+  let group: GroupDriver
 
   beforeAll(async () => {
     kafka = await startSecuredKafka({ properties })
-    group = await Group.start(kafka, {
+    group = await GroupDriver.start(kafka, {
       topics: { orders: 4, audit: 2 },
       events: ['HEARTBEAT'],
     })

@@ -6,7 +6,7 @@ import { startGroup } from '../test/support/shared-kafka'
 import { until } from '../test/support/wait'
 
 const withInstanceId = (groupInstanceId: string) => ({
-  assigners: [{ name: 'cooperative-sticky', options: { groupInstanceId } }],
+  options: { groupInstanceId },
   // The session timeout is five minutes, so that a stopped member's session cannot expire while a test starts its replacement.
   consumer: { sessionTimeout: 300_000 },
 })

@@ -4,10 +4,10 @@ import { transactions } from '../scripts/versions/scenarios'
 import { startGroup } from '../test/support/shared-kafka'
 import { until } from '../test/support/wait'
 
-test.each(['sticky', 'cooperative-sticky'])('%s: one topic grows, the other is deleted', async assigner => {
+test.each(['sticky', 'cooperative-sticky'] as const)('%s: one topic grows, the other is deleted', async assigner => {
   const [grows, deleted] = [`grows-${assigner}`, `deleted-${assigner}`]
   const consumer = { metadataMaxAge: 1000 }
-  const group = await startGroup({ topics: { [grows]: 6, [deleted]: 4 }, assigners: [assigner], consumer })
+  const group = await startGroup({ topics: { [grows]: 6, [deleted]: 4 }, assigner, consumer })
   const members = await group.add('a', 'b')
   const before = await group.settled()
   await group.grow(grows, 10)

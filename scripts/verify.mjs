@@ -56,7 +56,7 @@ await jest(['e2e'], { without: '/presets.test' })
 // The integration tests mostly wait for Kafka's timeouts, so three test files and the demo can run at once even on two cores.
 await Promise.all([
   jest(['integration'], { workers: 3, without: '/long/' }),
-  step('demo', ['scripts/main.mjs', 'scripts/demo/main.ts'], { buffered: true }),
+  step('demo', ['scripts/main.mjs', 'scripts/demo.ts'], { buffered: true }),
   simulated,
 ])
 finish()

@@ -1,21 +1,28 @@
-/** Tests two calculations of the benchmarks, because the figures in the README depend on them. */
+/** Tests the calculations of the benchmarks, because the figures in the README depend on them. */
 import { expect, test } from '@jest/globals'
-import { longestPause } from '../bench/groups/pause'
 import { fewestMoves } from './support/broker-view'
-import { Ledger } from './support/ledger'
+import { countMoves, waitsOf } from './support/figures'
+import { Ledger, recordKey } from './support/ledger'
+
+test('a record waits until its first handler call, and for ever without one', () => {
+  const records = [0, 100, 200, 300].map((at, offset) => ({ topic: 't', partition: 0, offset, at }))
+  const ledger = new Ledger(new Map(records.map(record => [recordKey(record), record])))
+  const calls = { 5: 0, 900: 1, 910: 2, 950: 1 }
+  for (const [at, offset] of Object.entries(calls)) ledger.ended(ledger.started('a', records[offset]!, +at), +at + 1)
+  expect(waitsOf(ledger, 100)).toMatchObject([
+    { waitMs: 800, isRepeated: true },
+    { waitMs: 710, isRepeated: false },
+    { waitMs: Infinity },
+  ])
+})
 
 test.each([
-  ['excludes time without a record', [0, 900], [5, 910], 10],
-  ['starts when the next record is acknowledged', [0, 200, 400], [5, 900, 901], 700],
-  ['ends with each call, also in a backlog', [0, 1, 2], [300, 500, 700], 300],
-  ['lasts to the end of the interval for a record that still waits', [0, 600, 700], [5], 400],
-  ['may start before the interval', [-500], [100], 600],
-  ['does not count outside the interval', [-500, 0, 2000], [-10, 1, 9000], 1],
-])('a pause %s', (_, acknowledgedAt, startedAt, expected) => {
-  const ledger = new Ledger()
-  for (const [offset, at] of acknowledgedAt.entries()) ledger.acknowledged({ topic: 't', partition: 0, offset }, at)
-  for (const [offset, at] of startedAt.entries()) ledger.started('a', { topic: 't', partition: 0, offset }, at)
-  expect(longestPause(ledger, ['t-0'], 0, 1000)).toBe(expected)
+  ['aab', 0, 1],
+  ['aba', 0, 2],
+  ['abc', 2, 1],
+])('a partition that is owned by %s in turn has, from step %i on, moved %i times', (owners, since, moves) => {
+  const holdings = [...owners].map((member, at) => ({ at, member, partitions: ['t-0'] }))
+  expect(countMoves(holdings.reverse(), since)).toBe(moves)
 })
 
 test.each([

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
+import { BrokerProxy } from '../../test/support/proxy'
 import { createTopics } from '../../test/support/topics'
 import { sleep } from '../../test/support/wait'
 import { type Broker, ensureBacklog, withTraffic } from '../live/broker'
 import { Child } from '../live/child'
-import { startProxy } from './proxy'
 import { idle, type Metric, type Row, steady } from './rows'
 
 export interface Contender {
@@ -24,7 +24,8 @@ export async function measure(broker: Broker, row: Row, { id, execPath, packageP
   if (typeof load === 'string') await createTopics(broker.admin, { [topic]: steady.partitions })
   else await ensureBacklog(broker, load)
 
-  const proxy = await startProxy(broker.address, roundTripMs)
+  const proxy = await BrokerProxy.start(broker.address, { posesAsBroker: true })
+  proxy.impairment = { delayMs: (roundTripMs ?? 0) / 2 }
   const child = new Child('bench/consumer/service.cjs', execPath)
   const brokers = [roundTripMs || load === 'idle' ? proxy.address : broker.address]
   const start = (count: { records: number; warmUp?: number; timestamped?: boolean }) =>

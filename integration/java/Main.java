@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Scanner;
 
 /**
- * The entry point of a Java consumer that a test controls. As with test/support/member-process.cjs, the test sends commands on
+ * The entry point of a Java consumer that a test controls. As with test/support/member/protocol.ts, the test sends commands on
  * stdin, and this process reports events on stdout, both as JSON lines.
  */
 public final class Main {

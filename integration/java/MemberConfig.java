@@ -1,4 +1,3 @@
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
@@ -13,7 +12,7 @@ record MemberConfig(
         String groupId,
         String clientId,
         List<String> topics,
-        List<JsonNode> assigners,
+        String assigner,
         int handlerDelayMs,
         Map<String, String> properties) {
 
@@ -32,14 +31,13 @@ record MemberConfig(
         all.put(ConsumerConfig.MAX_POLL_RECORDS_CONFIG, "20");
         all.put(ConsumerConfig.REQUEST_TIMEOUT_MS_CONFIG, "5000");
         // The rebalance timeout (max.poll.interval.ms), session timeout and heartbeat interval match
-        // test/support/kafkajs-member.cjs.
+        // test/support/member/kafkajs.ts.
         all.put(ConsumerConfig.MAX_POLL_INTERVAL_MS_CONFIG, "20000");
         if (!brokerAssigns()) {
             all.put(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, "6000");
             all.put(ConsumerConfig.HEARTBEAT_INTERVAL_MS_CONFIG, "500");
             all.put(ConsumerConfig.PARTITION_ASSIGNMENT_STRATEGY_CONFIG, List.of(WatchedAssignor.class));
-            JsonNode choice = assigners.get(0);
-            all.put("watched.assignor", (choice.isTextual() ? choice : choice.get("name")).asText());
+            all.put("watched.assignor", assigner);
             all.put("watched.member", member);
         }
         if (properties != null) all.putAll(properties);

@@ -2,14 +2,14 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { Kafka, logLevel } from 'kafkajs'
 import { javaHashCode } from '../../src/tools/kafka-sticky'
-import type { Group } from '../../test/support/group'
+import type { GroupDriver } from '../../test/support/driver'
 import { inspect } from '../../test/support/inspect'
 import { type KafkaNode, type RunningKafka, startKafka } from '../../test/support/kafka'
 import { startGroup } from '../../test/support/shared-kafka'
 import { topicsReady } from '../../test/support/topics'
 import { sleep, until } from '../../test/support/wait'
 
-/** The members' session timeout in ms, as test/support/kafkajs-member.cjs sets it. */
+/** The members' session timeout in ms, as test/support/member/kafkajs.ts sets it. */
 const sessionTimeout = 6000
 let kafka: RunningKafka
 
@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(() => kafka?.remove())
 
 /** Returns the group's coordinator: the broker that leads the partition of __consumer_offsets to which the group id hashes. */
-const coordinatorOf = ({ admin, groupId }: Group): Promise<KafkaNode> =>
+const coordinatorOf = ({ admin, groupId }: GroupDriver): Promise<KafkaNode> =>
   until(`that ${groupId} has a coordinator`, async () => {
     const { partitions } = (await admin.fetchTopicMetadata({ topics: ['__consumer_offsets'] })).topics[0]!
     const partition = Math.abs(javaHashCode(groupId)) % partitions.length

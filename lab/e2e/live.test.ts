@@ -2,13 +2,13 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { afterAll, expect } from '@jest/globals'
-import { Group } from '../../test/support/group'
+import { GroupDriver } from '../../test/support/driver'
 import { type RunningKafka, startKafka } from '../../test/support/kafka'
 import { until } from '../../test/support/wait'
 import { browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
 let kafka: RunningKafka
-let group: Group
+let group: GroupDriver
 let server: ChildProcess
 afterAll(async () => {
   server?.kill('SIGKILL')
@@ -27,7 +27,7 @@ browserTest(
   async () => {
     const markup = '<img src=x onerror=alert(1)>'
     kafka = await startKafka({ brokerSessionMs: 3000 })
-    group = await Group.start(kafka, { topics: { orders: 6, audit: 2 }, assigners: ['sticky'] })
+    group = await GroupDriver.start(kafka, { topics: { orders: 6, audit: 2 }, assigner: 'sticky' })
     await group.add('api-1')
     await group.addWith('markup', { clientId: markup, topics: ['orders'] })
     const before = await group.settled()

@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import markdownTable from 'markdown-table'
 import { writeResults } from '../../bench/live/page'
-import { Group } from '../../test/support/group'
+import { GroupDriver } from '../../test/support/driver'
 import { startKafka } from '../../test/support/kafka'
 import { needsZooKeeper } from '../../test/support/kafka/process'
 import { scenarios } from './scenarios'
@@ -33,11 +33,11 @@ async function runOn(version: string): Promise<string[]> {
       const topic = name.replaceAll(' ', '-')
       // The scenario `transactions` gets no background traffic, because it produces its own records and checks their offsets.
       const traffic = name === 'transactions' ? 0 : 24
-      const group = await Group.start(kafka, { topics: { [topic]: 12 }, traffic, trafficEveryMs: 250 })
+      const group = await GroupDriver.start(kafka, { topics: { [topic]: 12 }, traffic, trafficEveryMs: 250 })
       try {
         await scenario(group, topic)
         await group.everyRecordOnce()
-        const ours = [...group.members.values()].filter(({ config }) => config.assigners[0] !== 'kafkajs-roundrobin')
+        const ours = group.members.filter(({ config }) => config.assigner !== 'stock')
         const crashes = ours.flatMap(member => member.crashes)
         deepEqual(crashes, [])
         return 'passed'

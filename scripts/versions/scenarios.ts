@@ -4,14 +4,14 @@
  */
 import { deepEqual, equal } from 'node:assert/strict'
 import { Kafka, logLevel } from 'kafkajs'
-import type { Group } from '../../test/support/group'
+import type { GroupDriver } from '../../test/support/driver'
 import { until } from '../../test/support/wait'
 
 const ours = 'cooperative-sticky'
-const stock = 'kafkajs-roundrobin'
+const stock = 'stock'
 
 /** Waits until the group is stable, and then until every running member has started to handle another record. */
-async function working(group: Group) {
+async function working(group: GroupDriver) {
   const settled = await group.settled()
   const { handlings } = group.ledger
   const before = handlings.length
@@ -21,16 +21,15 @@ async function working(group: Group) {
   return settled
 }
 
-const loseMember = (how: 'terminate' | 'kill') => async (group: Group) => {
+const loseMember = (how: 'terminate' | 'kill') => async (group: GroupDriver) => {
   await group.add('a', 'b', 'c')
   const { leader } = await working(group)
   await leader[how]()
   equal((await working(group)).moved, 4)
 }
 
-async function join(group: Group, topic: string): Promise<void> {
-  const assigners = [{ name: ours, observe: ['onPartitionsRevoked'] }]
-  const members = await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigners })))
+async function join(group: GroupDriver, topic: string): Promise<void> {
+  const members = await Promise.all(['a', 'b'].map(name => group.addWith(name, { observe: ['onPartitionsRevoked'] })))
   await working(group)
   const revoked = () => members.flatMap(({ callbacks }) => callbacks).flatMap(call => call.partitions[topic] ?? [])
   const before = revoked().length
@@ -39,23 +38,23 @@ async function join(group: Group, topic: string): Promise<void> {
   equal(revoked().length - before, 4)
 }
 
-async function changeOverAndBack(group: Group): Promise<void> {
-  await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigners: [stock] })))
+export async function changeOverAndBack(group: GroupDriver): Promise<void> {
+  await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigner: stock })))
   await working(group)
   const protocols: string[] = []
-  for (const assigner of [ours, stock])
+  for (const assigner of [ours, stock] as const)
     for (const member of group.running) {
       await member.terminate()
-      await group.addWith(`${member.name}-next`, { assigners: [assigner] })
+      await group.addWith(`${member.name}-next`, { assigner })
       protocols.push((await working(group)).protocol)
     }
   deepEqual(protocols, ['RoundRobinAssigner', ours, 'RoundRobinAssigner', 'RoundRobinAssigner'])
 }
 
-async function restartStaticMember(group: Group): Promise<void> {
+async function restartStaticMember(group: GroupDriver): Promise<void> {
   const add = (name: string, groupInstanceId: string) =>
     group.addWith(name, {
-      assigners: [{ name: ours, options: { groupInstanceId } }],
+      options: { groupInstanceId },
       consumer: { sessionTimeout: 20_000 },
     })
   const stays = await add('stays', 'pod-0')
@@ -70,7 +69,7 @@ async function restartStaticMember(group: Group): Promise<void> {
   equal(stays.joins.length, joins)
 }
 
-export async function transactions(group: Group, topic: string): Promise<void> {
+export async function transactions(group: GroupDriver, topic: string): Promise<void> {
   const kafka = new Kafka({ brokers: group.kafka.brokers, logLevel: logLevel.NOTHING })
   const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
   /**

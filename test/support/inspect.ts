@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import type { Report } from '../../src/tools/inspect/report'
-import type { Group } from './group'
+import type { GroupDriver } from './driver'
 import { root } from './root'
 
 interface Outcome {
@@ -20,10 +20,15 @@ export function runCommand(args: string[], env: NodeJS.ProcessEnv = {}): Promise
   })
 }
 
-export const groupFlags = ({ kafka, groupId }: Group) => ['--brokers', kafka.brokers.join(','), '--group', groupId]
+export const groupFlags = ({ kafka, groupId }: GroupDriver) => [
+  '--brokers',
+  kafka.brokers.join(','),
+  '--group',
+  groupId,
+]
 
 /** Returns the JSON report of `inspect`. Throws if the command fails or writes to stderr. */
-export async function inspect(group: Group, ...flags: string[]): Promise<Report> {
+export async function inspect(group: GroupDriver, ...flags: string[]): Promise<Report> {
   const { status, stdout, stderr } = await runCommand(['inspect', ...groupFlags(group), '--format', 'json', ...flags])
   if (status !== 0 || stderr !== '') throw new Error(`inspect exited with ${status}: ${stderr}`)
   return JSON.parse(stdout) as Report

@@ -1,14 +1,16 @@
 /**
- * Produces records at a steady rate to every partition in turn, and notes each acknowledged record in the `Ledger`, so that a
+ * Produces records at a steady rate to every partition in turn, and notes each acknowledged record, so that a
  * test can check later that all were handled. The producer is idempotent and sends one request at a time, because a plain
  * kafkajs producer writes records twice when a broker dies.
  */
 import { Kafka, logLevel, type Producer } from 'kafkajs'
 import type { KafkaAddress } from './kafka'
-import type { Ledger } from './ledger'
-import { sleep, until } from './wait'
+import { type RecordAt, recordKey } from './ledger'
+import { now, sleep, until } from './wait'
 
 export class SteadyProducer {
+  /** The records that the broker has acknowledged, by `recordKey`. */
+  readonly acked = new Map<string, RecordAt & { at: number }>()
   private producer: Producer | undefined
   private loop: Promise<void> | undefined
   running = false
@@ -16,7 +18,6 @@ export class SteadyProducer {
 
   constructor(
     private readonly kafka: KafkaAddress,
-    private readonly ledger: Ledger,
     /** The partition count of each topic that gets records. Callers may change the map while the producer runs. */
     readonly topics: Map<string, number>,
     private readonly perSecond = 60,
@@ -90,7 +91,10 @@ export class SteadyProducer {
     const topicMessages = [...messages].map(([topic, each]) => ({ topic, messages: each }))
     for (const { topicName: topic, partition, baseOffset } of await this.producer!.sendBatch({ topicMessages })) {
       const sent = messages.get(topic)!.filter(message => message.partition === partition)
-      for (const i of sent.keys()) this.ledger.acknowledged({ topic, partition, offset: Number(baseOffset) + i })
+      for (const i of sent.keys()) {
+        const record = { topic, partition, offset: Number(baseOffset) + i, at: now() }
+        this.acked.set(recordKey(record), record)
+      }
     }
   }
 }

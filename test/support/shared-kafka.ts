@@ -1,7 +1,7 @@
 /** What integration tests share. Importing this file registers the jest hooks that close the groups and the admin client. */
 import { afterAll, afterEach, beforeAll } from '@jest/globals'
 import { adminOf } from './broker-view'
-import { Group, type GroupOptions } from './group'
+import { GroupDriver, type GroupOptions } from './driver'
 import type { KafkaAddress } from './kafka'
 
 /** The broker that all test files share. A test that kills or configures brokers calls `startKafka` instead. */
@@ -11,11 +11,11 @@ export const sharedAdmin = adminOf(sharedKafka)
 beforeAll(() => sharedAdmin.connect())
 afterAll(() => sharedAdmin.disconnect())
 
-const groups: Group[] = []
+const groups: GroupDriver[] = []
 afterEach(() => Promise.all(groups.splice(0).map(group => group.close())))
 
 /** Starts a group that is closed at the end of the test. */
-export async function startGroup(options: GroupOptions, kafka = sharedKafka): Promise<Group> {
-  groups.push(await Group.start(kafka, options))
+export async function startGroup(options: GroupOptions, kafka = sharedKafka): Promise<GroupDriver> {
+  groups.push(await GroupDriver.start(kafka, options))
   return groups.at(-1)!
 }

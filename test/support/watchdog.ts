@@ -8,7 +8,7 @@ import { mkdtempSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { root } from './root'
+import { compile } from './compile'
 
 /** Something that the watchdog process can remove. A `label` stands for all containers and networks with that Docker label. */
 type Resource = { pid: number } | { directory: string } | { label: string } | { image: string }
@@ -16,7 +16,7 @@ type Resource = { pid: number } | { directory: string } | { label: string } | { 
 let watchdogInput: Socket | undefined
 
 function startWatchdog(): Socket {
-  const program = join(root, 'test/support/watchdog-process.cjs')
+  const program = compile('test/support/watchdog-process.ts')
   const watchdog = spawn(process.execPath, [program], { detached: true, stdio: ['pipe', 'ignore', 'inherit'] })
   watchdog.unref()
   return (watchdog.stdin as Socket).on('error', () => {}).unref()

@@ -4,9 +4,9 @@
  */
 import { delimiter, join } from 'node:path'
 import { installed } from '../../../test/support/cache'
-import { root } from '../../../test/support/root'
+import { compile } from '../../../test/support/compile'
 
-const program = (name: string) => join(root, 'integration/long/leaving', name)
+const program = (name: string) => compile(`integration/long/leaving/${name}`)
 /** Installs Node 22 and returns its folder. These members run on it, because @platformatic/kafka needs Node 22.22 or newer. */
 const node22 = () => installed('node', '22.23.3')
 
@@ -24,5 +24,5 @@ export async function confluent(): Promise<string[]> {
     CKJS_LINKING: 'dynamic',
     npm_config_nodedir: join(node, `node_modules/node-${process.platform}-${process.arch}`),
   })
-  return [join(node, 'bin/node'), program('confluent-member.mjs'), client]
+  return [join(node, 'bin/node'), program('confluent-member.ts'), client]
 }

@@ -1,13 +1,13 @@
 /** Tests the migration of docs/leaving-kafkajs.md: a rolling deploy from kafkajs to another client and back, under traffic. */
 import { test } from '@jest/globals'
-import type { Group } from '../../../test/support/group'
+import type { GroupDriver } from '../../../test/support/driver'
 import { startGroup } from '../../../test/support/shared-kafka'
 import { confluent } from './clients'
 
 const pods = ['a', 'b', 'c']
 
 /** Does a rolling deploy to `client` (by default kafkajs). Each new pod joins before the old pod leaves, as in Kubernetes. */
-async function deploy(group: Group, version: number, client?: string[]): Promise<void> {
+async function deploy(group: GroupDriver, version: number, client?: string[]): Promise<void> {
   for (const pod of pods) {
     await group.addWith(`${pod}${version}`, {}, client)
     await group.balanced()

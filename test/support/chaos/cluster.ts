@@ -1,14 +1,11 @@
 /** The brokers, topics and producer of a chaos run: a test that injects random faults while consumer groups read (see run.ts). */
-import { type Admin, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
+import { type Admin, Kafka, logLevel } from 'kafkajs'
 import type { KafkaNode, RunningKafka } from '../kafka'
-import { Ledger } from '../ledger'
-import { SteadyProducer } from '../producer'
+import type { SteadyProducer } from '../producer'
+import type { BrokerProxy } from '../proxy'
 import { until } from '../wait'
-import { type Link, routesOf } from './link'
 
-const { routedSockets } = require('../routed-sockets.cjs')
-
-/** The topic that this package's group and the stock kafkajs group both read. Faults add partitions, but never delete it. */
+/** Faults add partitions to this topic, but never delete it. */
 export const mainTopic = 'chaos'
 
 export const clusterOptions = {
@@ -22,38 +19,23 @@ export const clusterOptions = {
 } as const
 
 export class Cluster {
-  /** Maps each existing topic to its partition count. The `temporary` topics are there for faults to delete. */
-  readonly topics = new Map([[mainTopic, 12], ...[1, 2, 3].map(i => [`temporary-${i}`, 1] as const)])
-  /** Notes which records were produced. Handler calls are not noted here: each consumer group has its own `Ledger` for them. */
-  readonly ledger = new Ledger()
-  readonly producer: SteadyProducer
-  private readonly client: KafkaConfig
-
-  /** @param links are the TCP proxies (link.ts) through which the producer and the admin client reach the brokers. */
+  /** @param kafka has `credentials` that send the producer and the admin client through `proxies`. */
   constructor(
     readonly kafka: RunningKafka,
-    private readonly links: Link[],
-    recordsPerSecond = 40,
-  ) {
-    const { brokers } = kafka
-    const credentials = { ...kafka.credentials, socketFactory: routedSockets(routesOf(links)) }
-    this.client = { brokers, ...credentials, logLevel: logLevel.NOTHING, requestTimeout: 5000 }
-    this.producer = new SteadyProducer({ brokers, credentials }, this.ledger, this.topics, recordsPerSecond, 250)
-  }
+    private readonly proxies: BrokerProxy[],
+    private readonly producer: SteadyProducer,
+  ) {}
 
-  async start(): Promise<void> {
-    const topics = [...this.topics].map(([topic, numPartitions]) => ({ topic, numPartitions }))
-    await this.until('that topics are created and groups have a coordinator', async admin => {
-      await admin.createTopics({ topics, waitForLeaders: false })
-      return admin.describeGroups(['any'])
-    })
-    await this.inSync()
-    await this.producer.start()
+  /** Maps each existing topic to its partition count. */
+  get topics(): Map<string, number> {
+    return this.producer.topics
   }
 
   /** Runs `action` with a new admin client, because a reused client keeps failing after a topic has been deleted. */
   async withAdmin<T>(action: (admin: Admin) => Promise<T>): Promise<T> {
-    const admin = new Kafka({ ...this.client, retry: { retries: 2, initialRetryTime: 50 } }).admin()
+    const { brokers, credentials } = this.kafka
+    const patience = { requestTimeout: 5000, retry: { retries: 2, initialRetryTime: 50 } }
+    const admin = new Kafka({ brokers, ...credentials, ...patience, logLevel: logLevel.NOTHING }).admin()
     try {
       await admin.connect()
       return await action(admin)
@@ -83,12 +65,12 @@ export class Cluster {
    * to show whether the consumers hang too.
    */
   async whileFrozen(node: KafkaNode, wait: () => Promise<void>): Promise<void> {
-    const link = this.links[node.id - 1]!
-    link.cut()
+    const proxy = this.proxies[node.id - 1]!
+    proxy.close()
     await node.pause()
     await wait()
     await node.resume()
-    await link.open()
+    await proxy.open()
   }
 
   /** Waits until all replicas are in sync. Only then can another broker fail without making partitions unavailable. */
@@ -119,11 +101,6 @@ export class Cluster {
       await admin.deleteTopics({ topics: [topic] })
       return false
     })
-  }
-
-  async close(): Promise<void> {
-    await this.producer.stop()
-    for (const link of this.links) link.cut()
   }
 
   private until<T>(what: string, probe: (admin: Admin) => Promise<T | undefined | false>): Promise<T> {

@@ -17,7 +17,7 @@ export async function saveEvidence(kafka: RunningKafka, seed: number, result: Ch
     const lines = [...timeline(result, group)]
       .sort(([a], [b]) => a - b)
       .map(([at, text]) => `${((at - result.start) / 1000).toFixed(3)} ${text}\n`)
-    writeFileSync(join(directory, `${group.service.groupId}.log`), lines.join(''))
+    writeFileSync(join(directory, `${group.service.group.groupId}.log`), lines.join(''))
   }
   return directory
 }
@@ -31,7 +31,7 @@ function* timeline({ faults }: ChaosResult, { service, history, violations }: Gr
     yield [call.start, `handled ${recordKey(call)} by ${call.member}, ${took}`]
   }
   for (const { at, ...entry } of history.log) yield [at, JSON.stringify(entry)]
-  for (const { name, logs, crashes, failures } of service.pods.flatMap(({ members }) => members)) {
+  for (const { name, logs, crashes, failures } of service.group.members) {
     for (const { at, level, message, fields } of logs)
       yield [at, `${level} ${name}: ${message} ${JSON.stringify(fields)}`]
     for (const { at, error } of failures) yield [at, `START FAILED ${name}: ${error}`]

@@ -1,10 +1,10 @@
 /** The faults of a chaos run. Each fault function breaks something, and resolves when the fault is over. */
 import { createHash } from 'node:crypto'
 import type { KafkaNode } from '../kafka'
+import type { Impairment } from '../proxy'
 import { now, seconds, sleep } from '../wait'
 import { type Cluster, mainTopic } from './cluster'
-import type { Impairment } from './link'
-import { type Pod, type PodName, podNames, type Service, sessionTimeout } from './service'
+import { gracePeriodMs, podNames, type Service, sessionTimeout } from './service'
 
 /** The consumers' `metadataMaxAge` if topic faults are on. Each topic fault waits this long, so that consumers notice it. */
 export const topicChangeMs = 15_000
@@ -41,13 +41,11 @@ export interface FaultContext {
 const duration = ({ random, end }: FaultContext): number =>
   Math.max(0, Math.min(random.between(500, 2 * sessionTimeout), end - now()))
 
-/** The Java pod gets no blocked event loop and no network fault: it has no event loop, and does not use link.ts' proxies. */
+/** The Java pod gets no blocked event loop and no network fault: it has no event loop, and does not use the proxies. */
 const nodePods = podNames.filter(name => name !== 'java')
 
-/** Applies `action` to the pod (consumer process) called `name` in each group, so that all groups get the same fault. */
-async function inEachGroup({ services }: FaultContext, name: PodName, action: (pod: Pod) => Promise<unknown>) {
-  await Promise.all(services.map(({ pods }) => action(pods.find(pod => pod.name === name)!)))
-}
+const inEachGroup = ({ services }: FaultContext, fault: (service: Service) => Promise<void>) =>
+  Promise.all(services.map(fault))
 
 async function member(context: FaultContext): Promise<void> {
   const { random, services, announce } = context
@@ -58,15 +56,16 @@ async function member(context: FaultContext): Promise<void> {
   const name = random.pick(kind === 'block' ? nodePods : podNames)
   const ms = duration(context)
   announce(`${kind} member ${name} for ${seconds(ms)}`)
-  await inEachGroup(context, name, async pod => {
-    if (kind === 'block') return pod.member.blockEventLoop(ms)
+  await inEachGroup(context, async service => {
+    const member = service.group.member(name)
+    if (kind === 'block') return member.blockEventLoop(ms)
     if (kind === 'freeze') {
-      pod.member.pause()
+      member.pause()
       await sleep(ms)
-      return pod.member.resume()
+      return member.resume()
     }
-    await Promise.all([pod[kind](), sleep(ms)])
-    await pod.start()
+    await Promise.all([kind === 'stop' ? member.terminate(gracePeriodMs) : member.kill(), sleep(ms)])
+    await service.startPod(name)
   })
 }
 
@@ -85,14 +84,14 @@ async function link(context: FaultContext): Promise<void> {
   const ms = duration(context)
   const ids = scope === 'all links' ? cluster.kafka.nodes.map(node => node.id) : [id]
   announce(`${kind} ${scope} of ${name} to broker ${ids}${kind === 'reset' ? '' : ` for ${seconds(ms)}`}`)
-  await inEachGroup(context, name, async pod => {
-    const links = ids.map(each => pod.links[each - 1]!)
+  await inEachGroup(context, async ({ proxies }) => {
+    const links = ids.map(each => proxies.get(name)![each - 1]!)
     const connections = [...links[0]!.connections]
     const targets = scope === 'a connection' ? connections.splice(Math.floor(which * connections.length), 1) : links
     if (kind === 'reset') {
       for (const target of targets) target.reset()
     } else if (kind === 'cut') {
-      for (const each of links) each.cut()
+      for (const each of links) each.close()
       await sleep(ms)
       await Promise.all(links.map(each => each.open()))
     } else {

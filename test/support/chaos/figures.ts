@@ -1,8 +1,7 @@
-/** Turns the result of a chaos run into a list of problems, and into the figures that docs/faults.md shows. */
+/** Turns the result of a chaos run into a list of problems, and into a table of figures. */
 import markdownTable from 'markdown-table'
 import { rules } from '../checker'
-import { groupBy } from '../history'
-import { recordKey } from '../ledger'
+import { percentile, waitsOf } from '../figures'
 import { seconds } from '../wait'
 import { mainTopic } from './cluster'
 import { longFreezeMs } from './faults'
@@ -22,53 +21,38 @@ export function problems({ violations, recoveries }: GroupResult, limitMs = Infi
 
 /** Returns the run's figures as a Markdown table, with one column for each consumer group. */
 export function figureTable(result: ChaosResult): string {
-  const columns = result.groups.map(group => Object.assign({}, ...Object.values(figures(result, group))))
-  const rows = [
-    ['', ...result.groups.map(({ service }) => (service.groupId === 'ours' ? 'this package' : 'stock kafkajs'))],
-    ...Object.keys(columns[0]).map(name => [name, ...columns.map(column => String(column[name]))]),
-  ]
-  return markdownTable(rows, { align: ['l', 'r', 'r'] })
+  const columns = result.groups.map(group => figures(result, group))
+  const heads = ['', 'this package', "kafkajs' default"].slice(0, columns.length + 1)
+  const rows = Object.keys(columns[0]!).map(name => [name, ...columns.map(column => String(column[name]))])
+  return markdownTable([heads, ...rows], { align: ['l', 'r', 'r'] })
 }
 
-type Figures = Record<string, string | number>
-
-/** Returns the figures of one group, keyed by the title of the table in docs/faults.md that shows them. */
-export function figures({ longFreezes }: ChaosResult, group: GroupResult): Record<string, Figures> {
-  const { service, history, violations, recoveries } = group
-  const records = history.acknowledged
-    .filter(({ topic }) => topic === mainTopic)
-    .map(record => {
-      const calls = (service.ledger.finished.get(recordKey(record)) ?? []).toSorted((a, b) => a.start - b.start)
-      return { at: record.at, calls, waitMs: Math.max(0, (calls[0]?.start ?? Infinity) - record.at) }
-    })
-  const waits = records.map(({ waitMs }) => waitMs)
-  const freezeWaits = longFreezes.map(({ from, to }) =>
-    // Leave out the records that the pod `java` handled: it runs Kafka's Java client, whose waits say nothing about this package.
-    records.filter(({ at, calls }) => at >= from && at <= to && calls[0]?.member !== 'java').map(each => each.waitMs),
-  )
-  const lateRounds = (key: 'stableMs' | 'caughtUpMs') => recoveries.filter(each => each[key] > stableLimitMs).length
-  const broken = groupBy(violations, ({ rule }) => rule)
-  return {
-    'Records and crashes': {
-      'records acknowledged': records.length,
-      'records handled more than once': records.filter(({ calls }) => calls.length > 1).length,
-      'CRASH events': service.pods.flatMap(({ members }) => members).flatMap(({ crashes }) => crashes).length,
-      'processes that gave up and were restarted': service.pods.reduce((sum, { restarts }) => sum + restarts, 0),
-    },
-    'Waits and recovery': {
-      'wait of a record: median, p99, longest': [0.5, 0.99, 1].map(share => percentile(waits, share)).join(', '),
-      [`longest wait in each broker freeze of ${longFreezeMs / 1000} s`]:
-        freezeWaits.map(each => percentile(each, 1)).join(', ') || '–',
-      [`rounds: not stable and balanced ${stableLimitMs / 1000} s later`]: lateRounds('stableMs'),
-      [`rounds: not caught up ${stableLimitMs / 1000} s later`]: lateRounds('caughtUpMs'),
-    },
-    'Broken rules': Object.fromEntries(
-      Object.entries(rules).map(([rule, name]) => [name, broken.get(rule)?.length ?? 0]),
-    ),
+function figures({ longFreezes }: ChaosResult, group: GroupResult): Record<string, string | number> {
+  const { service, violations, recoveries } = group
+  const { ledger, members } = service.group
+  const recordsOf = (from?: number, to?: number) => waitsOf(ledger, from, to).filter(({ topic }) => topic === mainTopic)
+  const wait = (share: number, from?: number, to?: number) => {
+    const ms = percentile(
+      recordsOf(from, to).map(({ waitMs }) => waitMs),
+      share,
+    )
+    return Number.isNaN(ms) ? '–' : ms === Infinity ? 'never' : seconds(ms)
   }
-}
-
-function percentile(ms: number[], share: number): string {
-  const value = ms.toSorted((a, b) => a - b)[Math.ceil(share * ms.length) - 1]
-  return value === undefined ? '–' : value === Infinity ? 'never' : seconds(value)
+  const lateRounds = (key: 'stableMs' | 'caughtUpMs') => recoveries.filter(each => each[key] > stableLimitMs).length
+  const broken = Object.entries(rules).map(([rule, name]) => [
+    name,
+    violations.filter(each => each.rule === rule).length,
+  ])
+  return {
+    'records acknowledged': recordsOf().length,
+    'records handled more than once': recordsOf().filter(({ isRepeated }) => isRepeated).length,
+    'CRASH events': members.flatMap(({ crashes }) => crashes).length,
+    'processes that gave up and were restarted': service.restarts,
+    'wait of a record: median, p99, longest': [0.5, 0.99, 1].map(share => wait(share)).join(', '),
+    [`longest wait in each broker freeze of ${longFreezeMs / 1000} s`]:
+      longFreezes.map(({ from, to }) => wait(1, from, to)).join(', ') || '–',
+    [`rounds: not stable and balanced ${stableLimitMs / 1000} s later`]: lateRounds('stableMs'),
+    [`rounds: not caught up ${stableLimitMs / 1000} s later`]: lateRounds('caughtUpMs'),
+    ...Object.fromEntries(broken),
+  }
 }

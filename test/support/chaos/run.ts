@@ -5,28 +5,32 @@
  */
 
 import { check, type History, type Violation } from '../checker'
+import { GroupDriver } from '../driver'
 import type { RunningKafka } from '../kafka'
 import { toleranceMs } from '../ledger'
+import { routedSockets, routesOf, startProxies } from '../proxy'
 import { now, seconds, sleep } from '../wait'
-import { Cluster } from './cluster'
+import { Cluster, mainTopic } from './cluster'
 import { type FaultContext, faults, longFreeze, Random, topicChangeMs } from './faults'
-import { openLinks } from './link'
 import { readOffsetsLog } from './offsets-log'
 import { Service, sessionTimeout } from './service'
 
 const roundMs = 60_000
 /** How soon after each minute of faults a group has to be stable and balanced: the session timeout plus 10 s to rebalance. */
 export const stableLimitMs = sessionTimeout + 10_000
-/** A group that has not recovered this long after the last fault counts as stuck. */
-const recoveryTimeoutMs = 120_000
 
 export interface ChaosOptions {
   seed: number
   minutes: number
   /** How many records per second the producer writes; the default is 40. */
   rate?: number | undefined
-  /** Whether to run a second consumer group, with stock kafkajs, that gets the same faults for comparison. */
+  /**
+   * Whether to run a second consumer group, with stock kafkajs, that gets the same faults for comparison. Both groups
+   * then do without what stock kafkajs cannot cope with: a static member, a Java member, and topics that get deleted.
+   */
   withStock: boolean
+  /** A group that has not recovered this long after a round counts as stuck. The default is two minutes. */
+  recoveryMs?: number | undefined
   only?: keyof typeof faults | 'long-freeze' | undefined
   onEvent(text: string): void
 }
@@ -61,11 +65,15 @@ export interface ChaosResult {
  * @param kafka must have been started with `clusterOptions`, and must not have been used for an earlier chaos run.
  */
 export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Promise<ChaosResult> {
-  const { seed, minutes, only, onEvent } = options
-  const cluster = new Cluster(kafka, await openLinks(kafka.brokers), options.rate)
+  const { seed, minutes, only, withStock, rate = 40, recoveryMs = 120_000, onEvent } = options
+  const proxies = await startProxies(kafka.brokers)
+  const routed = { ...kafka, credentials: { ...kafka.credentials, socketFactory: routedSockets(routesOf(proxies)) } }
+  const topics = { [mainTopic]: 12, ...(!withStock && { 'temporary-1': 1, 'temporary-2': 1, 'temporary-3': 1 }) }
+  const ours = await GroupDriver.start(routed, { groupId: 'ours', topics, traffic: rate, trafficEveryMs: 250 })
+  const groups = withStock ? [ours, await ours.beside({ groupId: 'stock', assigner: 'stock' })] : [ours]
+  const cluster = new Cluster(routed, proxies, ours.producer)
   const metadataMaxAge = !only || only === 'topic' ? topicChangeMs : 300_000
-  const services = [new Service('ours', cluster, metadataMaxAge)]
-  if (options.withStock) services.push(new Service('stock', cluster, metadataMaxAge))
+  const services = groups.map(group => new Service(group, cluster, { metadataMaxAge, withStock }))
   const result: ChaosResult = { start: now(), faults: [], longFreezes: [], groups: [] }
   const print = (text: string) => onEvent(`${((now() - result.start) / 1000).toFixed(0).padStart(5)} s  ${text}`)
   const announce = (text: string) => {
@@ -73,22 +81,18 @@ export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Prom
     print(text)
   }
   const recoverAndPrint = async (service: Service) => {
-    // The stock group gets a shorter time to recover. It often stays stuck until a later fault resets its connection, so
-    // waiting longer would only prolong the run.
-    const recovery = await recover(service, service.groupId === 'stock' ? stableLimitMs : recoveryTimeoutMs)
+    const recovery = await recover(service, recoveryMs)
     const { stuck, stableMs } = recovery
-    print(
-      `${service.groupId} ${stuck ? `has not recovered: ${stuck}` : `has recovered, stable after ${seconds(stableMs)}`}`,
-    )
+    print(`${service.group.groupId} ${stuck ? `has not recovered: ${stuck}` : `is stable after ${seconds(stableMs)}`}`)
     return recovery
   }
   const rounds: Recovery[][] = []
   try {
-    await cluster.start()
+    await cluster.inSync()
     await Promise.all(services.map(service => service.start()))
     for (const service of services) {
-      const { stuck } = await recover(service)
-      if (stuck) throw new Error(`${service.groupId} fails before the first fault: ${stuck}\n${service.lastErrors()}`)
+      const { stuck } = await recover(service, recoveryMs)
+      if (stuck) throw new Error(`A group fails before the first fault: ${stuck}\n${service.group.describe()}`)
     }
     for (let round = 0; round < minutes; round++) {
       const from = now()
@@ -107,13 +111,15 @@ export async function runChaos(kafka: RunningKafka, options: ChaosOptions): Prom
       }
       rounds.push(await Promise.all(services.map(recoverAndPrint)))
     }
-    await cluster.producer.stop()
-    await Promise.all(services.map(service => recover(service)))
+    await ours.producer.stop()
+    await Promise.all(services.map(service => recover(service, recoveryMs)))
   } finally {
-    await Promise.all([cluster, ...services].map(each => each.close()))
+    await Promise.all(services.map(service => service.close()))
+    for (const proxy of proxies) proxy.close()
   }
   for (const [i, service] of services.entries()) {
-    const { acknowledged, ledger, groupId } = service
+    const { ledger, groupId } = service.group
+    const acknowledged = [...ledger.acked.values()].filter(({ topic }) => cluster.topics.has(topic))
     const log = await readOffsetsLog(kafka, groupId)
     // Under these faults, any commit may fail.
     const history = { acknowledged, handlings: ledger.handlings, log, toleranceMs, mayLeaveUncommitted: () => true }
@@ -134,7 +140,7 @@ async function repeat(fault: (context: FaultContext) => Promise<void>, context: 
  * Waits until the group is stable and balanced, and has handled all records that were produced up to one second after it
  * became stable. Returns how long that took, or what is still wrong after `timeoutMs`.
  */
-async function recover(service: Service, timeoutMs = recoveryTimeoutMs): Promise<Recovery> {
+async function recover(service: Service, timeoutMs: number): Promise<Recovery> {
   const start = now()
   let stableSince: number | undefined
   for (;;) {

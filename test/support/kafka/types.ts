@@ -38,7 +38,7 @@ export interface KafkaNode {
 
 export interface KafkaAddress {
   /** The options that a kafkajs client needs to connect, if the brokers require TLS and SASL. */
-  readonly credentials?: Pick<KafkaConfig, 'ssl' | 'sasl' | 'reauthenticationThreshold'>
+  readonly credentials?: Pick<KafkaConfig, 'ssl' | 'sasl' | 'reauthenticationThreshold' | 'socketFactory'>
   /** The properties that a Java client needs to connect, if the brokers require TLS and SASL. */
   readonly javaCredentials?: Record<string, string>
   readonly brokers: string[]

@@ -1,17 +1,16 @@
-'use strict'
 // The process that cleans up after a test process; watchdog.ts starts it. Each line on stdin names a process,
 // directory or Docker object as JSON: "+JSON" adds it to a list, and "-JSON" takes it off. When stdin closes, all
 // that is listed is removed.
-const { spawnSync } = require('node:child_process')
-const { rmSync } = require('node:fs')
-const { createInterface } = require('node:readline')
+import { spawnSync } from 'node:child_process'
+import { rmSync } from 'node:fs'
+import { createInterface } from 'node:readline'
 
-const list = new Set()
+const list = new Set<string>()
 const lines = createInterface({ input: process.stdin })
 lines.on('line', line => list[line.startsWith('+') ? 'add' : 'delete'](line.slice(1)))
 lines.on('close', () => {
-  const all = kind => [...list].flatMap(json => JSON.parse(json)[kind] ?? [])
-  for (const pid of all('pid')) kill(pid)
+  const all = (kind: string): string[] => [...list].flatMap(json => JSON.parse(json)[kind] ?? [])
+  for (const pid of all('pid')) kill(Number(pid))
   for (const label of all('label')) {
     const filter = ['-q', '--filter', `label=${label}`]
     for (const id of docker('ps', '-a', ...filter)) docker('rm', '-fv', id)
@@ -22,9 +21,9 @@ lines.on('close', () => {
 })
 
 /** Runs `docker` with the arguments, and returns its output split at whitespace, such as a list of container ids. */
-const docker = (...args) => spawnSync('docker', args, { encoding: 'utf8' }).stdout?.match(/\S+/g) ?? []
+const docker = (...args: string[]) => spawnSync('docker', args, { encoding: 'utf8' }).stdout?.match(/\S+/g) ?? []
 
-function kill(pid) {
+function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {

@@ -1,16 +1,21 @@
-/** A consumer group under test, with its topics, traffic and member processes. CONTRIBUTING.md has an example. */
+/**
+ * Drives a consumer group on a real broker: its topics, its traffic and its member processes. Integration tests, chaos
+ * runs, the demo and `bench:deploy` all use it. CONTRIBUTING.md has an example.
+ */
 import { deepEqual, ok } from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import type { Admin } from 'kafkajs'
 import { adminOf, completeOwnership, movedBetween, type Owners, stableMembers } from './broker-view'
+import type { Holding } from './figures'
 import type { KafkaAddress } from './kafka/types'
-import { Ledger, partitionKeys } from './ledger'
-import { Member, type MemberConfig } from './member'
+import { Ledger, partitionKeys, type RecordAt } from './ledger'
+import type { MemberConfig } from './member/protocol'
+import { MemberProcess } from './member-process'
 import { SteadyProducer } from './producer'
 import { createTopics, topicsReady } from './topics'
 import { now, say, seconds, Unrecoverable, until } from './wait'
 
-/** Fields inherited from MemberConfig are the defaults of every member. Without `assigners`, members use `cooperative-sticky`. */
+/** Fields inherited from MemberConfig are the defaults of every member. The default assigner is `cooperative-sticky`. */
 export interface GroupOptions extends Partial<Omit<MemberConfig, 'topics'>> {
   /** Topics to create, with their partition counts. By default members subscribe to all of them. */
   topics: Record<string, number>
@@ -21,17 +26,18 @@ export interface GroupOptions extends Partial<Omit<MemberConfig, 'topics'>> {
 
 export interface Settled {
   owners: Owners
-  leader: Member
+  leader: MemberProcess
   protocol: string
-  /** How many partitions have changed their owner since the previous call of `Group.settled()`. */
+  /** How many partitions have changed their owner since the previous call of `GroupDriver.settled()`. */
   moved: number
   /** The fields of the leader's last `rebalance` log line, if the leader uses this package. */
   rebalance: Record<string, unknown> | undefined
 }
 
-export class Group {
-  readonly members = new Map<string, Member>()
-  readonly ledger = new Ledger()
+export class GroupDriver {
+  /** Every process that the group has had, oldest first. A name can be used again when its process has exited. */
+  readonly members: MemberProcess[] = []
+  readonly ledger: Ledger
   readonly producer: SteadyProducer
   readonly admin: Admin
   readonly groupId: string
@@ -42,15 +48,17 @@ export class Group {
   private constructor(
     readonly kafka: KafkaAddress,
     private readonly options: GroupOptions,
+    producer?: SteadyProducer,
   ) {
     const counts = new Map(Object.entries(options.topics))
-    this.producer = new SteadyProducer(kafka, this.ledger, counts, options.traffic, options.trafficEveryMs)
+    this.producer = producer ?? new SteadyProducer(kafka, counts, options.traffic, options.trafficEveryMs)
+    this.ledger = new Ledger(this.producer.acked)
     this.admin = adminOf(kafka)
     this.groupId = options.groupId ?? `group-${randomUUID().slice(0, 8)}`
   }
 
-  static async start(kafka: KafkaAddress, options: GroupOptions): Promise<Group> {
-    const group = new Group(kafka, options)
+  static async start(kafka: KafkaAddress, options: GroupOptions): Promise<GroupDriver> {
+    const group = new GroupDriver(kafka, options)
     const { admin } = group
     try {
       await admin.connect()
@@ -67,7 +75,14 @@ export class Group {
     return group
   }
 
-  add(...names: string[]): Promise<Member[]> {
+  /** Starts a second group that reads the same records, for a comparison. Closing either group stops the traffic. */
+  async beside(changes: Partial<Omit<MemberConfig, 'topics'>> & { groupId: string }): Promise<GroupDriver> {
+    const group = new GroupDriver(this.kafka, { ...this.options, ...changes }, this.producer)
+    await group.admin.connect()
+    return group
+  }
+
+  add(...names: string[]): Promise<MemberProcess[]> {
     return Promise.all(names.map(name => this.addWith(name)))
   }
 
@@ -75,10 +90,10 @@ export class Group {
    * Starts a member whose configuration is the group's defaults overridden by `changes`.
    * @param command the command line of the member's process, to run another client than kafkajs (such as `javaMember()`).
    */
-  async addWith(name: string, changes: Partial<MemberConfig> = {}, command?: string[]): Promise<Member> {
-    ok(!this.members.has(name), `there is a member ${name} already`)
-    const config = {
-      assigners: ['cooperative-sticky'],
+  async addWith(name: string, changes: Partial<MemberConfig> = {}, command?: string[]): Promise<MemberProcess> {
+    ok(this.member(name)?.processState !== 'running', `there is a member ${name} already`)
+    const config: MemberConfig = {
+      assigner: 'cooperative-sticky',
       ...this.options,
       brokers: this.kafka.brokers,
       kafka: { ...this.kafka.credentials, ...this.options.kafka },
@@ -87,8 +102,8 @@ export class Group {
       topics: Object.keys(this.options.topics),
       ...changes,
     }
-    const member = await Member.create(name, config, this.ledger, command)
-    this.members.set(name, member)
+    const member = await MemberProcess.create(name, config, this.ledger, command)
+    this.members.push(member)
     member.run()
     return member
   }
@@ -109,28 +124,29 @@ export class Group {
     this.deletedTopics.add(topic)
   }
 
-  get running(): Member[] {
-    return [...this.members.values()].filter(member => member.running)
+  get running(): MemberProcess[] {
+    return this.members.filter(member => member.running)
   }
 
-  member(name: string): Member {
-    return this.members.get(name)!
+  member(name: string): MemberProcess {
+    return this.members.findLast(member => member.name === name)!
   }
 
   /**
    * Waits until the broker reports a stable group of exactly the running members, each member reports the same
    * assignment as the broker, and every subscribed partition has one owner.
    */
-  async settled({ everyMs = 50 } = {}): Promise<Settled> {
+  async settled({ quiet = false } = {}): Promise<Settled> {
     const start = now()
     const explain = () => this.describe()
-    const { owners, leader } = await until('a stable group', () => this.assertStable(), { everyMs, explain })
+    const { owners, leader } = await until('a stable group', () => this.assertStable(), { explain })
     const moved = movedBetween(this.lastOwners, owners).length
-    say(`${this.running.map(({ name }) => name)} stable after ${seconds(now() - start)}, moved ${moved}`)
+    const print = quiet ? () => {} : say
+    print(`${this.running.map(({ name }) => name)} stable after ${seconds(now() - start)}, moved ${moved}`)
     // Print the members' log lines about lost partitions: an expired session usually explains why more moved than a test expects.
-    for (const { name, logs } of this.members.values())
+    for (const { name, logs } of this.members)
       for (const { at, fields, message } of logs)
-        if (fields.event === 'partitions-lost' && at > this.settledAt) say(`${name}: ${message}`)
+        if (fields.event === 'partitions-lost' && at > this.settledAt) print(`${name}: ${message}`)
     this.lastOwners = owners
     this.settledAt = now()
     const rebalance = leader.logs.findLast(({ fields }) => fields.event === 'rebalance')?.fields
@@ -142,12 +158,34 @@ export class Group {
    * the broker's view cannot be compared with the members': kafkajs' admin client cannot describe a group that uses the
    * KIP-848 protocol, and a librdkafka member does not report its member id.
    */
-  async balanced(): Promise<void> {
+  balanced({ everyMs = 50 } = {}): Promise<Owners> {
     const isBalanced = async () => {
       const sizes = this.running.map(({ assignment }) => partitionKeys(assignment).length)
       return Math.max(...sizes) - Math.min(...sizes) <= 1 && this.reportedOwners()
     }
-    await until('a balanced group', isBalanced, { explain: () => this.describe() })
+    return until('a balanced group', isBalanced, { everyMs, explain: () => this.describe() })
+  }
+
+  /** Returns a record that was produced before `time` and that no handler has finished yet, if there is one. */
+  backlog(time: number): RecordAt | undefined {
+    const { acked, finished } = this.ledger
+    for (const [key, record] of acked)
+      if (record.at < time && !finished.has(key) && this.producer.topics.has(record.topic)) return record
+    return undefined
+  }
+
+  /** Waits until the records of the next `ms` milliseconds, and all earlier ones, are handled. */
+  async caughtUp(ms: number): Promise<void> {
+    const time = now() + ms
+    const explain = () => this.describe()
+    await until('that the backlog is handled', () => now() > time && !this.backlog(time), { everyMs: 200, explain })
+  }
+
+  /** Returns the assignments that the members have reported. */
+  get assignments(): Holding[] {
+    return this.members.flatMap(({ name, joins }) =>
+      joins.map(({ at, assignment }) => ({ at, member: name, partitions: partitionKeys(assignment) })),
+    )
   }
 
   /** Stops the traffic and waits until all records are handled. Fails if two handlers ran at once on one partition. */
@@ -162,21 +200,21 @@ export class Group {
   async everyRecordOnce(): Promise<void> {
     await this.nothingLost()
     const mayLeaveUncommitted = (name: string) => {
-      const { assigners, run } = this.member(name).config
-      return assigners.includes('kafkajs-roundrobin') || run?.autoCommit === false
+      const { assigner, run } = this.member(name).config
+      return assigner === 'stock' || run?.autoCommit === false
     }
     deepEqual(this.ledger.violations(mayLeaveUncommitted).slice(0, 3), [])
   }
 
   async close(): Promise<void> {
     await this.producer.stop().catch(() => {})
-    await Promise.all([...this.members.values()].map(member => member.kill()))
+    await Promise.all(this.members.map(member => member.kill()))
     await this.admin.disconnect()
   }
 
   /** Returns the latest join, crashes and log lines of every member as text, to be included in error messages. */
   describe(): string {
-    const lines = [...this.members.values()].flatMap(({ name, processState, joins, crashes, failures, logs }) => {
+    const lines = this.members.flatMap(({ name, processState, joins, crashes, failures, logs }) => {
       const reports = [joins.at(-1), ...crashes.slice(-2), ...failures, ...logs.slice(-6)]
       return [`${name} (${processState})`, ...reports.map(report => `  ${JSON.stringify(report)}`)]
     })

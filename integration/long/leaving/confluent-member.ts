@@ -1,11 +1,13 @@
 // A test member that consumes with @confluentinc/kafka-javascript. The command-line argument is the folder of that package.
-import { createRequire } from 'node:module'
-import { handle, report, serve } from '../../../test/support/member-process.cjs'
+import type { EachMessagePayload } from 'kafkajs'
+import type { Assignment } from '../../../test/support/ledger'
+import { handle, report, serve } from '../../../test/support/member/serve'
 
-const { Kafka, ErrorCodes, logLevel } = createRequire(import.meta.url)(process.argv[2]).KafkaJS
+// The package is installed only when the test runs, so the compiler does not know its types.
+const { Kafka, ErrorCodes, logLevel } = require(process.argv[2]!).KafkaJS
 
 serve(({ brokers, clientId, groupId, topics }) => {
-  const owned = new Set()
+  const assignment: Assignment = {}
   const kafka = new Kafka({ kafkaJS: { brokers, clientId, logLevel: logLevel.ERROR } })
   const consumer = kafka.consumer({
     kafkaJS: {
@@ -16,13 +18,11 @@ serve(({ brokers, clientId, groupId, topics }) => {
       heartbeatInterval: 500,
       autoCommitInterval: 500,
     },
-    rebalance_cb: (error, changed) => {
+    rebalance_cb: (error: { code: number }, changed: { topic: string; partition: number }[]) => {
       const gained = error.code === ErrorCodes.ERR__ASSIGN_PARTITIONS
-      for (const { topic, partition } of changed) owned[gained ? 'add' : 'delete'](`${topic} ${partition}`)
-      const assignment = {}
-      for (const each of owned) {
-        const [topic, partition] = each.split(' ')
-        assignment[topic] = [...(assignment[topic] ?? []), Number(partition)]
+      for (const { topic, partition } of changed) {
+        const others = (assignment[topic] ?? []).filter(id => id !== partition)
+        assignment[topic] = gained ? [...others, partition] : others
       }
       report('join', { memberId: clientId, leader: false, protocol: 'cooperative-sticky', assignment })
     },
@@ -32,9 +32,9 @@ serve(({ brokers, clientId, groupId, topics }) => {
       await consumer.connect()
       await consumer.subscribe({ topics })
       await consumer.run({
-        eachMessage: ({ topic, partition, message }) => handle({ topic, partition, offset: message.offset }),
+        eachMessage: ({ topic, partition, message }: EachMessagePayload) => handle(topic, partition, message.offset),
       })
     },
-    disconnect: () => consumer.disconnect(),
+    shutDown: () => consumer.disconnect(),
   }
 })

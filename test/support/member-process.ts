@@ -1,54 +1,20 @@
-/** `Member` runs one consumer in a child process that a test can kill or freeze, and collects its joins, commits and logs. */
-import { join } from 'node:path'
+/** Runs one consumer in a child process that a test can kill or freeze, and collects its joins, commits and logs. */
 import { createInterface } from 'node:readline'
-import { type Assignment, type CommitEvent, type Handling, type Ledger, recordKey } from './ledger'
-import { root } from './root'
+import { compile } from './compile'
+import { type Assignment, type Handling, type Ledger, recordKey } from './ledger'
+import type { Commands, MemberConfig, Report } from './member/protocol'
 import { now } from './wait'
 import { spawnWatched, type WatchedProcess } from './watchdog'
 
-/**
- * Selects a member's assigner by name: a strategy of this package (such as `cooperative-sticky`), `kafkajs-roundrobin` for
- * stock kafkajs, or `malformed` for an assigner that sends an undecodable subscription. `options` go to the assignor's
- * factory. `observe` names callback options, such as `onPartitionsRevoked`, whose calls are recorded in `Member.callbacks`.
- */
-export type AssignerChoice = string | { name: string; options?: Record<string, unknown>; observe?: string[] }
+/** Returns the path of the program that a member runs by default. */
+export const kafkajsMember = () => compile('test/support/member/kafkajs.ts')
 
-/** Sent to the child as JSON. `kafka`, `consumer` and `run` are extra options for `new Kafka()`, `consumer()` and `run()`. */
-export interface MemberConfig {
-  brokers: string[]
-  groupId: string
-  clientId: string
-  topics: string[]
-  assigners: AssignerChoice[]
-  mode?: 'eachMessage' | 'eachBatch'
-  /** How many partitions are handled at once: kafkajs' option `partitionsConsumedConcurrently`. */
-  concurrency?: number
-  handlerDelayMs?: number
-  /** Makes `eachMessage` commit each record with `commitOffsets()`. */
-  manualCommit?: boolean
-  /** The names of the kafkajs instrumentation events that the member records in `Member.events`. */
-  events?: ('HEARTBEAT' | 'REQUEST')[]
-  /** Maps each broker's port to the port of a TCP proxy. The member connects to the proxy, where a test can inject faults. */
-  routes?: Record<number, number>
-  kafka?: Record<string, unknown>
-  consumer?: Record<string, unknown>
-  run?: Record<string, unknown>
-  /** Extra consumer properties, such as `session.timeout.ms`. Only a member that runs Kafka's Java client uses them. */
-  properties?: Record<string, string>
-}
-
-/** What a member's process has open or allocated, for leak tests. `warnings` names the process warnings that Node has emitted. */
-type Resources = { sockets: number; timers: number; heapMb: number; warnings: string[] }
-
-export const kafkajsMember = join(root, 'test/support/kafkajs-member.cjs')
-
-export class Member {
-  readonly joins: { at: number; memberId: string; leader: boolean; protocol: string; assignment: Assignment }[] = []
-  readonly logs: { at: number; level: string; message: string; fields: Record<string, unknown> }[] = []
-  readonly callbacks: { callback: string; partitions: Assignment }[] = []
-  readonly commits: CommitEvent[] = []
-  readonly events: { at: number; payload: Record<string, unknown> }[] = []
-  readonly crashes: { at: number; error: string; restart: boolean }[] = []
+export class MemberProcess {
+  readonly joins: Report<'join'>[] = []
+  readonly logs: Report<'log'>[] = []
+  readonly callbacks: Report<'callback'>[] = []
+  readonly events: Report<'event'>[] = []
+  readonly crashes: Report<'crash'>[] = []
   /** The errors with which the consumer has failed to start, that is, to connect, subscribe or run. */
   readonly failures: { at: number; error: string }[] = []
   processState: 'running' | 'paused' | 'exited' = 'running'
@@ -60,11 +26,15 @@ export class Member {
 
   /**
    * Starts the child process and creates its consumer, which does not connect until `run()` is called.
-   * @param command the command line of the child, by default kafkajs-member.cjs. Another program has to read and write the
-   * same JSON lines as member-process.cjs.
+   * @param command the command line of the child. Its program has to speak member/protocol.ts.
    */
-  static async create(name: string, config: MemberConfig, ledger: Ledger, command?: string[]): Promise<Member> {
-    const member = new Member(name, config, ledger, command ?? [process.execPath, '--expose-gc', kafkajsMember])
+  static async create(name: string, config: MemberConfig, ledger: Ledger, command?: string[]): Promise<MemberProcess> {
+    const member = new MemberProcess(
+      name,
+      config,
+      ledger,
+      command ?? [process.execPath, '--expose-gc', kafkajsMember()],
+    )
     await member.call('create', config)
     return member
   }
@@ -128,7 +98,7 @@ export class Member {
     return this.call('block', ms)
   }
 
-  resources(): Promise<Resources> {
+  resources() {
     return this.call('resources')
   }
 
@@ -137,10 +107,12 @@ export class Member {
     await this.process.end('SIGKILL')
   }
 
-  /** Shuts the member down gracefully: sends SIGTERM, on which the consumer disconnects, and waits for the process to exit. */
-  async terminate(): Promise<void> {
+  /** Shuts the member down gracefully with SIGTERM, and waits for the exit. After `gracePeriodMs` it is killed. */
+  async terminate(gracePeriodMs?: number): Promise<void> {
     this.isConsuming = false
+    const timer = gracePeriodMs && setTimeout(() => this.kill(), gracePeriodMs)
     await this.process.end('SIGTERM')
+    clearTimeout(timer)
   }
 
   pause(): void {
@@ -154,19 +126,25 @@ export class Member {
     this.processState = 'running'
   }
 
-  private call<T>(command: string, argument?: unknown): Promise<T> {
+  private call<Name extends keyof Commands>(
+    command: Name,
+    ...[argument]: Parameters<Commands[Name]>
+  ): Promise<ReturnType<Commands[Name]>> {
     return new Promise((resolve, reject) => {
       if (this.processState === 'exited') throw new Error(`${this.name} has exited`)
       const id = this.onResponse.length
-      this.onResponse.push(({ value, error }) => (error ? reject(new Error(error)) : resolve(value as T)))
+      this.onResponse.push(({ value, error }) =>
+        error ? reject(new Error(error)) : resolve(value as ReturnType<Commands[Name]>),
+      )
       this.process.child.stdin!.write(`${JSON.stringify({ id, command, argument })}\n`)
     })
   }
 
   private receive(line: string): void {
-    const { type, ...report } = JSON.parse(line)
+    const report: Report = JSON.parse(line)
+    const { type } = report
     const { name, ledger } = this
-    if (type === 'crash' || report.fields?.event === 'partitions-lost') ledger.expelled(name)
+    if (type === 'crash' || (type === 'log' && report.fields.event === 'partitions-lost')) ledger.expelled(name)
     if (type === 'response') this.onResponse[report.id]!(report)
     else if (type === 'handling') this.runningCalls.push(ledger.started(name, report, report.at))
     else if (type === 'handled') {
@@ -176,10 +154,8 @@ export class Member {
     } else if (type === 'join') {
       this.joins.push(report)
       ledger.joined(name, report.assignment, report.at)
-    } else if (type === 'commit') {
-      this.commits.push(report)
-      ledger.committed(name, report)
-    } else if (type === 'log') this.logs.push(report)
+    } else if (type === 'commit') ledger.committed(name, report)
+    else if (type === 'log') this.logs.push(report)
     else if (type === 'callback') this.callbacks.push(report)
     else if (type === 'event') this.events.push(report)
     else if (type === 'crash') this.crashes.push(report)

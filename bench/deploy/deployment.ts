@@ -1,0 +1,148 @@
+/** A Kubernetes Deployment whose pods are the members of a group. This file also plays the kubelet for those pods. */
+import { readFileSync } from 'node:fs'
+import type { IncomingMessage } from 'node:http'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { GroupDriver } from '../../test/support/driver'
+import { kafkajsMember } from '../../test/support/member-process'
+import { root } from '../../test/support/root'
+import { sleep, Unrecoverable, until } from '../../test/support/wait'
+import type { ControlPlane } from './control-plane'
+
+const deployments = '/apis/apps/v1/namespaces/default/deployments'
+const pods = '/api/v1/namespaces/default/pods'
+/** The time from the creation of a pod to the start of its process, in which a real node would set up the container. */
+const containerStartMs = 1000
+
+interface PodSpec {
+  terminationGracePeriodSeconds: number
+  containers: [{ readinessProbe?: { periodSeconds: number } }]
+}
+
+interface Pod {
+  metadata: { name: string; deletionTimestamp?: string }
+  spec: PodSpec
+}
+
+export interface Rollout {
+  /** The Deployment's `strategy.rollingUpdate`. Kubernetes' default is 25% for both limits. */
+  rollingUpdate?: { maxSurge: number; maxUnavailable: number }
+  /** Removes the manifest's readiness probe, so that a pod is ready as soon as its process runs. */
+  withoutProbe?: boolean
+}
+
+export class Deployment {
+  /** The state of each pod that exists, by name. */
+  private readonly pods = new Map<string, 'starting' | 'running' | 'terminating'>()
+  private watch: IncomingMessage | undefined
+  private failure: unknown
+  private replicas = 0
+  private revision = 0
+
+  constructor(
+    private readonly kubernetes: ControlPlane,
+    readonly group: GroupDriver,
+  ) {}
+
+  /** Creates the Deployment of examples/deployment.yaml, named after the group and with no pods yet. */
+  async create({ rollingUpdate, withoutProbe }: Rollout): Promise<void> {
+    const { kubernetes } = this
+    // In a dry run the API server validates the file, and returns it as JSON.
+    const manifest = readFileSync(join(root, 'examples/deployment.yaml'), 'utf8')
+    const dryRun = `${deployments}?dryRun=All&fieldValidation=Strict`
+    const example = await kubernetes.call<{ spec: { template: { spec: PodSpec } } }>('POST', dryRun, manifest)
+    const labels = { app: this.group.groupId }
+    // Kubernetes deletes a pod without a node at once, with no grace period.
+    const spec = { ...example.spec.template.spec, nodeName: 'bench' }
+    if (withoutProbe) delete spec.containers[0].readinessProbe
+    this.watch = await kubernetes.send(
+      'GET',
+      `${pods}?watch=true&timeoutSeconds=86400&labelSelector=app%3D${labels.app}`,
+    )
+    createInterface({ input: this.watch })
+      .on('error', () => {})
+      .on('line', line => {
+        this.onChange(JSON.parse(line)).catch(error => (this.failure = error))
+      })
+    const template = { metadata: { labels }, spec }
+    await kubernetes.call('POST', deployments, {
+      metadata: { name: labels.app },
+      spec: { ...example.spec, replicas: 0, selector: { matchLabels: labels }, strategy: { rollingUpdate }, template },
+    })
+  }
+
+  async scale(replicas: number): Promise<void> {
+    this.replicas = replicas
+    await this.patch({ replicas })
+    await this.settled([])
+  }
+
+  /** Replaces every pod, as `kubectl rollout restart` does. */
+  async roll(): Promise<void> {
+    const old = [...this.pods.keys()]
+    await this.patch({ template: { metadata: { annotations: { revision: String(++this.revision) } } } })
+    await this.settled(old)
+  }
+
+  /** Kills the process of the youngest pod and deletes that pod, so that the ReplicaSet replaces it. */
+  async killPod(): Promise<void> {
+    const member = this.group.running.at(-1)!
+    await member.kill()
+    await this.remove(member.name)
+    await this.settled([member.name])
+  }
+
+  async close(): Promise<void> {
+    this.watch?.destroy()
+    this.pods.clear()
+    await this.group.close()
+  }
+
+  /** Waits until the `old` pods are gone, the wanted number of pods runs, and these share the partitions evenly. */
+  private async settled(old: string[]): Promise<void> {
+    const isRolledOut = () => {
+      if (this.failure) throw new Unrecoverable(String(this.failure))
+      const all = [...this.pods]
+      return all.length === this.replicas && all.every(([name, state]) => state === 'running' && !old.includes(name))
+    }
+    await until('that the new pods run', isRolledOut, { timeoutMs: 600_000, explain: () => this.group.describe() })
+    await this.group.balanced({ everyMs: 200 })
+  }
+
+  private async onChange({ type, object: pod }: { type: string; object: Pod }): Promise<void> {
+    const { name, deletionTimestamp } = pod.metadata
+    if (type === 'DELETED') this.pods.delete(name)
+    else if (type === 'ADDED') await this.startPod(pod)
+    else if (deletionTimestamp && this.pods.get(name) !== 'terminating') {
+      this.pods.set(name, 'terminating')
+      await this.group.member(name)?.terminate(pod.spec.terminationGracePeriodSeconds * 1000)
+      await this.remove(name)
+    }
+  }
+
+  private async startPod({ metadata: { name }, spec }: Pod): Promise<void> {
+    this.pods.set(name, 'starting')
+    await sleep(containerStartMs)
+    if (this.pods.get(name) !== 'starting') return
+    const command = ['env', `HOSTNAME=${name}`, 'KUBERNETES_SERVICE_HOST=127.0.0.1', process.execPath, kafkajsMember()]
+    const member = await this.group.addWith(name, {}, command)
+    if (this.pods.get(name) !== 'starting') return member.kill()
+    this.pods.set(name, 'running')
+    const { readinessProbe } = spec.containers[0]
+    if (readinessProbe) {
+      await until(`that ${name} has joined`, () => member.joins.length > 0 || !member.running)
+      await sleep(readinessProbe.periodSeconds * 1000)
+    }
+    const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: new Date() }] }
+    if (member.running) await this.kubernetes.call('PATCH', `${pods}/${name}/status`, { status })
+  }
+
+  private async remove(name: string): Promise<void> {
+    // The pod can be gone already: deleting a pod without a grace period shows as a change first.
+    await this.kubernetes.call('DELETE', `${pods}/${name}`, { gracePeriodSeconds: 0 }).catch(() => {})
+  }
+
+  private async patch(spec: object): Promise<void> {
+    await this.kubernetes.call('PATCH', `${deployments}/${this.group.groupId}`, { spec })
+  }
+}

@@ -1,0 +1,97 @@
+/** The rows of `npm run bench:deploy`, and how one of them is measured. */
+import { fewestMoves } from '../../test/support/broker-view'
+import { GroupDriver } from '../../test/support/driver'
+import { countMoves, percentile, waitsOf } from '../../test/support/figures'
+import type { KafkaAddress } from '../../test/support/kafka'
+import { now, say } from '../../test/support/wait'
+import type { ControlPlane } from './control-plane'
+import { Deployment, type Rollout } from './deployment'
+
+export const pods = 8
+export const partitions = 72
+
+export interface Scenario extends Rollout {
+  title: string
+  /** The number of pods before the change, if that is not `pods`. */
+  from?: number
+  /** By default the change is a rolling deploy. */
+  change?: (deployment: Deployment) => Promise<void>
+}
+
+export const scenarios: Record<string, Scenario> = {
+  defaults: { title: 'deploy, default strategy', withoutProbe: true },
+  probe: { title: 'deploy with a readiness probe' },
+  surge: { title: 'deploy, `maxUnavailable: 0`', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
+  'no-surge': { title: 'deploy, `maxSurge: 0`', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } },
+  'scale-out': { title: `6 pods become ${pods}`, from: 6, change: deployment => deployment.scale(pods) },
+  kill: { title: 'a pod is killed and replaced', change: deployment => deployment.killPod() },
+}
+
+export interface Row {
+  name: string
+  scenario: Scenario
+  /** How long a pod needs to load the state of a partition. */
+  loadMs: number
+}
+
+export type Figures = Awaited<ReturnType<typeof measureChange>>
+
+/** Returns the figures of each run: first stock's, then this package's. Both read the same records at the same time. */
+export async function measure(kafka: KafkaAddress, kubernetes: ControlPlane, row: Row, runs: number) {
+  const { name, scenario, loadMs } = row
+  const ours = await GroupDriver.start(kafka, {
+    groupId: `${name}-ours`,
+    topics: { [name]: partitions },
+    traffic: partitions * 2,
+    trafficEveryMs: 500,
+    defaultTimeouts: true,
+    // A partition that waits for its state must not hold up the others.
+    run: { partitionsConsumedConcurrently: partitions },
+    loadMs,
+    handOver: true,
+  })
+  const stock = await ours.beside({ groupId: `${name}-stock`, assigner: 'stock' })
+  const deployments = [stock, ours].map(group => new Deployment(kubernetes, group))
+  const inBoth = <T>(action: (deployment: Deployment) => Promise<T>) => Promise.all(deployments.map(action))
+  const results: Figures[][] = []
+  try {
+    await inBoth(deployment => deployment.create(scenario))
+    while (results.length < runs) {
+      await inBoth(async deployment => {
+        await deployment.scale(scenario.from ?? pods)
+        await deployment.group.caughtUp(1000)
+      })
+      results.push(await inBoth(deployment => measureChange(deployment, scenario)))
+      say(`${name}: ${JSON.stringify(results.at(-1))}`)
+    }
+    await inBoth(({ group }) => group.nothingLost())
+    return results
+  } finally {
+    await inBoth(deployment => deployment.close())
+  }
+}
+
+async function measureChange(deployment: Deployment, { change }: Scenario) {
+  const { group } = deployment
+  const before = await group.balanced()
+  const start = now()
+  await (change ? change(deployment) : deployment.roll())
+  const end = now()
+  // The last partitions to move may still be loading, so the records of one more second belong to the change.
+  await group.caughtUp(1000)
+  const records = waitsOf(group.ledger, start, end + 1000)
+  const waits = records.map(({ waitMs }) => waitMs)
+  const { assignments, running } = group
+  return {
+    moves: countMoves(assignments, start),
+    least: fewestMoves(
+      before,
+      running.map(({ name }) => name),
+    ),
+    mostOnPod: Math.max(...assignments.filter(({ at }) => at >= start).map(({ partitions }) => partitions.length)),
+    longestWaitMs: Math.round(percentile(waits, 1)),
+    late: waits.filter(ms => ms > 1000).length,
+    repeated: records.filter(({ isRepeated }) => isRepeated).length,
+    durationMs: Math.round(end - start),
+  }
+}

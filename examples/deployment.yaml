@@ -1,0 +1,32 @@
+# A Deployment for cache.js. A hand-over needs nothing special here: any rolling update strategy works, and the package
+# reads the version from the pod's name.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: orders
+spec:
+  replicas: 8
+  selector:
+    matchLabels:
+      app: orders
+  template:
+    metadata:
+      labels:
+        app: orders
+    spec:
+      # Must be longer than `handOverTimeoutMs` (20 s) plus the time that consumer.disconnect() needs.
+      terminationGracePeriodSeconds: 30
+      containers:
+        - name: orders
+          image: registry.example.com/orders:1
+          # Node is started without npm or a shell, which would not pass SIGTERM on.
+          command: [node, cache.js]
+          env:
+            - name: BROKERS
+              value: kafka:9092
+          # A new pod that waits for an old one to stop is ready, so the rollout goes on.
+          readinessProbe:
+            httpGet: { path: /ready, port: 8080 }
+            periodSeconds: 2
+          livenessProbe:
+            httpGet: { path: /live, port: 8080 }

@@ -1,0 +1,38 @@
+/** Computes what a comparison of two groups shows: how often partitions moved, and how long records waited. */
+import type { Ledger } from './ledger'
+
+/** Says that a member had these partitions, written like "orders-3", at the time `at`. */
+export interface Holding {
+  at: number
+  member: string
+  partitions: string[]
+}
+
+/** Counts how often, from the time `since` on, a partition passed from one member to another. */
+export function countMoves(holdings: Holding[], since: number): number {
+  const owners = new Map<string, string>()
+  let moves = 0
+  for (const { at, member, partitions } of holdings.toSorted((a, b) => a.at - b.at))
+    for (const partition of partitions) {
+      if (at >= since && (owners.get(partition) ?? member) !== member) moves++
+      owners.set(partition, member)
+    }
+  return moves
+}
+
+/**
+ * Returns an entry for each record that was acknowledged between `from` and `to`: the time until its first handler call
+ * started (Infinity if none has finished), and whether it was handled again.
+ */
+export function waitsOf({ acked, finished }: Ledger, from = -Infinity, to = Infinity) {
+  return [...acked]
+    .filter(([, { at }]) => at >= from && at <= to)
+    .map(([key, { topic, at }]) => {
+      const starts = (finished.get(key) ?? []).map(({ start }) => start)
+      return { topic, waitMs: Math.max(0, Math.min(...starts) - at), isRepeated: starts.length > 1 }
+    })
+}
+
+/** Returns the value that `share` of the values do not exceed: 0.5 gives the median, and 1 the largest. */
+export const percentile = (values: number[], share: number): number =>
+  values.toSorted((a, b) => a - b)[Math.ceil(share * values.length) - 1] ?? Number.NaN

@@ -1,0 +1,66 @@
+/** What a `MemberProcess` and its child send to each other, as JSON lines: commands on stdin, reports on stdout. */
+import type { ConsumerConfig, ConsumerRunConfig, KafkaConfig } from 'kafkajs'
+import type { AssignorOptions } from '../../../src'
+import type { Assignment, CommitEvent, RecordAt } from '../ledger'
+
+/** A strategy of this package, `stock` for kafkajs' own round robin, or `malformed` for an undecodable subscription. */
+export type AssignerName = 'cooperative-sticky' | 'sticky' | 'range' | 'roundrobin' | 'stock' | 'malformed'
+
+export interface MemberConfig {
+  brokers: string[]
+  groupId: string
+  clientId: string
+  topics: string[]
+  assigner: AssignerName
+  /** The assignor's options, as far as JSON can carry them. */
+  options?: AssignorOptions
+  /** The callback options whose calls the member reports. */
+  observe?: ('onPartitionsRevoked' | 'onPartitionsLost')[]
+  mode?: 'eachMessage' | 'eachBatch'
+  handlerDelayMs?: number
+  /** How long the member needs to load a partition's state, for which `eachMessage` waits. */
+  loadMs?: number
+  /** Whether the member calls `handOver()` at SIGTERM, before it disconnects. */
+  handOver?: boolean
+  /** Makes `eachMessage` commit each record with `commitOffsets()`. */
+  manualCommit?: boolean
+  /** The kafkajs instrumentation events that the member reports. */
+  events?: ('HEARTBEAT' | 'REQUEST')[]
+  /** Maps each broker's port to the port of a `BrokerProxy`, to which the member connects instead. */
+  routes?: Record<number, number>
+  /** Keeps kafkajs' default timeouts and retries. Otherwise they are short, so that tests end soon. */
+  defaultTimeouts?: boolean
+  kafka?: Partial<KafkaConfig>
+  consumer?: Partial<ConsumerConfig>
+  run?: ConsumerRunConfig
+  /** Consumer properties, such as `session.timeout.ms`, for a member that runs Kafka's Java client. */
+  properties?: Record<string, string>
+}
+
+export interface Commands {
+  create(config: MemberConfig): void
+  run(): void
+  stop(): void
+  delay(handlerDelayMs: number): void
+  /** Blocks the event loop, as a long computation would, but without using CPU time. */
+  block(ms: number): void
+  /** Says what the process has open or allocated, and names the warnings that Node has emitted. */
+  resources(): { sockets: number; timers: number; heapMb: number; warnings: string[] }
+}
+
+export interface Reports {
+  response: { id: number; value?: unknown; error?: string }
+  handling: RecordAt
+  handled: RecordAt
+  join: { memberId: string; leader: boolean; protocol: string; assignment: Assignment }
+  commit: Omit<CommitEvent, 'at'>
+  log: { level: string; message: string; fields: Record<string, unknown> }
+  callback: { callback: string; partitions: Readonly<Record<string, readonly number[]>> }
+  event: { payload: Record<string, unknown> }
+  crash: { error: string; restart: boolean }
+}
+
+/** A report as the test receives it. `at` is the time of `now()` in the child. */
+export type Report<Type extends keyof Reports = keyof Reports> = {
+  [Each in Type]: { type: Each; at: number } & Reports[Each]
+}[Type]
