@@ -69,7 +69,6 @@ function metricsFromLog(lines: readonly LogRecord[]): Record<string, number> {
     kafka_assignor_plan_duration_seconds_count: rebalances.length,
     kafka_assignor_partitions_moved_total: first + sum(rebalances, 'moved'),
     kafka_assignor_partitions_kept_total: sum(rebalances, 'kept'),
-    kafka_assignor_partitions_waiting: sum(rebalances.slice(-1), 'waiting'),
     kafka_assignor_minimum_moves_total: first + sum(rebalances, 'minimumMoves'),
   }
 }

@@ -1,14 +1,23 @@
 import { type Consumer, consumerOf } from './consumer'
+import type { HandOverResult } from './group/hand-over'
 import { type ConsumerStatus, notStarted } from './health'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
+import { invalidOption } from './option-checks'
 import { type AssignorOptions, validateOptions } from './options'
 import type { Strategy } from './planner/types'
+import { mergeByTopic } from './report/topics'
 
 /** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
 export interface Assignor {
   (config: AssignerConfig): Assigner
   /** The status of the newest consumer that uses this assigner, for health probes (docs/health.md). */
   status(): ConsumerStatus
+  /**
+   * Call this at SIGTERM, before `consumer.disconnect()`. The consumer goes on until successors have taken all its partitions,
+   * for at most `handOverTimeoutMs`, and gets no further ones. `stop()` and `disconnect()` end the wait at once. Never rejects,
+   * and a second call gives the same result. If several consumers use this assigner, all of them hand over.
+   */
+  handOver(): Promise<HandOverResult>
 }
 
 /**
@@ -61,17 +70,34 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
   function create(argument?: AssignorOptions | AssignerConfig): Assignor | Assigner {
     if (isAssignerConfig(argument)) return consumerOf(argument, {}).assigner(strategy, {})
     const options = validateOptions(name, argument)
-    let consumer: Consumer | null = null
+    if (options.coPartitioned && !strategy.endsWith('sticky'))
+      throw invalidOption(
+        'coPartitioned',
+        `${name}: option "coPartitioned" needs cooperativeStickyAssignor or stickyAssignor`,
+      )
+    let newest: Consumer | undefined
+    // The references are weak, so that a service which keeps creating consumers does not accumulate the old ones.
+    let all: WeakRef<Consumer>[] = []
     return Object.assign(
       (config: AssignerConfig) => {
-        consumer = consumerOf(config, options)
-        return consumer.assigner(strategy, options)
+        newest = consumerOf(config, options)
+        all = [...all.filter(each => each.deref() && each.deref() !== newest), new WeakRef(newest)]
+        return newest.assigner(strategy, options)
       },
-      { status: () => consumer?.status() ?? unused },
+      {
+        status: () => newest?.status() ?? unused,
+        handOver: async () => combine(await Promise.all(all.flatMap(each => each.deref()?.handOver() ?? []))),
+      },
     )
   }
   return create
 }
+
+const combine = (results: readonly HandOverResult[]): HandOverResult => ({
+  outcome: results.find(({ outcome }) => outcome !== 'complete')?.outcome ?? 'complete',
+  handedOver: mergeByTopic(results.map(({ handedOver }) => handedOver)),
+  remaining: mergeByTopic(results.map(({ remaining }) => remaining)),
+})
 
 const unused: ConsumerStatus = { ...notStarted, reason: 'no consumer uses this assigner yet' }
 

@@ -2,12 +2,14 @@ import { Cluster } from './cluster/cluster'
 import type { Broker } from './cluster/requests'
 import { StickyAssignorError } from './errors'
 import { Coordinator } from './group/coordinator'
+import type { HandOverResult } from './group/hand-over'
 import { Leader } from './group/leader'
 import type { Group } from './group/membership'
 import { Partitions } from './group/partitions'
 import { Reporter } from './group/reporter'
 import { Subscription } from './group/subscription'
 import { Topics } from './group/topics'
+import { checkSubscription } from './group/units'
 import { type ConsumerStatus, Health } from './health'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { assume } from './kafkajs/assumptions'
@@ -24,6 +26,7 @@ import { type AssignorOptions, memberOptions, mergeOptions } from './options'
 import type { Strategy } from './planner/types'
 import { logToMessageFirst } from './report/logger'
 import { stockName } from './report/rebalance-report'
+import { partitionsByTopic } from './report/topics'
 import { hasMockTimers } from './timing'
 
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
@@ -69,6 +72,16 @@ export class Consumer {
     return { ...this.health.status(), ...this.stockMember.status() }
   }
 
+  async handOver(): Promise<HandOverResult> {
+    if (this.runs.latest) return this.runs.latest.handOver()
+    const { assigned } = this.stockMember
+    return {
+      outcome: assigned.length > 0 ? 'eager' : 'complete',
+      handedOver: partitionsByTopic([]),
+      remaining: partitionsByTopic(assigned),
+    }
+  }
+
   /**
    * Creates the assigner object that kafkajs expects. kafkajs calls its `protocol` and `assign` methods only in the
    * fallback case, in which this package has not taken over and kafkajs runs its own consume loop.
@@ -78,6 +91,7 @@ export class Consumer {
     this.options = mergeOptions(this.options, options)
     reporter.configure(this.options)
     subscription.rackId = this.options.rackId ?? null
+    subscription.coPartitioned = this.options.coPartitioned ?? []
     subscription.strategies = [...subscription.strategies, name]
     return {
       name,
@@ -121,6 +135,7 @@ export class Consumer {
 
   private createRun(runner: Runner, modules: Modules): Run {
     const settings = settingsOf(runner)
+    checkSubscription(this.group.subscription.coPartitioned, runner.consumerGroup.topicsSubscribed)
     const options = memberOptions(this.options, { ...settings.group, heartbeatInterval: settings.heartbeatInterval })
     const run = new Run(runner, settings, modules, this.group, options, {
       started: () => this.health.started(),

@@ -5,6 +5,7 @@ import type { Partition } from './group/partitions'
 import type { Reporter } from './group/reporter'
 import type { ConsumeLoop, Obstacle } from './records/consume-loop'
 import type { Progress } from './records/progress'
+import type { HandOverState } from './report/rebalance-report'
 import { dateOf, now, timers } from './timing'
 
 const checkEveryMs = 1000
@@ -16,6 +17,8 @@ export interface ConsumerStatus {
   readonly state: MemberState
   /** When the consumer entered `state`; null if it was never started. */
   readonly since: Date | null
+  /** The consumer's part in a hand-over, if it has one. It stays `ready` and `healthy` meanwhile. */
+  readonly handOver: HandOverState | null
   /** The number of partitions assigned to the consumer. */
   readonly partitions: number
   /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
@@ -27,7 +30,10 @@ export interface ConsumerStatus {
   readonly standstillMs: number
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
   readonly ready: boolean
-  /** For a liveness probe: false if the consumer crashed without a restart, is denied access, or has a stuck handler. */
+  /**
+   * For a liveness probe: false if the consumer crashed without a restart, is denied access, has a stuck handler,
+   * or is assigned only a part of the partitions that `coPartitioned` keeps together.
+   */
   readonly healthy: boolean
   /** A human-readable description of the consumer's problem. If there is no problem, it is the value of `state`. */
   readonly reason: string
@@ -36,6 +42,7 @@ export interface ConsumerStatus {
 export const notStarted: ConsumerStatus = {
   state: 'out',
   since: null,
+  handOver: null,
   partitions: 0,
   lastHandledAt: null,
   standstillMs: 0,
@@ -90,6 +97,7 @@ export class Health {
     return {
       state: membership.state,
       since: dateOf(membership.since),
+      handOver: membership.handOver,
       partitions: membership.group.partitions.assigned.length,
       lastHandledAt: dateOf(loop.handledAt),
       standstillMs: longest ? now() - longest.since : 0,
@@ -108,6 +116,8 @@ export class Health {
       }
     if (loop.progress.longestSilenceMs > options.maxPollIntervalMs)
       return { healthy: false, reason: `a handler has made no progress for ${seconds(loop.progress.longestSilenceMs)}` }
+    if (membership.splitUnit && membership.isActive)
+      return { healthy: false, reason: `coPartitioned: ${membership.splitUnit}` }
     // A stalled partition is named in `reason`, but the consumer stays healthy: the cause may be a broker that is down, and
     // restarting the pod would not fix that.
     return {

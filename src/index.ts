@@ -7,8 +7,10 @@ export {
   stickyAssignor,
 } from './assignors'
 export { type ErrorCode, StickyAssignorError } from './errors'
+export type { HandOverResult } from './group/hand-over'
 export type { MemberState } from './group/membership'
 export type { PartitionsCallback, PartitionsEvent } from './group/reporter'
+export type { WarmUpCallback, WarmUpEvent } from './group/warm-up'
 export type { ConsumerStatus } from './health'
 export type { AssignorOptions } from './options'
 export type { FieldsFirstLogger, LogFields } from './report/logger'
@@ -16,6 +18,8 @@ export type {
   ConsumerLabels,
   FinishedRebalance,
   GroupPlanReport,
+  HandOverState,
+  HandOverWait,
   RebalanceMetrics,
   RebalanceReport,
   Role,

@@ -1,6 +1,8 @@
+import { hostname } from 'node:os'
 import { legalName } from './cluster/requests'
 import type { MemberOptions } from './group/membership'
 import type { PartitionsCallback } from './group/reporter'
+import type { WarmUpCallback } from './group/warm-up'
 import { type Check, describeValue, hasMethods, invalidOption, validateAgainst } from './option-checks'
 import type { FieldsFirstLogger } from './report/logger'
 import type { RebalanceMetrics, RebalanceReport } from './report/rebalance-report'
@@ -62,19 +64,37 @@ export interface AssignorOptions {
    */
   readonly onStop?: 'default' | 'leave' | 'remain' | undefined
   /**
-   * How long, in ms, the partitions of a member that has left stay unassigned, so that its replacement can take them over.
-   * Default: 0. Only the two sticky assignors use this option. The group leader's value applies, so set it on all members.
+   * Called with partitions that are on their way to this member while their owner still consumes them: in a deploy, and when
+   * the group grows. They move when the returned promise has resolved or rejected, or after `handOverTimeoutMs`. The owner
+   * handles further records meanwhile, so catch up in `onPartitionsAssigned`. Only a cooperative group calls it.
    */
-  readonly rebalanceDelayMs?: number | undefined
+  readonly onWarmUp?: WarmUpCallback | undefined
+  /**
+   * The limit, in ms, of each wait in a hand-over: of `handOver()` for a successor, of a new member for an old one to stop,
+   * and of `onWarmUp`. Default: 20000, which leaves 10 s of Kubernetes' grace period to disconnect. 0 turns hand-overs off.
+   */
+  readonly handOverTimeoutMs?: number | undefined
+  /**
+   * The version of the application, such as a commit hash. While a member of another version has partitions, a new member waits
+   * for that one to stop instead of taking partitions from everybody. Default: in a Kubernetes pod, the pod's name without its
+   * random suffix, which differs between the ReplicaSets of a Deployment; elsewhere none, and a new member never waits.
+   */
+  readonly version?: string | undefined
+  /**
+   * Lists of topics that the application joins by key. Equal partition numbers of a list's topics are planned, revoked and
+   * assigned as one unit, like a task in Kafka Streams. The consumer must subscribe to all topics of a list, or to none. Only
+   * for the two sticky assignors: `rangeAssignor` keeps such topics together anyway. Default: none.
+   */
+  readonly coPartitioned?: readonly (readonly string[])[] | undefined
   /**
    * If true, kafkajs keeps its own membership and consume loop, and this package only computes assignments and reports
    * them. All partitions then pause in a rebalance. `groupInstanceId`, `heartbeatIntervalMs`, `maxPollIntervalMs`,
-   * `drainTimeoutMs`, `rebalanceDelayMs` and `onStop: 'remain'` need the package's loop, and are refused. Default: false.
+   * `drainTimeoutMs`, `onWarmUp` and `onStop: 'remain'` need the package's loop, and are refused. Default: false.
    */
   readonly plansOnly?: boolean | undefined
 }
 
-const defaults = { drainTimeoutMs: 500, rebalanceDelayMs: 0, onStop: 'default' } as const
+const defaults = { drainTimeoutMs: 500, handOverTimeoutMs: 20_000, onStop: 'default' } as const
 
 /** Fills in the defaults of the assignor's options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
 export const memberOptions = (
@@ -86,9 +106,30 @@ export const memberOptions = (
   maxPollIntervalMs: options.maxPollIntervalMs ?? Math.max(300_000, sessionTimeout),
   isMaxPollIntervalSet: options.maxPollIntervalMs !== undefined,
   drainTimeoutMs: options.drainTimeoutMs ?? defaults.drainTimeoutMs,
-  rebalanceDelayMs: options.rebalanceDelayMs ?? defaults.rebalanceDelayMs,
   onStop: options.onStop ?? defaults.onStop,
+  handOverTimeoutMs: options.handOverTimeoutMs ?? defaults.handOverTimeoutMs,
+  version: options.version ?? podVersion(),
+  onWarmUp: options.onWarmUp,
 })
+
+/**
+ * Kubernetes names the pods of a Deployment NAME-TEMPLATEHASH-SUFFIX, with a random suffix of five characters. It cuts a name of
+ * more than 63 characters before the suffix, which removes the last hyphen. Some images overwrite HOSTNAME with an address.
+ */
+function podVersion(): string | null {
+  if (!process.env.KUBERNETES_SERVICE_HOST) return null
+  const name = [process.env.HOSTNAME ?? '', hostname()].find(each => /^(.+-|.{58})[a-z0-9]{5}$/.test(each))
+  return name?.slice(0, -5).replace(/-$/, '') ?? null
+}
+
+const topicLists: Check = value => {
+  const isList = (list: unknown) =>
+    Array.isArray(list) && list.length > 1 && list.every(topic => typeof topic === 'string' && legalName.test(topic))
+  if (!Array.isArray(value) || !value.every(isList))
+    return "lists of two or more topic names, such as [['orders', 'payments']]"
+  const twice = value.flat().find((topic, i, all) => all.indexOf(topic) < i)
+  return twice && `lists that name each topic once, but ${twice} is named twice`
+}
 
 const aFunction: Check = value => (typeof value === 'function' ? undefined : 'a function')
 
@@ -128,7 +169,11 @@ const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
   groupInstanceId: value => (typeof value === 'function' ? undefined : instanceId(value)),
   onStop: value =>
     value === 'default' || value === 'leave' || value === 'remain' ? undefined : "'default', 'leave' or 'remain'",
-  rebalanceDelayMs: milliseconds(0),
+  onWarmUp: aFunction,
+  handOverTimeoutMs: milliseconds(0),
+  version: value =>
+    typeof value === 'string' && value !== '' && value.length <= 255 ? undefined : 'a string of 1 to 255 characters',
+  coPartitioned: topicLists,
   plansOnly: value => (typeof value === 'boolean' ? undefined : 'true or false'),
 }
 
@@ -146,7 +191,7 @@ function checkPlansOnly(callee: string, options: AssignorOptions): AssignorOptio
     heartbeatIntervalMs: options.heartbeatIntervalMs !== undefined,
     maxPollIntervalMs: options.maxPollIntervalMs !== undefined,
     drainTimeoutMs: (options.drainTimeoutMs ?? defaults.drainTimeoutMs) !== defaults.drainTimeoutMs,
-    rebalanceDelayMs: Boolean(options.rebalanceDelayMs),
+    onWarmUp: options.onWarmUp !== undefined,
     onStop: options.onStop === 'remain',
   }
   for (const [name, isSet] of Object.entries(needsOwnLoop))

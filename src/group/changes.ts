@@ -29,9 +29,6 @@ export function plannedGroup(members: readonly PlanMember[], topics: ReadonlyMap
   return { members: subscribed, topics: new Map([...topics].map(([topic, racks]) => [topic, racks.length])) }
 }
 
-export const hasNewPartitions = (before: PlannedGroup, { topics }: PlannedGroup): boolean =>
-  [...topics].some(([topic, count]) => count > (before.topics.get(topic) ?? 0))
-
 /**
  * Lists the members and topics that have changed since this leader's previous plan, `before`. A new leader has no such plan, and
  * followers never see the member list. So a new leader can report only whether `formerLeader` has left.

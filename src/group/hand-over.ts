@@ -1,88 +1,220 @@
-import { now } from '../timing'
-import type { MemberListener, Membership, PartitionConsumer } from './membership'
+import { type AssignmentExtension, claimsOf, decodeSubscription } from '../protocol'
+import { handOverLine } from '../report/log-lines'
+import { counted, type PartitionsByTopic, partitionsByTopic } from '../report/topics'
+import { timers, within } from '../timing'
+import type { Membership } from './membership'
 import { listOf, type Partition } from './partitions'
-import type { PartitionsCallbackName } from './reporter'
+import type { Reporter, Round } from './reporter'
+import { cooperativeName, type HandOverFields } from './subscription'
+import { WarmUps } from './warm-up'
 
-/** Starts consuming assigned partitions, gives up revoked ones, and calls the user's partition callbacks for both. */
-export class HandOver {
-  constructor(
-    private readonly membership: Membership,
-    private readonly consumer: PartitionConsumer,
-    private readonly listener: MemberListener,
-  ) {}
+/** How long a leaving member tries to look up its leader with DescribeGroups. Without an answer, the next round tells. */
+const describeMs = 500
 
+/** What `handOver()` resolves with. */
+export interface HandOverResult {
   /**
-   * Calls `onPartitionsAssigned` for newly assigned partitions, and then makes them active, so that they are consumed. The
-   * caller does not await this method, so a slow callback does not delay the rebalance.
+   * Why it has returned:
+   * - `complete`: no partition is left to hand over, or there was none;
+   * - `timeout`: `handOverTimeoutMs` has passed;
+   * - `stopped`: the consumer has stopped or crashed, or has lost its membership;
+   * - `disabled`, `static-member`, `eager`, `unsupported-leader`: waiting is useless, because `handOverTimeoutMs` is 0, the
+   *   member has a `groupInstanceId`, the group does not rebalance cooperatively, or its leader is another client.
    */
-  async accept(gained: readonly Partition[]): Promise<void> {
-    this.consumer.assigned(gained)
-    await this.call('onPartitionsAssigned', gained)
-    for (const partition of gained) this.membership.group.partitions.activate(partition)
-    this.consumer.phasesChanged()
+  readonly outcome: 'complete' | 'timeout' | 'stopped' | 'disabled' | 'static-member' | 'eager' | 'unsupported-leader'
+  /** The partitions that other members have taken. */
+  readonly handedOver: PartitionsByTopic
+  /** The partitions that were not handed over. They move when the consumer leaves its group. */
+  readonly remaining: PartitionsByTopic
+}
+
+/** A member's wait for its successors. */
+interface Departure {
+  /** Each partition that the member has held since the wait began, by name. */
+  readonly offered: Map<string, Partition>
+  handedOver: ReadonlySet<string>
+  /** True once a JoinGroup has told the leader. */
+  isAnnounced: boolean
+  /** Ends the wait. Only the first call counts. */
+  end(outcome: HandOverResult['outcome']): void
+}
+
+/**
+ * A member's part in hand-overs: as a new member it waits for an old one to stop and warms up, and as a stopping member it waits
+ * for its successors. The leader pairs them (src/planner/hand-over.ts). Every timer is the member's own, so that the leader
+ * can change at any moment.
+ */
+export class HandOver {
+  private readonly warmUps: WarmUps
+  private readonly reporter: Reporter
+  /** True from the start until the member has got its place in the group, or has waited for `handOverTimeoutMs`. */
+  private isNew = true
+  /** Whether the last plan has told this member to wait. */
+  private isWaiting = false
+  private waitTimer: NodeJS.Timeout | undefined
+  private departure: Departure | undefined
+  private result: Promise<HandOverResult> | undefined
+  private isStopped = false
+
+  constructor(private readonly membership: Membership) {
+    const { onWarmUp, handOverTimeoutMs } = membership.options
+    this.reporter = membership.group.reporter
+    this.warmUps = new WarmUps(onWarmUp, handOverTimeoutMs, {
+      ready: () => {
+        membership.rejoin('this member is ready for its next partitions')
+        this.publishState()
+      },
+      failed: what => this.reporter.callbackFailed('onWarmUp', what),
+      timedOut: partitions =>
+        this.timedOut(
+          'warm-up',
+          `onWarmUp has not finished, so ${counted(partitions, 'partition')} will move without it. Make it faster, or raise handOverTimeoutMs and the grace period for a stop`,
+        ),
+    })
   }
 
-  /**
-   * Before a JoinGroup, waits for the running handlers of the revoked partitions, and then gives these partitions up. An eager
-   * member does so for all its partitions. A cooperative member stops waiting after `drainTimeoutMs`: it gives up the revoked
-   * partitions that have no running handler, and keeps the others until a later JoinGroup.
-   */
-  async beforeJoin(isCooperative: boolean): Promise<void> {
-    const { membership, consumer } = this
-    const { partitions } = membership.group
-    if (!isCooperative && membership.isActive) partitions.revokeAll()
-    membership.revokedAllAt = isCooperative ? Number.POSITIVE_INFINITY : now()
-    const deadline = isCooperative ? now() + membership.options.drainTimeoutMs : Number.POSITIVE_INFINITY
-    while (membership.isActive && partitions.draining.length > 0) {
-      const { draining } = partitions
-      const idle = draining.filter(partition => !consumer.isBusy(partition))
-      const isLate = now() >= deadline
-      if (idle.length === draining.length || (isLate && idle.length > 0)) return this.release(idle)
-      // `drainTimeoutMs` is over, and every revoked partition still has a running handler. If the member needs to rejoin, it does
-      // so now and keeps these partitions. Otherwise the whole group would have to wait for the handlers.
-      if (isLate && membership.rejoinReason) return
-      await membership.changed.wait(isLate ? undefined : deadline - now())
+  /** Returns what this member tells the leader in the JoinGroup that is about to be sent; null if hand-overs are off. */
+  announce(): HandOverFields | null {
+    const { options, group } = this.membership
+    if (options.handOverTimeoutMs === 0) return null
+    if (this.departure) this.departure.isAnnounced = true
+    return {
+      version: options.version,
+      waiting: this.isNew && group.coordinator.instanceId === null,
+      leaving: this.departure !== undefined,
+      warmsUp: options.onWarmUp !== undefined,
+      ...this.warmUps.lists,
     }
   }
 
-  private async release(partitions: readonly Partition[]): Promise<void> {
-    this.listener.releasing(partitions)
-    await this.consumer.flush(partitions)
-    await this.announceEnd('onPartitionsRevoked', partitions)
-    // Flush again, because `onPartitionsRevoked` may have started a commit without awaiting it.
-    await this.consumer.flush(partitions)
-    this.giveUp(partitions.filter(({ phase }) => phase === 'draining'))
+  /** Called after each round with what the leader has told this member, and the partitions that it has gained. */
+  roundEnded(round: Round, told: AssignmentExtension, gained: readonly Partition[]): void {
+    const { handOverTimeoutMs } = this.membership.options
+    if (this.isStopped || handOverTimeoutMs === 0) return
+    const arrived = this.warmUps.update(told.incoming, gained)
+    if (arrived.length > 0) this.reporter.info(handOverLine(round, arrived))
+    this.keepWaiting(told.waiting)
+    if (told.leaving && this.departure) this.keepLeaving(this.departure)
+    else if (this.departure?.isAnnounced) this.departure.end(round.isCooperative ? 'unsupported-leader' : 'eager')
+    this.publishState()
   }
 
-  /** Drops all partitions and calls `onPartitionsLost`. Commits nothing, because other members may already own them. */
-  lose(reason: string): void {
-    const { coordinator, partitions, reporter } = this.membership.group
-    const lost = partitions.held
-    coordinator.generation = -1
-    this.membership.wasLost = true
-    this.giveUp(lost)
-    if (lost.length === 0) return
-    reporter.lost(reason, lost.length)
-    void this.announceEnd('onPartitionsLost', lost)
+  private keepWaiting(isToldToWait: boolean): void {
+    const { membership } = this
+    const { handOverTimeoutMs, version } = membership.options
+    if (isToldToWait && !this.isWaiting)
+      this.reporter.info({
+        fields: { event: 'hand-over-waiting', version: version ?? '' },
+        message: `Waiting for a member of another version to stop, for at most ${handOverTimeoutMs} ms`,
+      })
+    this.isWaiting = isToldToWait
+    this.isNew &&= isToldToWait || this.warmUps.isExpecting
+    const askForShare = () => membership.rejoin('this member has waited for handOverTimeoutMs')
+    // The timer has fired during a round in which this member still offered to wait.
+    if (isToldToWait && !this.isNew) askForShare()
+    if (!this.isNew) timers.clearTimeout(this.waitTimer)
+    else
+      this.waitTimer ??= timers.setTimeout(() => {
+        this.isNew = false
+        if (!this.isWaiting) return
+        this.timedOut(
+          'predecessor',
+          'No member of another version has stopped, so this one takes its share from the others. If the rollout waits for this member to get partitions, let it wait for status().ready instead; if it is just slow, raise handOverTimeoutMs',
+        )
+        askForShare()
+      }, handOverTimeoutMs)
   }
 
-  giveUp(partitions: readonly Partition[]): void {
-    this.membership.group.partitions.giveUp(partitions)
-    this.consumer.phasesChanged()
+  /** Consumes on until successors have taken all partitions. Implements `Assignor.handOver()`; never rejects. */
+  leave(): Promise<HandOverResult> {
+    this.result ??= this.awaitSuccessors()
+    return this.result
   }
 
-  /** Calls `callback`, but leaves out partitions already reported as revoked or lost, so that none is reported twice. */
-  announceEnd(callback: 'onPartitionsRevoked' | 'onPartitionsLost', all: readonly Partition[]): Promise<void> {
-    const partitions = all.filter(({ wasRevoked }) => !wasRevoked)
-    for (const partition of partitions) partition.wasRevoked = true
-    return this.call(callback, partitions)
+  private async awaitSuccessors(): Promise<HandOverResult> {
+    const { group, options } = this.membership
+    const offered = new Map(group.partitions.held.map(partition => [partition.name, partition]))
+    const obstacle = this.obstacle
+    if (obstacle) return resultOf(offered.size === 0 ? 'complete' : obstacle, offered, new Set())
+    const departure: Departure = { offered, handedOver: new Set(), isAnnounced: false, end() {} }
+    const ended = new Promise<HandOverResult['outcome']>(resolve => (departure.end = resolve))
+    this.departure = departure
+    this.publishState()
+    if (offered.size === 0) departure.end('complete')
+    else void this.tellLeader(departure)
+    const outcome = (await within(ended, options.handOverTimeoutMs)) ?? 'timeout'
+    if (outcome === 'timeout')
+      this.timedOut(
+        'successor',
+        `No successor has taken ${counted(offered.size - departure.handedOver.size, 'partition')}. That is expected when the group shrinks. In a deploy, start the new member before this one has exited, or raise handOverTimeoutMs and the grace period for a stop`,
+      )
+    return resultOf(outcome, offered, departure.handedOver)
   }
 
-  private async call(callback: PartitionsCallbackName, partitions: readonly Partition[]): Promise<void> {
-    if (partitions.length === 0) return
-    const { group, config } = this.membership
-    const generation = partitions.reduce((latest, each) => Math.max(latest, each.generation), -1)
-    const event = { memberId: group.coordinator.memberId, generation, partitions: listOf(partitions) }
-    await group.reporter.callService(callback, event, config.sessionTimeout / 2)
+  /** Why this member cannot hand its partitions over, if that is known without asking. */
+  private get obstacle(): HandOverResult['outcome'] | undefined {
+    const { group, options, lastRound, isActive } = this.membership
+    if (this.isStopped || !isActive) return 'stopped'
+    if (options.handOverTimeoutMs === 0) return 'disabled'
+    if (group.coordinator.instanceId !== null) return 'static-member'
+    if (!group.subscription.isCooperative || lastRound?.isCooperative === false) return 'eager'
+    return lastRound?.leaderId === '' ? 'unsupported-leader' : undefined
   }
+
+  /** Starts a round, unless the leader's own subscription shows that it knows nothing of hand-overs. */
+  private async tellLeader(departure: Departure): Promise<void> {
+    const { membership } = this
+    const describing = membership.isLeader
+      ? undefined
+      : within(membership.group.coordinator.describeGroup(), describeMs)
+    const description = await describing?.catch(() => undefined)
+    const leader = description?.members.find(({ memberId }) => memberId === membership.lastRound?.leaderId)
+    const isOtherClient =
+      description?.state === 'Stable' &&
+      leader &&
+      claimsOf(decodeSubscription(leader.memberMetadata), cooperativeName).leaving === undefined
+    if (isOtherClient) departure.end('unsupported-leader')
+    else if (!departure.isAnnounced) membership.rejoin('this member is about to stop')
+  }
+
+  private keepLeaving(departure: Departure): void {
+    const held = new Map(this.membership.group.partitions.held.map(partition => [partition.name, partition]))
+    for (const [name, partition] of held) departure.offered.set(name, partition)
+    departure.handedOver = new Set([...departure.offered.keys()].filter(name => !held.has(name)))
+    if (held.size === 0) departure.end('complete')
+  }
+
+  /** Called when the membership is lost. The leader plans without this member then, so what it has announced is void. */
+  lost(): void {
+    this.warmUps.update([], [])
+    this.departure?.end('stopped')
+    this.isWaiting = false
+    this.publishState()
+  }
+
+  /** Ends every wait at once. Called as soon as the consumer is told to stop, while its handlers may still run. */
+  stop(): void {
+    this.isStopped = true
+    timers.clearTimeout(this.waitTimer)
+    this.lost()
+  }
+
+  private timedOut(waitingFor: 'successor' | 'predecessor' | 'warm-up', advice: string): void {
+    this.reporter.handOverTimedOut(waitingFor, this.membership.options.handOverTimeoutMs, advice)
+  }
+
+  private publishState(): void {
+    if (this.isStopped) this.membership.enterHandOver(null)
+    else if (this.departure) this.membership.enterHandOver('leaving')
+    else this.membership.enterHandOver(this.warmUps.isRunning ? 'warming-up' : this.isWaiting ? 'waiting' : null)
+  }
+}
+
+function resultOf(
+  outcome: HandOverResult['outcome'],
+  offered: ReadonlyMap<string, Partition>,
+  handedOver: ReadonlySet<string>,
+): HandOverResult {
+  const those = (were: boolean) => listOf([...offered.values()].filter(({ name }) => handedOver.has(name) === were))
+  return { outcome, handedOver: partitionsByTopic(those(true)), remaining: partitionsByTopic(those(false)) }
 }

@@ -7,6 +7,7 @@ import { roundRobin } from '../planner/roundrobin'
 import type { Plan, PlanMember, Strategy, TopicSpec } from '../planner/types'
 import { runInSlices, type Work } from '../planner/work'
 import {
+  type AssignmentExtension,
   claimsOf,
   decodeSubscription,
   describeProblem,
@@ -18,12 +19,12 @@ import { tracePlan } from '../report/channels'
 import { list } from '../report/log-lines'
 import type { GroupPlanReport, UnreadableMember } from '../report/rebalance-report'
 import { timers, yieldToEventLoop } from '../timing'
-import { changesSince, hasNewPartitions, type PlannedGroup, plannedGroup } from './changes'
+import { changesSince, type PlannedGroup, plannedGroup } from './changes'
 import type { Coordinator } from './coordinator'
-import { planDuringDelay } from './delay'
 import type { Reporter } from './reporter'
 import { toBuffer } from './subscription'
 import { type TopicRacks, type Topics, withoutRacks } from './topics'
+import { UnitWarnings } from './units'
 
 interface Subscriptions {
   readonly members: readonly PlanMember[]
@@ -58,6 +59,7 @@ export class Leader {
    * the leader plans with these older metadata, so that the topic's partitions stay assigned.
    */
   private knownTopics: ReadonlyMap<string, TopicRacks> = new Map()
+  private readonly unitWarnings: UnitWarnings
   private readonly warned = new Set<string>()
   /**
    * The last assignment of members that may rejoin without saying what they owned: static members (they forget it in a restart),
@@ -70,20 +72,20 @@ export class Leader {
     private readonly coordinator: Coordinator,
     private readonly reporter: Reporter,
     private readonly cluster: Pick<Cluster, 'wasAdded'>,
-  ) {}
+  ) {
+    this.unitWarnings = new UnitWarnings(reporter)
+  }
 
   /**
    * Computes all members' assignments. Throws only if the consumer has stopped or is denied access. A malformed
    * subscription never causes an exception, because the same bytes would crash each new leader in turn.
    *
-   * @param formerLeader the member id of the previous round's leader; empty if unknown
-   * @param mayDelay whether `rebalanceDelayMs` is running, so that partitions of departed members may stay unassigned
+   * @param previous the leader and the protocol of this member's previous round, as far as they are known
    */
   async plan(
     strategy: Strategy,
     members: readonly GroupMember[],
-    formerLeader = '',
-    mayDelay = false,
+    previous: { readonly leaderId?: string; readonly protocol: string } = { protocol: strategy },
   ): Promise<GroupPlan> {
     const start = timers.now()
     try {
@@ -97,20 +99,18 @@ export class Leader {
       for (const [topic, racks] of topics) specs[topic] = group.racksMatter ? racks : racks.length
       const request = { strategy, topics: specs, members: group.members }
       const trace = { groupId: this.coordinator.groupId, strategy, members: members.length }
-      // If a topic has gained partitions, plan normally even during `rebalanceDelayMs`. The new partitions have no owner, so
-      // `planDuringDelay` would mistake them for those of a departed member, and leave them unassigned.
       const current = plannedGroup(group.members, topics)
-      const override = mayDelay && !(this.last && hasNewPartitions(this.last, current)) ? planDuringDelay : undefined
       let fallback = false
-      const plan = await tracePlan(trace, () => planInSlices(request, yieldToEventLoop, override)).catch(error => {
+      const plan = await tracePlan(trace, () => planInSlices(request, yieldToEventLoop)).catch(error => {
         fallback = true
         this.reporter.error(
           'plan-failed',
           { strategy, error: describeError(error) },
           'Planning failed; falling back to round robin',
         )
-        return runInSlices(planBy(request, roundRobin, false), yieldToEventLoop)
+        return runInSlices(planBy(request, roundRobin), yieldToEventLoop)
       })
+      if (isSticky(strategy)) this.unitWarnings.check(request, plan, !isSticky(previous.protocol))
       const { generation } = this.coordinator
       return {
         assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
@@ -119,7 +119,7 @@ export class Leader {
           planMs: timers.now() - start,
           fallback,
           unreadableMembers: group.unreadable,
-          ...changesSince(this.last, current, formerLeader),
+          ...changesSince(this.last, current, previous.leaderId),
         },
         topics: new Map([...group.topics].map(topic => [topic, topics.get(topic) ?? null])),
         accepted: () => {
@@ -163,6 +163,8 @@ export class Leader {
 
   private *encode(plan: Plan, strategy: Strategy): Work<MemberAssignment[]> {
     const entries: MemberAssignment[] = []
+    const waiting = new Set(plan.report.handOver?.waiting)
+    const leaving = new Set(plan.report.handOver?.leaving)
     for (const memberId of plan.memberIds) {
       const assigned = plan.assignment(memberId)
       // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from the start.
@@ -173,7 +175,12 @@ export class Leader {
           partitions: partitions.filter(id => this.cluster.wasAdded(topic, id)),
         }))
         .filter(({ partitions }) => partitions.length > 0)
-      entries.push(entryOf(memberId, assigned, added))
+      const handOver = {
+        waiting: waiting.has(memberId),
+        leaving: leaving.has(memberId),
+        incoming: plan.incoming(memberId),
+      }
+      entries.push(entryOf(memberId, assigned, { added, ...handOver }))
       yield
     }
     return entries
@@ -204,7 +211,7 @@ export class Leader {
         'member-unreadable',
         { memberId, reason },
         topicsKnown
-          ? `Member ${memberId} sent a partly malformed subscription (${reason}); its previous partitions are ignored`
+          ? `Member ${memberId} sent a partly malformed subscription (${reason}); that part is ignored`
           : `Member ${memberId} sent a malformed subscription (${reason}); it gets no partitions`,
       )
   }
@@ -219,6 +226,8 @@ export class Leader {
   }
 }
 
+const isSticky = (protocol: string) => protocol === 'sticky' || protocol === 'cooperative-sticky'
+
 /** Decodes the subscriptions. If one is malformed, only its sender suffers: it counts as owning nothing, or gets nothing. */
 function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<Subscriptions> {
   const names = new NameTable()
@@ -228,7 +237,7 @@ function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<S
   let lastTopics: readonly string[] | undefined
   for (const { memberId, memberMetadata, groupInstanceId } of members) {
     const subscription = decodeSubscription(memberMetadata, names)
-    const { problem, owned, released, generation } = claimsOf(subscription, strategy, names)
+    const { problem, ...claims } = claimsOf(subscription, strategy, names)
     if (problem)
       unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: subscription.topics.length > 0 })
     // Skip the loop if the topics are the previous member's. The decoder returns the same array in that case.
@@ -237,9 +246,7 @@ function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<S
     planMembers.push({
       memberId,
       topics: subscription.topics,
-      owned,
-      released,
-      generation,
+      ...claims,
       instanceId: groupInstanceId ?? null,
       rackId: subscription.rackId,
     })
@@ -252,9 +259,9 @@ function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<S
 function entryOf(
   memberId: string,
   partitions: readonly PartitionList[],
-  added: readonly PartitionList[] = [],
+  extension: Partial<AssignmentExtension> = {},
 ): MemberAssignment {
-  return { memberId, memberAssignment: toBuffer(encodeAssignment({ partitions, added })) }
+  return { memberId, memberAssignment: toBuffer(encodeAssignment({ partitions, ...extension })) }
 }
 
 function describeTopicError(code: number): string {

@@ -1,7 +1,7 @@
 import { isFenced, isTransient } from '../cluster/failures'
 import { now, within } from '../timing'
-import type { HandOver } from './hand-over'
 import type { Membership, PartitionConsumer } from './membership'
+import type { Ownership } from './ownership'
 
 /** How long a stopping member waits for its last commit. kafkajs' default `retry` settings give up after about the same time. */
 const commitTimeoutMs = 10_000
@@ -14,7 +14,7 @@ const memberIdMs = 500
  * Stops a member: commits its last offsets, calls `onPartitionsRevoked` (or `onPartitionsLost` if the membership is already
  * gone), sends LeaveGroup unless the member is to remain in the group, and closes the connections.
  */
-export async function leave(membership: Membership, handOver: HandOver, consumer: PartitionConsumer): Promise<void> {
+export async function leave(membership: Membership, ownership: Ownership, consumer: PartitionConsumer): Promise<void> {
   const { coordinator, partitions, reporter } = membership.group
   const { held } = partitions
   const mayCommit = membership.state !== 'stuck' && membership.hasSession
@@ -34,11 +34,11 @@ export async function leave(membership: Membership, handOver: HandOver, consumer
       { timeoutMs: commitTimeoutMs },
       'The last commit was not accepted in time; its records may be handled again',
     )
-  await handOver.announceEnd(mayCommit ? 'onPartitionsRevoked' : 'onPartitionsLost', held)
+  await ownership.announceEnd(mayCommit ? 'onPartitionsRevoked' : 'onPartitionsLost', held)
   await reporter.callbacksDone()
   // `onPartitionsRevoked` may have started a commit without awaiting it. Wait for that commit before the member leaves.
   if (hasCommitted) await flush()
-  handOver.giveUp(partitions.held)
+  ownership.giveUp(partitions.held)
   membership.enter('out')
 
   const deadline = now() + memberIdMs

@@ -13,6 +13,7 @@ import { HandOver } from './hand-over'
 import { Heartbeats } from './heartbeats'
 import { leave, sendLeaveGroup } from './leave'
 import type { MemberListener, Membership, PartitionConsumer } from './membership'
+import { Ownership } from './ownership'
 import { ProtocolProbe } from './protocol-probe'
 import { Rounds } from './rounds'
 import { adviceFor } from './subscription'
@@ -32,7 +33,8 @@ const groupIsRebalancing = 'the group is rebalancing'
 
 /** Keeps a consumer in its group during one `consumer.run()`: joins, rejoins for rebalances, and recovers from errors. */
 export class Member {
-  private readonly handOver: HandOver
+  readonly handOver: HandOver
+  private readonly ownership: Ownership
   private readonly heartbeats: Heartbeats
   private readonly probe: ProtocolProbe
   private readonly rounds: Rounds
@@ -47,9 +49,10 @@ export class Member {
     private readonly listener: MemberListener,
   ) {
     this.topicWatch = new TopicWatch(membership.group, reason => membership.rejoin(reason))
-    this.handOver = new HandOver(membership, consumer, listener)
+    this.ownership = new Ownership(membership, consumer, listener)
+    this.handOver = new HandOver(membership)
     this.probe = new ProtocolProbe(membership)
-    this.rounds = new Rounds(membership, this.handOver, this.topicWatch, listener)
+    this.rounds = new Rounds(membership, this.ownership, this.handOver, this.topicWatch, listener)
     this.heartbeats = new Heartbeats(membership, {
       due: () => this.leaveIfStuck(),
       acknowledged: () => listener.heartbeat(),
@@ -77,22 +80,20 @@ export class Member {
   async stop(): Promise<void> {
     if (this.membership.state === 'out') return
     this.topicWatch.stop()
-    await leave(this.membership, this.handOver, this.consumer)
+    await leave(this.membership, this.ownership, this.consumer)
     this.membership.heartbeatDue.notify()
     await this.loops
     this.membership.group.coordinator.generation = -1
   }
 
   private async joinWhenNeeded(): Promise<void> {
-    const { membership, rounds } = this
+    const { membership } = this
     while (membership.isAlive) {
       try {
         // A member that is leaving, or whose handler is stuck, sends no JoinGroup. If a leaving member rejoined, the leader could
         // reassign partitions on which its `onPartitionsRevoked` is still working.
-        if (!membership.isActive) await membership.changed.wait()
-        else if (membership.rejoinReason) await this.rebalance()
-        else if (now() >= rounds.delayEndsAt) membership.rejoin('rebalanceDelayMs has expired')
-        else await membership.changed.wait(rounds.delayEndsAt - now())
+        if (membership.isActive && membership.rejoinReason) await this.rebalance()
+        else await membership.changed.wait()
       } catch (error) {
         await this.recover(error).catch(fatal => this.refused(fatal))
       }
@@ -107,7 +108,7 @@ export class Member {
     if (!membership.isActive) return
     do {
       const isCooperative = (await this.probe.mayKeepPartitions()) && !this.listener.needsEagerRebalance()
-      await this.handOver.beforeJoin(isCooperative)
+      await this.ownership.beforeJoin(isCooperative)
       const earliest = membership.syncedAt + betweenRoundsMs
       if (membership.lastRound && now() < earliest) await membership.group.coordinator.sleep(earliest - now())
       if (!membership.isActive) return
@@ -162,21 +163,26 @@ export class Member {
     else if (isMembershipLost(error)) {
       const reason = `the coordinator responded with ${typeOf(error)}`
       if (isUnknownMember(error)) membership.group.coordinator.memberId = ''
-      this.handOver.lose(reason)
+      this.lose(reason)
       membership.rejoin(reason)
     } else if (isFenced(error) && !membership.lastRound && !this.wasFenced) {
       // FENCED_INSTANCE_ID normally means that a second process has this instance id. But at start-up, a coordinator that has
       // just taken over may still map the instance id to the previous process. A join without a member id replaces that entry.
       this.wasFenced = true
       membership.group.coordinator.memberId = ''
-      this.handOver.lose('the new coordinator does not know this member')
+      this.lose('the new coordinator does not know this member')
       membership.rejoin('the new coordinator does not know this member')
     } else {
-      if (isFenced(error)) this.handOver.lose('another consumer has the same groupInstanceId')
+      if (isFenced(error)) this.lose('another consumer has the same groupInstanceId')
       membership.failure = error
       membership.changed.notify()
       this.listener.failed(error)
     }
+  }
+
+  private lose(reason: string): void {
+    this.handOver.lost()
+    this.ownership.lose(reason)
   }
 
   private async logFailedJoin(error: unknown, failures: number): Promise<void> {
@@ -210,7 +216,7 @@ export class Member {
     const isStuck = this.consumer.isStuck()
     if (isStuck && membership.isActive) {
       membership.enter('stuck')
-      this.handOver.lose('no progress within maxPollIntervalMs')
+      this.lose('no progress within maxPollIntervalMs')
       await sendLeaveGroup(membership)
       // A JoinGroup may still be pending. The member has left, so stop waiting for the response.
       membership.group.coordinator.abortJoin()
@@ -221,8 +227,8 @@ export class Member {
   }
 
   private get expectsPartitions(): boolean {
-    const { group, isInRound, isLeader, withheld } = this.membership
-    if (group.partitions.assigned.length > 0 || group.subscription.topics.length === 0) return false
+    const { group, isInRound, isLeader, withheld, handOver } = this.membership
+    if (handOver || group.partitions.assigned.length > 0 || group.subscription.topics.length === 0) return false
     return isInRound || !isLeader || withheld > 0
   }
 }

@@ -1,5 +1,6 @@
 import type { Cluster } from '../cluster/cluster'
 import type { GroupConfig } from '../cluster/requests'
+import type { HandOverState } from '../report/rebalance-report'
 import { Condition, now } from '../timing'
 import type { Coordinator } from './coordinator'
 import type { Leader } from './leader'
@@ -7,6 +8,7 @@ import type { Partition, Partitions } from './partitions'
 import type { Reporter, Round } from './reporter'
 import type { Subscription } from './subscription'
 import type { Topics } from './topics'
+import type { WarmUpCallback } from './warm-up'
 
 /**
  * The state of a consumer in its group:
@@ -37,7 +39,9 @@ export interface MemberOptions {
   readonly maxPollIntervalMs: number
   readonly isMaxPollIntervalSet: boolean
   readonly drainTimeoutMs: number
-  readonly rebalanceDelayMs: number
+  readonly handOverTimeoutMs: number
+  readonly version: string | null
+  readonly onWarmUp: WarmUpCallback | undefined
   readonly onStop: 'default' | 'leave' | 'remain'
 }
 
@@ -89,6 +93,9 @@ export class Membership {
   state: MemberState = 'out'
   /** When the member entered its current `state`, by `now()`; 0 before it has started. */
   since = 0
+  handOver: HandOverState | null = null
+  /** Describes co-partitioned partitions of which the last round assigned only a part to this member; else null. */
+  splitUnit: string | null = null
   /** The fatal error that has ended this membership; null if there was none. */
   failure: unknown = null
   /** Why a JoinGroup has to be sent; null if no JoinGroup is needed. Cleared when the JoinGroup is sent. */
@@ -181,6 +188,12 @@ export class Membership {
   rejoin(reason: string): void {
     this.rejoinReason ??= reason
     this.changed.notify()
+  }
+
+  enterHandOver(state: HandOverState | null): void {
+    if (state === this.handOver) return
+    this.group.reporter.handOverChanged(this.handOver, state)
+    this.handOver = state
   }
 
   enter(state: MemberState): void {

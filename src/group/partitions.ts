@@ -109,7 +109,7 @@ export class Partitions {
   }
 }
 
-export const listOf = (partitions: readonly Partition[]): PartitionList[] =>
+export const listOf = (partitions: readonly Pick<Partition, 'topic' | 'id'>[]): PartitionList[] =>
   byTopic(
     partitions.toSorted((a, b) => a.id - b.id),
     ({ id }) => id,

@@ -35,7 +35,10 @@ export class ProtocolProbe {
    * not, the round is eager, and the leader may reassign any partition at once. Throws if the coordinator is unavailable.
    */
   async mayKeepPartitions(): Promise<boolean> {
-    return this.isCooperative && (this.membership.group.partitions.held.length === 0 || this.allOffer(cooperativeName))
+    return (
+      this.membership.group.subscription.isCooperative &&
+      (this.membership.group.partitions.held.length === 0 || this.allOffer(cooperativeName))
+    )
   }
 
   /**
@@ -82,7 +85,7 @@ export class ProtocolProbe {
     if (this.isSupported === null && lastRound?.leaderId !== '') {
       const no = await this.send([subscription.under(controlProtocol)])
       if (no !== false) return no === true ? 'checks ids before protocols' : no
-      const yes = await this.send(subscription.protocols)
+      const yes = await this.send(subscription.protocols())
       if (yes !== true) return yes || 'refuses every protocol'
     }
     this.isSupported = true
@@ -116,15 +119,11 @@ export class ProtocolProbe {
 
   private giveUp(response: string): void {
     this.isSupported = false
-    if (this.isCooperative)
+    if (this.membership.group.subscription.isCooperative)
       this.membership.group.reporter.warnOnce(
         'not-cooperative',
         { response },
         'This broker does not reveal which protocols the members offer. The assignment is sticky, but all partitions pause during a rebalance',
       )
-  }
-
-  private get isCooperative(): boolean {
-    return this.membership.group.subscription.strategies.every(name => name === cooperativeName)
   }
 }

@@ -2,9 +2,9 @@ import { describeError } from '../errors'
 import type { PartitionList } from '../protocol'
 import { publishRebalance, publishState } from '../report/channels'
 import { type GroupTiming, RebalanceTotals } from '../report/finished-rebalance'
-import { assignmentLine, rebalanceLine, roundLine } from '../report/log-lines'
+import { assignmentLine, type LogLine, rebalanceLine, roundLine } from '../report/log-lines'
 import { type FieldsFirstLogger, type Log, type LogFields, logTo } from '../report/logger'
-import type { ConsumerLabels, RebalanceMetrics } from '../report/rebalance-report'
+import type { ConsumerLabels, HandOverState, HandOverWait, RebalanceMetrics } from '../report/rebalance-report'
 import { type GroupPlanReport, type RebalanceReport, stockName } from '../report/rebalance-report'
 import { type StormLimits, StormWatch } from '../report/storm-watch'
 import { counted, type PartitionsByTopic, partitionsByTopic, subtract } from '../report/topics'
@@ -93,6 +93,10 @@ export class Reporter {
     return this.options[name] !== undefined
   }
 
+  info({ fields, message }: LogLine): void {
+    this.log.info({ ...fields, groupId: this.groupId }, message)
+  }
+
   error(event: string, fields: LogFields, message: string): void {
     this.log.error({ event, groupId: this.groupId, ...fields }, message)
   }
@@ -173,9 +177,25 @@ export class Reporter {
     }
   }
 
-  /** Publishes a state change on the diagnostics channel. `what` is the word `member`, or a partition such as `orders-3`. */
+  /** Publishes a state change on the diagnostics channel. `what` is `member`, `hand-over`, or a partition such as `orders-3`. */
   stateChanged(what: string, state: string): void {
     publishState({ groupId: this.groupId, clientId: this.clientId, what, state })
+  }
+
+  handOverChanged(from: HandOverState | null, to: HandOverState | null): void {
+    this.stateChanged('hand-over', to ?? 'none')
+    this.measure(metrics => metrics.handOverChanged?.(this.labels, from, to))
+  }
+
+  handOverTimedOut(waitingFor: HandOverWait, timeoutMs: number, advice: string): void {
+    this.warn('hand-over-timeout', { waitingFor, timeoutMs }, `Waited ${timeoutMs} ms in vain. ${advice}`)
+    this.measure(metrics => metrics.handOverTimedOut?.(this.labels, waitingFor))
+  }
+
+  /** Logs that one of the user's callbacks has failed. `what` completes the sentence, as in "threw Error: no". */
+  callbackFailed(callback: string, what: string, isCounted = false): void {
+    if (!isCounted) this.measure(metrics => metrics.callbackFailed(this.labels, callback))
+    this.error('callback-failed', { callback }, `${callback} ${what}`)
   }
 
   lost(reason: string, partitions: number): void {
@@ -220,9 +240,8 @@ export class Reporter {
   private async call(name: string, callback: () => unknown, timeoutMs: number): Promise<void> {
     let isCounted = false
     const failed = (what: string) => {
-      if (!isCounted) this.measure(metrics => metrics.callbackFailed(this.labels, name))
+      this.callbackFailed(name, what, isCounted)
       isCounted = true
-      this.error('callback-failed', { callback: name }, `${name} ${what}`)
     }
     // The error is caught inside `run`, so that it is logged even if the callback rejects after the timeout.
     const run = async () => {

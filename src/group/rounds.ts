@@ -1,14 +1,16 @@
 import { type JoinGroupResponse, nameOf } from '../cluster/requests'
-import { decodeAddedPartitions, decodeAssignment, describeProblem } from '../protocol'
+import { decodeAssignment, describeProblem, noAssignmentExtension, type PartitionList } from '../protocol'
 import { stockName } from '../report/rebalance-report'
 import { now } from '../timing'
 import type { HandOver } from './hand-over'
 import { type GroupPlan, noPlan } from './leader'
 import type { MemberListener, Membership } from './membership'
+import type { Ownership } from './ownership'
 import type { Partition } from './partitions'
 import type { Round } from './reporter'
 import { cooperativeName, holdsPartitions, strategyOf } from './subscription'
 import type { TopicWatch } from './topic-watch'
+import { findSplitUnit } from './units'
 
 /** The reason for the JoinGroup with which a cooperative member hands its revoked partitions over. */
 export const secondRound = 'revoked partitions were released'
@@ -21,14 +23,9 @@ interface Joined extends JoinGroupResponse {
 
 /** Runs each round of a rebalance: JoinGroup, planning (on the leader only), SyncGroup, and applying the assignment. */
 export class Rounds {
-  /**
-   * When the running `rebalanceDelayMs` ends, by `now()`; Infinity if no delay is running. At that time the leader rejoins,
-   * to assign the partitions of departed members. Only the leader knows this time, so a new leader starts the delay again.
-   */
-  delayEndsAt = Number.POSITIVE_INFINITY
-
   constructor(
     private readonly membership: Membership,
+    private readonly ownership: Ownership,
     private readonly handOver: HandOver,
     private readonly topicWatch: TopicWatch,
     private readonly listener: MemberListener,
@@ -42,7 +39,6 @@ export class Rounds {
       // Only the leader gets the member list, and so computes a plan. A static leader that restarts within its session gets
       // no list either, because the group keeps its current assignment.
       const plan = joined.members.length > 0 ? await this.plan(joined) : null
-      if (!plan?.report?.waiting) this.delayEndsAt = Number.POSITIVE_INFINITY
       const assignment = await membership.group.coordinator.syncGroup(plan?.assignments ?? [])
       if (membership.isActive) this.apply(assignment, joined, plan)
     } finally {
@@ -60,7 +56,7 @@ export class Rounds {
     this.listener.joining(reason)
     const startedAt = now()
     try {
-      const response = await coordinator.joinGroup(membership.config, subscription.protocols)
+      const response = await coordinator.joinGroup(membership.config, subscription.protocols(this.handOver.announce()))
       return { ...response, reason, startedAt, joinMs: now() - startedAt }
     } catch (error) {
       membership.rejoinReason ??= reason
@@ -69,25 +65,22 @@ export class Rounds {
   }
 
   private async plan({ groupProtocol, members }: Joined): Promise<GroupPlan> {
-    const { group, options, withheld, lastRound } = this.membership
+    const { group, lastRound } = this.membership
     // The group has fallen back to stock kafkajs' eager protocol because a stock member has joined, but cooperative members
     // still hold partitions. Assign nothing in this round: those members then release their partitions and rejoin.
     if (groupProtocol === stockName && members.some(holdsPartitions)) return noPlan(members)
-    this.delayEndsAt = Math.min(this.delayEndsAt, now() + options.rebalanceDelayMs)
-    // `rebalanceDelayMs` leaves unclaimed partitions unassigned, assuming that their owner has left. Skip it if partitions are
-    // unclaimed for another reason: the last round made their owners release them (`withheld`), or stock members never claim any.
-    const mayDelay = now() < this.delayEndsAt && withheld === 0 && groupProtocol !== stockName
-    return group.leader.plan(strategyOf(groupProtocol), members, lastRound?.leaderId, mayDelay)
+    return group.leader.plan(strategyOf(groupProtocol), members, lastRound ?? { protocol: groupProtocol })
   }
 
   private apply(bytes: Buffer, joined: Joined, plan: GroupPlan | null): void {
     const { membership } = this
     const { subscription, partitions, reporter } = membership.group
     const { generationId: generation, memberId, leaderId, groupProtocol: protocol } = joined
-    const received = this.decode(bytes)
+    const { partitions: received, extension = noAssignmentExtension } = this.decode(bytes)
     const assigned = subscription.subscribed(received)
     const gained = partitions.assign(assigned, generation)
-    this.markAdded(gained, bytes)
+    this.markAdded(gained, extension.added)
+    this.checkUnits()
     // Remember the assignment, to claim its partitions in the next round. Exception: an empty assignment under stock kafkajs'
     // protocol may only mean "release everything and rejoin" (see `plan`). The member then claims its previous partitions again.
     if (assigned.length > 0 || protocol !== stockName) subscription.last = { generation, partitions: assigned }
@@ -112,7 +105,8 @@ export class Rounds {
     membership.syncedAt = membership.stableAt = now()
     membership.wasLost = false
     membership.enter('consuming')
-    void this.handOver.accept(gained)
+    this.handOver.roundEnded(round, extension, gained)
+    void this.ownership.accept(gained)
     reporter.rebalanced(round)
     this.listener.joined(
       round,
@@ -121,7 +115,7 @@ export class Rounds {
   }
 
   private decode(bytes: Buffer) {
-    const { partitions, problem } = decodeAssignment(bytes)
+    const { problem, ...assignment } = decodeAssignment(bytes)
     // Zero bytes need no warning: a stock kafkajs leader sends them to a member that gets no partitions.
     if (problem && problem.reason !== 'empty')
       this.membership.group.reporter.warnOnce(
@@ -129,17 +123,29 @@ export class Rounds {
         { reason: describeProblem(problem) },
         'The leader of the group sent an assignment that cannot be read in full; the rest of it is used',
       )
-    return partitions
+    return assignment
+  }
+
+  /** A leader that knows nothing of `coPartitioned` may split a unit. The service would then miss records that it joins. */
+  private checkUnits(): void {
+    const { membership } = this
+    const { subscription, partitions, cluster, reporter } = membership.group
+    const split = findSplitUnit(subscription.coPartitioned, partitions.assigned, cluster)
+    if (split && split !== membership.splitUnit)
+      reporter.error(
+        'co-partitioning-broken',
+        { split },
+        `${split}, although coPartitioned lists both topics. The leader of the group is another client, or the members' lists contradict each other`,
+      )
+    membership.splitUnit = split
   }
 
   /**
    * Marks the gained partitions that were recently added to their topic, so that they are read from their first record. A new
    * member cannot tell that from its own metadata, so the leader lists these partitions in the assignment's userData.
    */
-  private markAdded(gained: readonly Partition[], bytes: Buffer): void {
-    const added = new Set(
-      decodeAddedPartitions(bytes).flatMap(({ topic, partitions }) => partitions.map(id => nameOf(topic, id))),
-    )
+  private markAdded(gained: readonly Partition[], lists: readonly PartitionList[]): void {
+    const added = new Set(lists.flatMap(({ topic, partitions }) => partitions.map(id => nameOf(topic, id))))
     for (const partition of gained)
       partition.wasAdded =
         added.has(partition.name) || this.membership.group.cluster.wasAdded(partition.topic, partition.id)

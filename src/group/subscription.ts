@@ -6,17 +6,31 @@ import {
   encodeCooperativeUserData,
   encodeStickyUserData,
   encodeSubscription,
+  extendUserData,
   type PartitionList,
+  type SubscriptionExtension,
 } from '../protocol'
 import { stockName } from '../report/rebalance-report'
 import { listOf, type Partitions } from './partitions'
 
 export const cooperativeName = 'cooperative-sticky'
 
+export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned'>
+
+const noHandOver: HandOverFields = {
+  version: null,
+  waiting: false,
+  leaving: false,
+  warmsUp: false,
+  incoming: [],
+  warming: [],
+}
+
 /** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions that it asks to keep). */
 export class Subscription {
   rackId: string | null = null
   topics: readonly string[] = []
+  coPartitioned: readonly (readonly string[])[] = []
   /** The names of the consumer's `partitionAssigners`, in their order. */
   strategies: readonly string[] = []
   /**
@@ -31,15 +45,24 @@ export class Subscription {
   ) {}
 
   /** The protocols for JoinGroup: the configured assignors, then stock kafkajs', so that stock members can share the group. */
-  get protocols(): GroupProtocol[] {
-    return [...new Set([...this.strategies, stockName])].map(name => this.under(name))
+  protocols(handOver: HandOverFields | null = null): GroupProtocol[] {
+    const names = [...new Set([...this.strategies, stockName])]
+    return names.map(name => this.under(name, name === cooperativeName ? handOver : null))
+  }
+
+  /** Whether this member may keep partitions through a rebalance. Like the Java consumer, it must list no eager assignor. */
+  get isCooperative(): boolean {
+    return this.strategies.every(name => name === cooperativeName)
   }
 
   /** Encodes this member's subscription for the protocol `name`, in version 3 of the format, as Java's assignors do. */
-  under(name: string): GroupProtocol {
+  under(name: string, handOver: HandOverFields | null = null): GroupProtocol {
     const { topics, last } = this
     const { held } = this.partitions
     const generationId = last?.generation ?? null
+    const released = held.length > 0 ? [] : this.subscribed(this.past)
+    const coPartitioned = this.coPartitioned.filter(list => list.every(topic => topics.includes(topic)))
+    const extension = handOver || coPartitioned.length > 0 ? { ...(handOver ?? noHandOver), coPartitioned } : null
     const metadata = encodeSubscription({
       topics,
       // Report the held partitions, except those that no longer exist. A partition that was never in this member's metadata is
@@ -49,7 +72,13 @@ export class Subscription {
       ),
       generationId,
       rackId: this.rackId,
-      userData: userDataOf(name, held.length > 0 ? [] : this.subscribed(this.past), generationId),
+      // The extension needs standard bytes before it, from which other clients read that a member without partitions has none.
+      userData: extension
+        ? extendUserData(
+            held.length > 0 ? encodeCooperativeUserData(generationId) : encodeStickyUserData(released, generationId),
+            extension,
+          )
+        : userDataOf(name, released, generationId),
     })
     return { name, metadata: toBuffer(metadata) }
   }

@@ -11,7 +11,8 @@ import type { GroupPlan } from '../group/leader'
 import type { Group } from '../group/membership'
 import type { PartitionsCallbackName } from '../group/reporter'
 import { holdsPartitions, strategyOf, toBuffer } from '../group/subscription'
-import { decodeAssignment, encodeAssignment } from '../protocol'
+import { checkSubscription } from '../group/units'
+import { decodeAssignment, encodeAssignment, type PartitionList } from '../protocol'
 import { stockName } from '../report/rebalance-report'
 import { countPartitions } from '../report/topics'
 import { dateOf, now } from '../timing'
@@ -61,7 +62,13 @@ export class StockMember {
   status() {
     const { state } = this
     if (state === 'out') return {}
-    return { state, reason: state, since: dateOf(this.since), partitions: this.partitions, ready: this.hasJoined }
+    return {
+      state,
+      reason: state,
+      since: dateOf(this.since),
+      partitions: countPartitions(this.assigned),
+      ready: this.hasJoined,
+    }
   }
 
   /** Computes the assignments. kafkajs calls this on the group leader if one of this package's assigners is chosen. */
@@ -75,7 +82,7 @@ export class StockMember {
     // Open this package's own connections just for the plan, which needs the metadata of all members' topics.
     cluster.open([])
     coordinator.open(null)
-    this.plan = await leader.plan(strategy, members).finally(() => this.closeConnections())
+    this.plan = await leader.plan(strategy, members, { protocol: groupProtocol }).finally(() => this.closeConnections())
     return this.plan.assignments
   }
 
@@ -85,7 +92,7 @@ export class StockMember {
       syncGroup: request => this.sync(coordinator, request).catch(this.noteLoss),
       heartbeat: request => coordinator.heartbeat(request).catch(this.noteLoss),
       leaveGroup: async request => {
-        const gaveUp = this.partitions
+        const gaveUp = countPartitions(this.assigned)
         await this.end()
         this.group.reporter.left(gaveUp)
         return coordinator.leaveGroup(request)
@@ -96,6 +103,7 @@ export class StockMember {
 
   private async join(coordinator: Broker, request: JoinGroupRequest): Promise<JoinGroupResponse> {
     const { subscription } = this.group
+    checkSubscription(subscription.coPartitioned, subscription.topics)
     this.onJoin()
     await this.release('joining')
     // Also offer the protocol of stock kafkajs' default assigner, `stockName`. The other members may run stock kafkajs, and the
@@ -173,8 +181,8 @@ export class StockMember {
     this.since = now()
   }
 
-  private get partitions(): number {
-    return this.state === 'consuming' ? countPartitions(this.group.subscription.last!.partitions) : 0
+  get assigned(): readonly PartitionList[] {
+    return this.state === 'consuming' ? this.group.subscription.last!.partitions : []
   }
 
   private async callService(callback: PartitionsCallbackName): Promise<void> {

@@ -1,6 +1,6 @@
 import { finderOf, type Group, generationOf, partitionsOf } from './group'
 import { Rejections } from './rejections'
-import type { PlanMember, PlanRequest, RejectedClaims } from './types'
+import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, RejectedClaims } from './types'
 import { forEach, type Work } from './work'
 
 /** The member index that means "no member". */
@@ -150,6 +150,15 @@ class ClaimReader {
       if (owner[p] !== nobody && holderGeneration > generation[owner[p]!]!) ownerMustWait[p] = 1
     return { owner, holder, ownerMustWait, former, rejected: this.rejections.list() }
   }
+}
+
+/** Returns claims of either form as a list. Malformed entries, which `readClaims` reports, and empty ones are left out. */
+export function listsOf(claims: ClaimedPartitions | undefined): PartitionList[] {
+  if (!claims || typeof claims !== 'object') return []
+  const lists: readonly PartitionList[] = Array.isArray(claims)
+    ? claims
+    : Object.entries(claims).map(([topic, partitions]) => ({ topic, partitions }))
+  return lists.filter(item => typeof item?.topic === 'string' && isList(item.partitions) && item.partitions.length > 0)
 }
 
 const isList = (value: unknown): value is ArrayLike<unknown> =>

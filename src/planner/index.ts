@@ -1,11 +1,12 @@
 import { StickyAssignorError } from '../errors'
 import { type Claims, readClaims } from './claims'
-import { makeGrid } from './grid'
+import { fold, readCoPartitioning, unfolding, withholdingUnits } from './co-partitioning'
 import { type Group, readGroup } from './group'
+import { affectsHandOvers, planHandOvers } from './hand-over'
 import { NumberedPlan } from './numbered-plan'
 import { type Racks, readRacks } from './racks'
 import { range } from './range'
-import { reportOn } from './report'
+import { type Outcome, reportOn } from './report'
 import { roundRobin } from './roundrobin'
 import { planSticky } from './sticky'
 import type { Plan, PlanRequest } from './types'
@@ -19,38 +20,26 @@ import { runAtOnce, runInSlices, type Work } from './work'
  */
 export const plan = (request: PlanRequest): Plan => runAtOnce(planning(request))
 
-/**
- * Replaces the sticky strategy for one plan; the leader uses this during `rebalanceDelayMs`. Returns each partition's owner as an
- * index into `group.members` (-1 for no owner). If it returns undefined, the sticky strategy runs after all.
- */
-type PlanOverride = (group: Group, claims: Claims) => Int32Array | undefined
-
 /** Like `plan`, but awaits `pause` every few milliseconds, so that a large group does not block the event loop. */
-export const planInSlices = (
-  request: PlanRequest,
-  pause: () => Promise<void>,
-  override?: PlanOverride,
-): Promise<Plan> => runInSlices(planningWithLists(request, override), pause)
+export const planInSlices = (request: PlanRequest, pause: () => Promise<void>): Promise<Plan> =>
+  runInSlices(planningWithLists(request), pause)
 
-function* planningWithLists(request: PlanRequest, override?: PlanOverride): Work<Plan> {
-  const result = yield* planning(request, override)
+function* planningWithLists(request: PlanRequest): Work<Plan> {
+  const result = yield* planning(request)
   yield* result.listAssignments()
   return result
 }
 
-function planning(request: PlanRequest, override?: PlanOverride): Work<NumberedPlan> {
+function planning(request: PlanRequest): Work<NumberedPlan> {
   const { strategy, topics } = request
-  function* sticky(group: Group, claims: Claims, racks: Racks | undefined): Work<Int32Array> {
-    return override?.(group, claims) ?? (yield* planSticky(makeGrid(group, racks), claims))
-  }
   switch (strategy) {
     case 'sticky':
     case 'cooperative-sticky':
-      return planBy(request, sticky, true)
+      return planStickily(request)
     case 'range':
-      return planBy(request, group => range(group, topics), false)
+      return planBy(request, group => range(group, topics))
     case 'roundrobin':
-      return planBy(request, roundRobin, false)
+      return planBy(request, roundRobin)
     default: {
       const message = `strategy must be one of sticky, cooperative-sticky, range, roundrobin; got ${JSON.stringify(strategy)}`
       throw new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', 'strategy', message)
@@ -58,22 +47,50 @@ function planning(request: PlanRequest, override?: PlanOverride): Work<NumberedP
   }
 }
 
+type AnyRequest = Omit<PlanRequest, 'strategy'> & { readonly strategy: string }
+
 /**
  * Builds a plan and its report, with `assign` as the strategy.
- * @param assign returns each partition's new owner, as an index into `group.members` (-1 for no owner)
- * @param isOptimal true if `assign` guarantees the fewest moves and the most even spread of topics. The report then gives the
- * plan's own moves as `minimumMoves`, instead of estimating that number.
+ * @param assign returns each partition's new owner, as an index into `group.members`
  */
 export function* planBy(
-  request: Omit<PlanRequest, 'strategy'> & { readonly strategy: string },
+  request: AnyRequest,
   assign: (group: Group, claims: Claims, racks: Racks | undefined) => Work<Int32Array>,
-  isOptimal: boolean,
 ): Work<NumberedPlan> {
+  const input = yield* read(request)
+  const outcome = { ...input, owners: yield* assign(input.group, input.claims, input.racks) }
+  return new NumberedPlan(yield* reportOn(request.strategy, outcome, false), outcome)
+}
+
+function* planStickily(request: PlanRequest): Work<NumberedPlan> {
+  const together = readCoPartitioning(request)
+  let outcome = yield* stickyOutcome(together.size > 0 ? fold(request, together) : request)
+  if (together.size > 0) {
+    const { group, claims, racks } = yield* read(request)
+    const { owners, handOvers } = outcome
+    const unfold = unfolding(group, outcome.group, together)
+    outcome = {
+      group,
+      claims: withholdingUnits(claims, outcome.claims, owners, unfold),
+      racks,
+      owners: unfold(owners),
+      ...(handOvers && { handOvers: { ...handOvers, target: unfold(handOvers.target) } }),
+    }
+  }
+  return new NumberedPlan(yield* reportOn(request.strategy, outcome, true), outcome)
+}
+
+function* stickyOutcome(request: PlanRequest): Work<Outcome> {
+  const input = yield* read(request)
+  const { group, claims, racks } = input
+  return request.strategy === 'cooperative-sticky' && group.members.some(affectsHandOvers)
+    ? { ...input, ...(yield* planHandOvers(group, claims, racks)) }
+    : { ...input, owners: yield* planSticky(group, claims, racks) }
+}
+
+function* read(request: AnyRequest): Work<Omit<Outcome, 'owners'>> {
   const group = readGroup(request)
   yield
   const claims = yield* readClaims(group, request.topics, request.strategy === 'cooperative-sticky')
-  const racks = yield* readRacks(group, request.topics)
-  const owners = yield* assign(group, claims, racks)
-  const report = yield* reportOn(request.strategy, group, claims, racks, owners, isOptimal)
-  return new NumberedPlan(report, group, claims, racks, owners)
+  return { group, claims, racks: yield* readRacks(group, request.topics) }
 }

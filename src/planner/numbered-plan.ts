@@ -1,8 +1,8 @@
 import { type Claims, isWithheld } from './claims'
 import type { Group } from './group'
-import type { Racks } from './racks'
 import { reasonsFor } from './reasons'
-import type { PartitionList, Plan, PlanReport } from './types'
+import type { Outcome } from './report'
+import type { IncomingPartitions, PartitionList, Plan, PlanReport } from './types'
 import { forEach, runAtOnce, type Work } from './work'
 
 /** A plan that is stored as one member index per partition. A member's list with topic names is built only when requested. */
@@ -11,15 +11,19 @@ export class NumberedPlan implements Plan {
   private numbers: ReadonlyMap<string, number> | undefined
   private planned: ((m: number) => Int32Array) | undefined
   private owned: ((m: number) => Int32Array) | undefined
+  private targeted: ((m: number) => Int32Array) | undefined
+  private readonly group: Group
+  private readonly claims: Claims
+  private readonly plan: Int32Array
 
   constructor(
     readonly report: PlanReport,
-    private readonly group: Group,
-    private readonly claims: Claims,
-    private readonly racks: Racks | undefined,
-    /** The index of the member that each partition is planned for, or `nobody`. */
-    private readonly plan: Int32Array,
+    private readonly outcome: Outcome,
   ) {
+    const { group, claims, owners } = outcome
+    this.group = group
+    this.claims = claims
+    this.plan = owners
     this.memberIds = group.members.map(({ memberId }) => memberId)
   }
 
@@ -44,8 +48,28 @@ export class NumberedPlan implements Plan {
     return this.named(memberId, this.owned, (p, m) => this.plan[p] !== m || isWithheld(this.claims, p, m))
   }
 
+  incoming(memberId: string): IncomingPartitions[] {
+    const { group, claims, plan } = this
+    const { handOvers } = this.outcome
+    if (!handOvers) return []
+    this.targeted ??= runAtOnce(listByMember(group, handOvers.target))
+    const firstOf = new Map<string, number>()
+    const found = new Map<string, IncomingPartitions & { partitions: number[] }>()
+    const lists = this.named(memberId, this.targeted, (p, m) => plan[p] !== m || isWithheld(claims, p, m))
+    if (lists.length > 0) for (const [t, topic] of group.topics.entries()) firstOf.set(topic, group.start[t]!)
+    for (const { topic, partitions } of lists)
+      for (const id of partitions) {
+        const p = firstOf.get(topic)! + id
+        const from = this.memberIds[claims.holder[p]!] ?? ''
+        const isRevoked = plan[p] === handOvers.target[p]
+        const key = `${firstOf.get(topic)} ${isRevoked} ${from}`
+        if (!found.get(key)?.partitions.push(id)) found.set(key, { topic, partitions: [id], from, isRevoked })
+      }
+    return [...found.values()]
+  }
+
   reasons(): string[] {
-    return reasonsFor(this.group, this.claims, this.racks, this.plan)
+    return reasonsFor(this.group, this.claims, this.outcome.racks, this.plan)
   }
 
   /** Lists a member's partitions by topic. `listOf` gives their indexes in `plan`. Those that fail `test` are left out. */

@@ -1,23 +1,28 @@
 import { type Claims, isWithheld, nobody } from './claims'
 import type { Group } from './group'
+import type { HandOvers } from './hand-over'
 import { isOffRack, type Racks } from './racks'
-import type { PlanReport } from './types'
+import type { HandOverReport, PlanReport } from './types'
 import { forEach, type Work } from './work'
+
+/** A plan in the planner's own numbers, with the input that it was made from. */
+export interface Outcome {
+  readonly group: Group
+  readonly claims: Claims
+  readonly racks: Racks | undefined
+  /** For each partition, the index of the member that gets it in this round, unless it is withheld. */
+  readonly owners: Int32Array
+  readonly handOvers?: HandOvers
+}
 
 /**
  * Computes a plan's report: moves, balance, topic spread and rack mismatches.
  *
- * @param plan for each partition, the index of the member that gets it, or `nobody`
- * @param isOptimal true if the strategy guarantees the fewest moves and the most even spread of topics
+ * @param isOptimal true if the strategy guarantees the fewest moves and the most even spread of topics. The report then gives the
+ * plan's own moves as `minimumMoves`, instead of estimating that number.
  */
-export function* reportOn(
-  strategy: string,
-  group: Group,
-  claims: Claims,
-  racks: Racks | undefined,
-  plan: Int32Array,
-  isOptimal: boolean,
-): Work<PlanReport> {
+export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean): Work<PlanReport> {
+  const { group, claims, racks, owners: plan, handOvers } = outcome
   const { members, start } = group
   const before = new Int32Array(members.length)
   const after = new Int32Array(members.length)
@@ -25,17 +30,12 @@ export function* reportOn(
   const withheldFrom = new Int32Array(members.length)
   let transferred = 0
   let rackMismatches = 0
-  let waiting = 0
   let sumOfSquares = 0
   /** How many partitions of the current topic each member gets. */
   const counts = new Int32Array(members.length)
   yield* forEach(group.topics, (_, t) => {
     for (let p = start[t]!; p < start[t + 1]!; p++) {
       const m = plan[p]!
-      if (m === nobody) {
-        waiting++
-        continue
-      }
       const owner = claims.owner[p]!
       after[m]!++
       // `sumOfSquares` adds up the squares of `counts`, to measure evenness. From n to n + 1, a square grows by 2n + 1.
@@ -49,7 +49,7 @@ export function* reportOn(
     for (let p = start[t]!; p < start[t + 1]!; p++) counts[plan[p]!] = 0
   })
   const withheld = sum(withheldFrom)
-  const moved = plan.length - sum(kept) - withheld - waiting
+  const moved = plan.length - sum(kept) - withheld
   return {
     strategy,
     members: members.length,
@@ -59,11 +59,11 @@ export function* reportOn(
     transferred,
     unclaimed: moved - transferred,
     withheld,
-    waiting,
+    handOver: handOvers ? reportOnHandOvers(group, plan, handOvers) : null,
     minimumMoves: isOptimal ? moved + withheld : plan.length - mostKept(before, after),
-    balance: rangeOf(group, after),
+    balance: handOvers ? finalBalance(group, handOvers) : rangeOf(group, after),
     balanceBefore: rangeOf(group, before),
-    spread: { sumOfSquares, proven: isOptimal },
+    spread: { sumOfSquares, proven: isOptimal && !handOvers },
     rackMismatches,
     rejectedClaims: claims.rejected,
     missingTopics: group.missingTopics,
@@ -72,6 +72,30 @@ export function* reportOn(
       return { memberId, assigned, kept: kept[m]!, gained: assigned - kept[m]!, lost: before[m]! - kept[m]! }
     }),
   }
+}
+
+function reportOnHandOvers(
+  { members }: Group,
+  plan: Int32Array,
+  { target, waiting, leaving }: HandOvers,
+): HandOverReport {
+  const idsOf = (some: Iterable<number>) => [...some].map(m => members[m]!.memberId).sort()
+  const deferred = target.filter((m, p) => m !== plan[p])
+  return {
+    waiting: idsOf(waiting),
+    warming: idsOf(new Set(deferred)),
+    leaving: idsOf(leaving),
+    deferred: deferred.length,
+  }
+}
+
+/** The balance once the hand-overs under way have ended, among the members that neither wait nor leave. */
+function finalBalance(group: Group, { target, waiting, leaving }: HandOvers): { min: number; max: number } {
+  const counts = new Int32Array(group.members.length)
+  for (const m of target) counts[m]!++
+  const aside = new Set([...waiting, ...leaving])
+  const classes = group.classes.map(each => ({ ...each, members: each.members.filter(m => !aside.has(m)) }))
+  return rangeOf({ ...group, classes }, counts)
 }
 
 const sum = (counts: Int32Array): number => counts.reduce((total, count) => total + count, 0)

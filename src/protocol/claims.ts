@@ -1,9 +1,13 @@
-import type { NameTable } from './names'
+import { type SubscriptionExtension, splitUserData } from './extension'
+import { NameTable } from './names'
 import type { PartitionList, Problem, Subscription } from './types'
 import { decodeCooperativeUserData, decodeStickyUserData } from './user-data'
 
-/** The partitions that a member claims in its subscription. They are all in `owned` or all in `released`, never in both. */
-export interface MemberClaims {
+/**
+ * The partitions that a member claims in its subscription. They are all in `owned` or all in `released`, never in both. The
+ * fields of the extension are present if the member runs this package and has sent them.
+ */
+export interface MemberClaims extends Partial<SubscriptionExtension> {
   /** Partitions that the member may still be consuming. */
   readonly owned: readonly PartitionList[]
   /** Partitions that the member has already revoked. It claims them so that the leader can give them back to it. */
@@ -22,11 +26,17 @@ const nothing: MemberClaims = { owned: [], released: [], generation: null, probl
  * - If ownedPartitions is empty, the partitions in userData count as `released`. Otherwise they are ignored, because the clients
  *   franz-go and librdkafka list partitions there that they still own.
  *
- * A malformed subscription yields no claims.
+ * A malformed subscription yields no claims. A malformed extension is only left out, because the member still holds its partitions.
  */
-export function claimsOf(subscription: Subscription, strategy: string, names?: NameTable): MemberClaims {
-  const { problem, userData, ownedPartitions, generationId } = subscription
-  if (problem) return { ...nothing, problem }
+export function claimsOf(subscription: Subscription, strategy: string, names = new NameTable()): MemberClaims {
+  if (subscription.problem) return { ...nothing, problem: subscription.problem }
+  const { standard, extension, problem } = splitUserData(subscription.userData, names)
+  const claims = standardClaimsOf({ ...subscription, userData: standard }, strategy, names)
+  return { ...claims, ...extension, problem: problem ?? claims.problem }
+}
+
+function standardClaimsOf(subscription: Subscription, strategy: string, names: NameTable): MemberClaims {
+  const { userData, ownedPartitions, generationId } = subscription
   const inOwned = strategy !== 'sticky' && strategy !== 'kafka-sticky'
   if (inOwned && hasPartition(ownedPartitions)) {
     const generation =

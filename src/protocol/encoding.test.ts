@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
 import {
   canonicalPartitions,
-  decodeAddedPartitions,
+  decodeAssignment,
   encodeAssignment,
   encodeStickyUserData,
   encodeSubscription,
@@ -54,8 +54,10 @@ test('added partitions are listed in userData, and userData of another client is
   const added = [{ topic: 't', partitions: [4] }]
   const bytes = encodeAssignment({ partitions, added })
   expect(strictAssignment(bytes).partitions).toEqual(partitions)
-  expect(decodeAddedPartitions(bytes)).toEqual(added)
-  expect(decodeAddedPartitions(assignmentBytes(partitions, stickyUserDataBytes(added, 1, 'kafka-python')))).toEqual([])
+  expect(decodeAssignment(bytes).extension?.added).toEqual(added)
+  expect(
+    decodeAssignment(assignmentBytes(partitions, stickyUserDataBytes(added, 1, 'kafka-python'))).extension,
+  ).toBeUndefined()
 })
 
 test('names longer than 32,767 bytes are omitted', () => {

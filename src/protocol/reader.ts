@@ -96,6 +96,11 @@ export class Reader {
     return topics
   }
 
+  /** Reads an array whose items take at least `itemSize` bytes each. */
+  array<Item>(field: string, itemSize: number, item: () => Item): Item[] {
+    return Array.from({ length: this.count(field, itemSize) }, item)
+  }
+
   topicPartitions(field: string): PartitionList[] {
     const count = this.count(field, 6)
     const list = new Array<PartitionList>(count)

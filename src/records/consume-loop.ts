@@ -181,7 +181,8 @@ export class ConsumeLoop implements PartitionConsumer {
     if (!this.run.membership.hasSession) return 'the coordinator does not respond'
     if (!this.run.membership.mayConsume) return 'no broker responds'
     if (partition.phase === 'waiting') return 'onPartitionsAssigned has not returned'
-    if (partition.phase === 'draining') return 'its hand-over waits for other handlers, a commit or onPartitionsRevoked'
+    if (partition.phase === 'draining')
+      return 'its revocation waits for other handlers, a commit or onPartitionsRevoked'
     if (lookup === 'committed') return `its committed offset cannot be read${cause}`
     if (buffer.isEmpty && broker === undefined) return 'it has no leader'
     if (buffer.isEmpty && (cause || lookup)) return `it cannot be fetched from broker ${broker}${cause}`

@@ -33,8 +33,6 @@ export class RebalanceTotals {
   private sum = noRounds
   /** True once this member has completed a round. */
   private hasJoined = false
-  /** When a departed member's partitions began to wait for a replacement member (`rebalanceDelayMs`); 0 if none wait. */
-  private waitingSince = 0
 
   /** Adds a round to the totals. Returns them if this member led the round and no further round has to follow, or else null. */
   add(
@@ -45,24 +43,14 @@ export class RebalanceTotals {
     const { sum, hasJoined } = this
     this.sum = noRounds
     this.hasJoined = true
-    if (!plan) {
-      // This member is a follower. It cannot tell whether partitions still wait for a replacement member, so it assumes not.
-      this.waitingSince = 0
-      return null
-    }
+    if (!plan) return null
     // Partitions that get their first owner do not count as moved. Normally these are the newly created ones. But if no member
     // owned a partition before this member's very first round, the group is taken to be new, and nothing counts as moved.
     const firstAssigned = hasJoined || plan.balanceBefore.max > 0 ? plan.newPartitions : plan.moved
     const moved = Math.max(0, plan.moved - firstAssigned)
     // The moved partitions have had no reader since the previous round, if that round left them unassigned for their owners to
-    // revoke. If they waited for a replacement member, count from the start of that wait, and otherwise from `stableAt`.
-    const unreadSince =
-      sum.withheld > 0
-        ? sum.lastRoundAt
-        : plan.unclaimed > firstAssigned && this.waitingSince > 0
-          ? this.waitingSince
-          : stableAt
-    this.waitingSince = plan.waiting > 0 ? this.waitingSince || stableAt : 0
+    // revoke, and otherwise since `stableAt`.
+    const unreadSince = sum.withheld > 0 ? sum.lastRoundAt : stableAt
     const noReaderMs = moved === 0 ? 0 : unreadSince > 0 ? now - unreadSince : Number.POSITIVE_INFINITY
     const mayFollowKill = plan.unclaimed - firstAssigned > sum.withheld
     const total = {
@@ -81,7 +69,9 @@ export class RebalanceTotals {
       withheld: plan.withheld,
       lastRoundAt: now,
     }
-    if (plan.withheld === 0) return finished(total, plan.partitions - plan.waiting)
+    // The rounds in which members only announce that they wait, leave or are ready belong to the move that they prepare.
+    const isPreparing = plan.handOver !== null && total.moved + total.firstAssigned === 0
+    if (plan.withheld === 0 && !isPreparing) return finished(total, plan.partitions)
     this.sum = total
     return null
   }

@@ -1,3 +1,4 @@
+import { now } from '../timing'
 import type { LogFields } from './logger'
 import { type FinishedRebalance, type GroupPlanReport, type RebalanceReport, stockName } from './rebalance-report'
 import { counted, describePartitions, type PartitionsByTopic, sizeOf } from './topics'
@@ -10,7 +11,7 @@ export interface LogLine {
 /** Builds the log line `rebalance`, which the leader writes when a rebalance has finished: its cause, and what moved. */
 export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, finished: FinishedRebalance): LogLine {
   const { groupId, generation, strategy } = report
-  const { members, partitions, waiting } = plan
+  const { members, partitions } = plan
   const { moved, kept, minimumMoves, noReaderMs } = finished
   const joined = clients(finished.joined)
   const left = clients(finished.left)
@@ -28,26 +29,66 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
       moved,
       kept,
       minimumMoves,
-      ...unlessEmpty({ waiting }),
       ...(noReaderMs === null ? {} : { noReaderMs: Math.round(noReaderMs) }),
       ...unlessEmpty({ joined, left, ...problemFields(plan, finished) }),
     },
     message:
-      partitions > 0 && moved + kept + waiting === 0
+      partitions > 0 && moved + kept === 0
         ? `First assignment: ${counted(partitions, 'partition')} to ${counted(members, 'member')}`
-        : `${cause}: moved ${moved} of ${counted(partitions, 'partition')} (least possible ${minimumMoves})${describePause(finished)}` +
-          (waiting > 0 ? `; ${waiting} waiting for a new member` : ''),
+        : `${cause}: moved ${moved} of ${counted(partitions, 'partition')} (least possible ${minimumMoves})${describePause(finished)}`,
   }
 }
 
-/** Builds the log line `round`. The leader writes it when partitions cannot move until their owners have revoked them. */
+/** Builds the log line `round`. The leader writes it when partitions cannot move until they are revoked, or a member is ready. */
 export function roundLine(
   { groupId, generation }: RebalanceReport,
-  { moved, kept, withheld }: GroupPlanReport,
+  { moved, kept, withheld, handOver }: GroupPlanReport,
 ): LogLine {
+  const { waiting = [], warming = [], leaving = [] } = handOver ?? {}
+  const roles = unlessEmpty({ waiting: clients(waiting), warming: clients(warming), leaving: clients(leaving) })
   return {
-    fields: { event: 'round', groupId, generation, moved, kept, withheld },
-    message: `${counted(withheld, 'partition')} will move in the next round, once revoked`,
+    fields: { event: 'round', groupId, generation, moved, kept, withheld, ...roles },
+    message:
+      withheld > 0
+        ? `${counted(withheld, 'partition')} will move in the next round, once revoked`
+        : 'A hand-over is being prepared',
+  }
+}
+
+/** What the log line `hand-over` needs to know of a partition that has arrived. The times are values of `now()`. */
+interface Arrival {
+  readonly from: string
+  readonly announcedAt: number
+  readonly readyAt: number | null
+  readonly revokedAt: number | null
+}
+
+/** Builds the log line `hand-over`, which the member `memberId` writes when it gets partitions that were announced to it. */
+export function handOverLine(
+  { memberId, generation }: { memberId: string; generation: number },
+  arrived: readonly Arrival[],
+): LogLine {
+  const longest = (msOf: (each: Arrival) => number) => arrived.reduce((ms, each) => Math.max(ms, msOf(each)), 0)
+  const from = clients([...new Set(arrived.map(each => each.from || 'several members'))])
+  const to = clients([memberId])
+  const warmUpMs = longest(({ announcedAt, readyAt, revokedAt }) => (readyAt ?? revokedAt ?? now()) - announcedAt)
+  // If the owner has left before it was told to revoke the partitions, this member cannot know when it stopped reading.
+  const pausedMs = arrived.every(({ revokedAt }) => revokedAt !== null)
+    ? longest(({ revokedAt }) => now() - revokedAt!)
+    : null
+  return {
+    fields: {
+      event: 'hand-over',
+      generation,
+      from,
+      to,
+      partitions: arrived.length,
+      warmUpMs,
+      ...(pausedMs !== null && { pausedMs }),
+    },
+    message:
+      `${to} took over ${counted(arrived.length, 'partition')} from ${from} after ${seconds(warmUpMs)} of warm-up` +
+      (pausedMs === null ? '' : `; they paused for ${seconds(pausedMs)}`),
   }
 }
 

@@ -1,6 +1,13 @@
 import { type Check, hasMethods, validateAgainst } from '../option-checks'
 import type { RejectedClaimReason } from '../planner/types'
-import type { ConsumerLabels, GroupPlanReport, RebalanceMetrics, RebalanceReport } from './rebalance-report'
+import type {
+  ConsumerLabels,
+  GroupPlanReport,
+  HandOverState,
+  HandOverWait,
+  RebalanceMetrics,
+  RebalanceReport,
+} from './rebalance-report'
 import { type PartitionsByTopic, sizeOf } from './topics'
 
 type Labels = object
@@ -46,7 +53,14 @@ export interface PrometheusOptions {
   readonly registry?: PrometheusRegistry | undefined
 }
 
-const callbacks = ['onRebalance', 'onPartitionsRevoked', 'onPartitionsAssigned', 'onPartitionsLost'] as const
+const callbacks = [
+  'onRebalance',
+  'onPartitionsRevoked',
+  'onPartitionsAssigned',
+  'onPartitionsLost',
+  'onWarmUp',
+] as const
+const handOverWaits: readonly HandOverWait[] = ['predecessor', 'warm-up', 'successor']
 const reasons: readonly RejectedClaimReason[] = [
   'unknown-topic',
   'invalid-partition',
@@ -110,6 +124,12 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
     last: gauge('kafka_consumer_last_rebalance_timestamp_seconds', 'Unix time of the last rebalance'),
     callbackErrors: counter('kafka_consumer_callback_errors_total', 'Callbacks that threw or timed out', 'callback'),
     storms: counter('kafka_consumer_rebalance_storms_total', 'Warnings that the group rebalances too often'),
+    handOvers: gauge('kafka_consumer_hand_over_members', 'Members that wait, warm up or leave in a hand-over', 'state'),
+    handOverTimeouts: counter(
+      'kafka_consumer_hand_over_timeouts_total',
+      'Waits that reached handOverTimeoutMs',
+      'waiting_for',
+    ),
     moved: counter(
       'kafka_assignor_partitions_moved_total',
       'Leader: assigned partitions that did not stay with their owner',
@@ -118,10 +138,6 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
     withheld: counter(
       'kafka_assignor_partitions_withheld_total',
       'Leader: partitions left unassigned until their owner has revoked them',
-    ),
-    waiting: gauge(
-      'kafka_assignor_partitions_waiting',
-      'Leader: partitions left unassigned until a member joins or rebalanceDelayMs expires',
     ),
     minimum: counter(
       'kafka_assignor_minimum_moves_total',
@@ -155,7 +171,6 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
 class PrometheusMetrics implements RebalanceMetrics {
   private readonly assignedTo = new WeakMap<object, PartitionsByTopic>()
   private readonly lastWithheld = new WeakMap<object, number>()
-  private readonly waitingFor = new WeakMap<object, number>()
 
   constructor(private readonly metrics: Metrics) {}
 
@@ -170,14 +185,12 @@ class PrometheusMetrics implements RebalanceMetrics {
     gone.inc(labels, sizeOf(report.gaveUp))
     this.metrics.last.set(labels, Date.now() / 1000)
     this.assign(consumer, labels, report.assigned)
-    this.wait(consumer, labels, report.plan?.waiting ?? 0)
     if (report.plan) this.planned(consumer, labels, report.plan)
     else this.lastWithheld.delete(consumer)
   }
 
   ended(consumer: object, labels: ConsumerLabels): void {
     this.assign(consumer, labels, {})
-    this.wait(consumer, labels, 0)
     this.lastWithheld.delete(consumer)
   }
 
@@ -189,12 +202,22 @@ class PrometheusMetrics implements RebalanceMetrics {
     this.metrics.storms.inc(labels, 1)
   }
 
+  handOverChanged(labels: ConsumerLabels, from: HandOverState | null, to: HandOverState | null): void {
+    if (from) this.metrics.handOvers.inc({ ...labels, state: from }, -1)
+    if (to) this.metrics.handOvers.inc({ ...labels, state: to }, 1)
+  }
+
+  handOverTimedOut(labels: ConsumerLabels, waitingFor: HandOverWait): void {
+    this.metrics.handOverTimeouts.inc({ ...labels, waiting_for: waitingFor }, 1)
+  }
+
   /** Starts each counter at 0. If it first appeared as 1, Prometheus would see no increase, and no alert would fire. */
   private startAtZero(labels: Labels): void {
     const { revoked, lost, storms, moved, kept, withheld, minimum, followUps } = this.metrics
     for (const counter of [revoked, lost, storms, moved, kept, withheld, minimum, followUps]) counter.inc(labels, 0)
     const { callbackErrors, rejected, memberChanges, topicChanges } = this.metrics
     for (const callback of callbacks) callbackErrors.inc({ ...labels, callback }, 0)
+    for (const waiting_for of handOverWaits) this.metrics.handOverTimeouts.inc({ ...labels, waiting_for }, 0)
     for (const reason of reasons) rejected.inc({ ...labels, reason }, 0)
     for (const change of ['joined', 'left', 'resubscribed']) memberChanges.inc({ ...labels, change }, 0)
     for (const change of ['appeared', 'grown', 'vanished']) topicChanges.inc({ ...labels, change }, 0)
@@ -221,12 +244,6 @@ class PrometheusMetrics implements RebalanceMetrics {
       this.metrics.rejected.inc({ ...labels, reason }, claims)
     this.metrics.followUps.inc(labels, (this.lastWithheld.get(consumer) ?? 0) > 0 ? 1 : 0)
     this.lastWithheld.set(consumer, plan.withheld)
-  }
-
-  /** Sets this consumer's share of the gauge of partitions that wait for a replacement member (`rebalanceDelayMs`). */
-  private wait(consumer: object, labels: Labels, now: number): void {
-    this.metrics.waiting.inc(labels, now - (this.waitingFor.get(consumer) ?? 0))
-    this.waitingFor.set(consumer, now)
   }
 
   /** Sets this consumer's share of the gauge of assigned partitions. `set()` would overwrite consumers with the same labels. */

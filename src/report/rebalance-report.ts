@@ -11,6 +11,15 @@ export type Role =
   /** The broker computed the assignment, because the group has a member that uses the new consumer protocol (KIP-848). */
   | 'broker-assigned'
 
+/**
+ * A member's part in a hand-over: it is new and waits for a member of another version to stop, its `onWarmUp` is running, or
+ * `handOver()` has been called.
+ */
+export type HandOverState = 'waiting' | 'warming-up' | 'leaving'
+
+/** What a member was waiting for when `handOverTimeoutMs` ran out. */
+export type HandOverWait = 'predecessor' | 'warm-up' | 'successor'
+
 /** One round of a rebalance as one member saw it. Log lines, metrics and `onRebalance` all use this value. */
 export interface RebalanceReport {
   readonly groupId: string
@@ -131,4 +140,7 @@ export interface RebalanceMetrics {
   callbackFailed(labels: ConsumerLabels, callback: string): void
   /** Called when the consumer logs the warning `rebalance-storm`, which means that the group rebalances too often. */
   stormed(labels: ConsumerLabels): void
+  /** Called when the consumer's part in a hand-over changes. Null stands for no part. */
+  handOverChanged?(labels: ConsumerLabels, from: HandOverState | null, to: HandOverState | null): void
+  handOverTimedOut?(labels: ConsumerLabels, waitingFor: HandOverWait): void
 }

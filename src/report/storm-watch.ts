@@ -3,8 +3,8 @@ import type { RebalanceReport } from './rebalance-report'
 /** The thresholds for the warning `rebalance-storm`, which says that the group rebalances, or a partition moves, too often. */
 export interface StormLimits {
   /**
-   * The warning is logged if there are more rebalances than this within `windowMs`. The default of 50 leaves room for a rolling
-   * deploy of 20 members, which causes 40. Only the leader knows when a rebalance is complete, so only the leader counts them
+   * The warning is logged if there are more rebalances than this within `windowMs`. Hand-overs do not count, and the default of 50 leaves
+   * room for a deploy of 20 members without them. Only the leader knows when a rebalance is complete, so only the leader counts them
    * all. Any other member counts the times that it lost its membership.
    */
   readonly rebalances?: number | undefined
@@ -39,6 +39,8 @@ interface RoundSummary {
 export class StormWatch {
   private readonly limits: { rebalances: number; moves: number; windowMs: number }
   private seen: RoundSummary[] = []
+  /** Whether the previous plan had a leaving member. Its departure causes one more round, which is part of the hand-over. */
+  private expectsDeparture = false
   private silentUntil = Number.NEGATIVE_INFINITY
 
   constructor({ rebalances = 50, moves = 10, windowMs = 600_000 }: StormLimits = {}) {
@@ -49,7 +51,9 @@ export class StormWatch {
   observe(report: RebalanceReport, now: number): Storm | null {
     const { limits } = this
     this.seen = this.seen.filter(({ at }) => at > now - limits.windowMs)
-    this.seen.push(summarize(report, now))
+    const handOver = report.plan?.handOver
+    this.seen.push(summarize(report, now, Boolean(handOver) || this.expectsDeparture))
+    this.expectsDeparture = Boolean(handOver?.leaving.length)
     if (now < this.silentUntil) return null
     const { partition, moves } = this.mostMoved()
     const flapping = moves > limits.moves
@@ -99,11 +103,11 @@ export class StormWatch {
   }
 }
 
-function summarize(report: RebalanceReport, at: number): RoundSummary {
+function summarize(report: RebalanceReport, at: number, isHandOver: boolean): RoundSummary {
   const { plan } = report
   return {
     at,
-    isCounted: report.finished !== null || report.lostMembership,
+    isCounted: (report.finished !== null && !isHandOver) || report.lostMembership,
     changed: [...partitionNames(report.gained), ...partitionNames(report.gaveUp)],
     lostMembership: report.lostMembership,
     joined: plan?.joined.length ?? 0,

@@ -11,6 +11,12 @@ export function partitionsByTopic(list: readonly PartitionList[]): PartitionsByT
   return byTopic
 }
 
+export function mergeByTopic(all: readonly PartitionsByTopic[]): PartitionsByTopic {
+  const merged = new Map<string, number[]>()
+  for (const [topic, ids] of all.flatMap(Object.entries)) merged.set(topic, [...(merged.get(topic) ?? []), ...ids])
+  return partitionsByTopic([...merged].map(([topic, partitions]) => ({ topic, partitions })))
+}
+
 export function sizeOf(byTopic: Readonly<Record<string, readonly number[]>>): number {
   return Object.values(byTopic).reduce((sum, { length }) => sum + length, 0)
 }

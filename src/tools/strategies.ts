@@ -15,7 +15,7 @@ export interface ToolRequest extends Omit<PlanRequest, 'strategy'> {
 /** @throws StickyAssignorError if the strategy is `kafka-sticky` and its model does not describe the group. */
 export function planAny({ strategy, ...group }: ToolRequest): Plan {
   if (strategy !== 'kafka-sticky') return plan({ ...group, strategy })
-  return runAtOnce(planBy({ ...group, strategy }, kafkaSticky, false))
+  return runAtOnce(planBy({ ...group, strategy }, kafkaSticky))
 }
 
 /**

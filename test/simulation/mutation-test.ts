@@ -23,7 +23,7 @@ const mutants = [
   },
   {
     what: 'a partition is handed over before its commits are acknowledged',
-    file: 'dist/group/hand-over.js',
+    file: 'dist/group/ownership.js',
     from: /await this\.consumer\.flush\b/g,
     to: 'void this.consumer.flush',
     saved: 'hand-over-while-commits-queue',

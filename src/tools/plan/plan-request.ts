@@ -1,11 +1,12 @@
-import type { PartitionList, PlanReport } from '../../planner/types'
+import type { HandOverReport, PartitionList, PlanReport } from '../../planner/types'
+import { canonicalPartitions } from '../../protocol'
 import { type PartitionsByTopic, partitionsByTopic } from '../../report/topics'
 import { parseJson } from '../fields'
 import { fewestMoves, planAny } from '../strategies'
 import { type DryRunRequest, type MetadataProblem, readRequest } from './read-request'
 
 /** The result of `planFromJson`, which the `plan` command prints as JSON. docs/dry-run.md shows an example. */
-export interface PlanAnswer extends Omit<PlanReport, 'members' | 'partitions' | 'withheld' | 'waiting' | 'changes'> {
+export interface PlanAnswer extends Omit<PlanReport, 'members' | 'partitions' | 'withheld' | 'handOver' | 'changes'> {
   /**
    * The fewest partitions that must be moved or withheld to reach the best balance. A strategy that leaves the group
    * less balanced, such as `range`, may move fewer.
@@ -20,6 +21,8 @@ export interface PlanAnswer extends Omit<PlanReport, 'members' | 'partitions' | 
   readonly withheld: Record<string, PartitionsByTopic>
   /** The partitions that each member owned and does not keep, by member id. Members that keep everything have no entry. */
   readonly revoked: Record<string, PartitionsByTopic>
+  /** Present only while a member waits, warms up or leaves. `incoming` has the partitions on their way to each member. */
+  readonly handOver?: HandOverReport & { readonly incoming: Record<string, PartitionsByTopic> }
   /** The members whose `metadata` bytes could not be fully decoded, each with the reason. */
   readonly metadataProblems: readonly MetadataProblem[]
   /** A one-line explanation for each moved or withheld partition. Present only if the request has `reasons: true`. */
@@ -45,9 +48,10 @@ export function responseTo({ request, reasons, metadataProblems }: DryRunRequest
   const result = planAny(request)
   const planMs = Math.round((performance.now() - start) * 1000) / 1000
   const { memberIds } = result
-  const { strategy, members, partitions, waiting, changes, ...figures } = result.report
+  const { strategy, members, partitions, handOver, changes, ...figures } = result.report
   const waits = (id: string) => result.withheld(id).length > 0
   const givesUp = (id: string) => result.revoked(id).length > 0
+  const incoming = (id: string) => canonicalPartitions(result.incoming(id))
   return {
     strategy,
     assignment: byMember(memberIds, id => result.assignment(id)),
@@ -55,6 +59,15 @@ export function responseTo({ request, reasons, metadataProblems }: DryRunRequest
     minimumMoves: fewestMoves(request, result),
     withheld: byMember(memberIds.filter(waits), id => result.withheld(id)),
     revoked: byMember(memberIds.filter(givesUp), id => result.revoked(id)),
+    ...(handOver && {
+      handOver: {
+        ...handOver,
+        incoming: byMember(
+          memberIds.filter(id => incoming(id).length > 0),
+          incoming,
+        ),
+      },
+    }),
     metadataProblems,
     ...(reasons ? { reasons: result.reasons() } : {}),
     planMs,

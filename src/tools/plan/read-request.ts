@@ -31,11 +31,12 @@ const maxPartitions = 10_000_000
  */
 export function readRequest(value: unknown): DryRunRequest {
   if (!isObject(value)) throw invalid('request', 'a JSON object', value)
-  const { strategy, topics, members, reasons = false } = value
+  const { strategy, topics, members, coPartitioned, reasons = false } = value
   if (!strategies.includes(strategy as ToolStrategy))
     throw invalid('strategy', `one of ${strategies.join(', ')}`, strategy)
   if (typeof reasons !== 'boolean') throw invalid('reasons', 'true or false', reasons)
   checkTopics(topics)
+  checkTopicLists(coPartitioned, 'coPartitioned')
   if (!Array.isArray(members)) throw invalid('members', 'a list of members', members)
   const names = new NameTable()
   const ids = new Set<string>()
@@ -54,7 +55,11 @@ export function readRequest(value: unknown): DryRunRequest {
     if (problem) metadataProblems.push({ memberId, message: describeProblem(problem) })
     return { memberId, topics: subscription.topics, ...claims, instanceId, rackId: subscription.rackId || rackId }
   })
-  return { request: { strategy: strategy as ToolStrategy, topics, members: read }, reasons, metadataProblems }
+  return {
+    request: { strategy: strategy as ToolStrategy, topics, members: read, coPartitioned },
+    reasons,
+    metadataProblems,
+  }
 }
 
 function checkTopics(topics: unknown): asserts topics is Record<string, TopicSpec> {
@@ -88,7 +93,7 @@ function checkMember(member: unknown, field: string): asserts member is PlanMemb
   if (!isObject(member)) throw invalid(field, 'a member', member)
   const { memberId, topics, owned, released, generation, metadata } = member
   if (typeof memberId !== 'string') throw invalid(`${field}.memberId`, 'a member id', memberId)
-  for (const name of ['instanceId', 'rackId']) {
+  for (const name of ['instanceId', 'rackId', 'version']) {
     const value = member[name]
     if (!isNone(value) && typeof value !== 'string') throw invalid(`${field}.${name}`, 'a string or null', value)
   }
@@ -98,11 +103,22 @@ function checkMember(member: unknown, field: string): asserts member is PlanMemb
     return
   }
   readNames(topics, `${field}.topics`, 'a list of topic names (or give metadata)')
-  checkClaims(owned, `${field}.owned`)
-  checkClaims(released, `${field}.released`)
+  for (const name of ['owned', 'released', 'incoming', 'warming']) checkClaims(member[name], `${field}.${name}`)
+  for (const name of ['waiting', 'leaving', 'warmsUp'])
+    if (!isNone(member[name]) && typeof member[name] !== 'boolean')
+      throw invalid(`${field}.${name}`, 'true or false', member[name])
+  checkTopicLists(member.coPartitioned, `${field}.coPartitioned`)
   if (!isNone(generation) && !Number.isSafeInteger(generation)) {
     throw invalid(`${field}.generation`, 'an integer or null', generation)
   }
+}
+
+function checkTopicLists(lists: unknown, field: string): asserts lists is string[][] | undefined {
+  if (isNone(lists)) return
+  if (!Array.isArray(lists)) throw invalid(field, 'lists of topic names', lists)
+  const named = lists.flatMap((list, i) => readNames(list, `${field}[${i}]`, 'a list of topic names'))
+  const twice = named.find((topic, i) => named.indexOf(topic) < i)
+  if (twice !== undefined) throw invalid(field, 'each topic at most once', twice)
 }
 
 /** Checks only the shape of a member's claims. The planner reports invalid partition ids itself, in `rejectedClaims`. */

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { yieldToEventLoop } from '../timing'
-import { HandOver } from './hand-over'
 import type { MemberListener, Membership, PartitionConsumer } from './membership'
+import { Ownership } from './ownership'
 import { Partitions } from './partitions'
 
 test('a partition is held until a commit that onPartitionsRevoked did not await is acknowledged', async () => {
@@ -12,12 +12,18 @@ test('a partition is held until a commit that onPartitionsRevoked did not await 
   const callService = async () => {
     commit = new Promise(resolve => (acknowledge = resolve))
   }
-  const membership = { isActive: true, config: {}, group: { partitions, coordinator: {}, reporter: { callService } } }
+  const membership = {
+    isActive: true,
+    config: {},
+    group: { partitions, subscription: { coPartitioned: [] }, coordinator: {}, reporter: { callService } },
+  }
   const consumer = { isBusy: () => false, flush: () => commit, phasesChanged() {} }
   const listener = { releasing() {} } as unknown as MemberListener
-  void new HandOver(membership as unknown as Membership, consumer as unknown as PartitionConsumer, listener).beforeJoin(
-    false,
-  )
+  void new Ownership(
+    membership as unknown as Membership,
+    consumer as unknown as PartitionConsumer,
+    listener,
+  ).beforeJoin(false)
   await yieldToEventLoop()
   expect(partitions.held).toHaveLength(1)
   acknowledge()

@@ -1,0 +1,87 @@
+// A unit is the partitions with one number in topics that are listed together in `coPartitioned`. The planner keeps units
+// together (src/planner/co-partitioning.ts). This file has what a member and a leader check beside that.
+
+import type { Cluster } from '../cluster/cluster'
+import { nameOf } from '../cluster/requests'
+import { invalidOption } from '../option-checks'
+import { listsOf } from '../planner/claims'
+import { readCoPartitioning, topicsTogether } from '../planner/co-partitioning'
+import { partitionsOf } from '../planner/group'
+import type { Plan, PlanRequest } from '../planner/types'
+import type { Partition } from './partitions'
+import type { Reporter } from './reporter'
+
+type Lists = readonly (readonly string[])[]
+
+/** Throws if the consumer subscribes to some topics of a list, but not to all. */
+export function checkSubscription(lists: Lists, topics: readonly string[]): void {
+  for (const list of lists) {
+    const missing = list.filter(topic => !topics.includes(topic))
+    if (missing.length > 0 && missing.length < list.length)
+      throw invalidOption(
+        'coPartitioned',
+        `coPartitioned: the consumer subscribes to only a part of [${list.join(', ')}]; subscribe to ${missing.join(', ')} too, or change the list`,
+      )
+  }
+}
+
+/** A key that the partitions of one unit share. */
+export const unitOf = (lists: Lists, { topic, id }: Partition): string =>
+  nameOf(lists.find(list => list.includes(topic))?.[0] ?? topic, id)
+
+/** Describes a unit of which only a part is among the `assigned` partitions; null if there is none. */
+export function findSplitUnit(
+  lists: Lists,
+  assigned: readonly Partition[],
+  cluster: Pick<Cluster, 'partitions'>,
+): string | null {
+  if (lists.length === 0) return null
+  const names = new Set(assigned.map(({ name }) => name))
+  for (const { topic, id, name } of assigned) {
+    const list = lists.find(each => each.includes(topic))
+    const missing = list?.find(other => id in cluster.partitions(other) && !names.has(nameOf(other, id)))
+    if (missing !== undefined) return `${name} is assigned without ${nameOf(missing, id)}`
+  }
+  return null
+}
+
+/** Warns the leader of lists with different partition counts, and of topics that it separates without being told not to. */
+export class UnitWarnings {
+  /** The sets of topics that were together when this package took over the planning. */
+  private inherited: string[][] = []
+
+  constructor(private readonly reporter: Reporter) {}
+
+  /** @param isTakeOver whether the members' claims come from a strategy that keeps equal topics together by itself */
+  check(request: PlanRequest, plan: Plan, isTakeOver: boolean): void {
+    const together = readCoPartitioning(request)
+    const countOf = (topic: string) => partitionsOf(request.topics, topic)
+    const uneven = [...new Set(together.values())].filter(list => new Set(list.map(countOf)).size > 1)
+    const counts = uneven.map(list => list.map(topic => `${topic} ${countOf(topic)}`).join(', ')).join('; ')
+    if (!counts) this.reporter.forget('co-partitioning-uneven')
+    else
+      this.reporter.warnOnce(
+        'co-partitioning-uneven',
+        { counts },
+        `Co-partitioned topics have different partition counts (${counts}). Equal numbers stay together and all partitions are read, but equal keys may be in different numbers`,
+      )
+
+    if (isTakeOver) {
+      const claims = request.members.map(({ owned, released }) => [...listsOf(owned), ...listsOf(released)])
+      this.inherited = topicsTogether(claims, request.topics)
+    }
+    if (this.inherited.length === 0) return
+    const shares = plan.memberIds.map(id => [...plan.assignment(id), ...plan.withheld(id)])
+    const planned = topicsTogether(shares, request.topics)
+    const separated = this.inherited.find(
+      topics => topics.every(countOf) && !planned.some(list => topics.every(topic => list.includes(topic))),
+    )
+    if (!separated) return
+    this.inherited = []
+    this.reporter.warnOnce(
+      'topics-separated',
+      { topics: separated.join(', ') },
+      `Equal partition numbers of ${separated.join(', ')} were on one member, and this plan separates them. If the service joins these topics, list them in the option coPartitioned`,
+    )
+  }
+}

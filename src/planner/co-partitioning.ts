@@ -1,0 +1,104 @@
+import { type Claims, isWithheld, listsOf } from './claims'
+import { append, type Group, partitionsOf } from './group'
+import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, TopicSpec } from './types'
+
+/**
+ * Co-partitioned topics are planned as one topic, under the first of their names. Its partition n stands for a *unit*:
+ * partition n of each topic that has so many. This maps each such topic to the sorted list of those that it is planned with.
+ */
+export type CoPartitioning = ReadonlyMap<string, readonly string[]>
+
+/**
+ * Combines the `coPartitioned` lists of the request and of its members. Lists that share a topic are merged, as happens while a
+ * deploy changes them. A list is left out if no member subscribes to all the topics that would then belong together.
+ */
+export function readCoPartitioning(request: Omit<PlanRequest, 'strategy'>): CoPartitioning {
+  const all = [request, ...request.members].flatMap(({ coPartitioned }) => coPartitioned ?? [])
+  const distinct = new Set(all.map(list => JSON.stringify([...new Set(list)].sort())))
+  const together = new Map<string, readonly string[]>()
+  for (const key of [...distinct].sort()) {
+    const list = (JSON.parse(key) as string[]).filter(topic => partitionsOf(request.topics, topic) > 0)
+    const merged = [...new Set(list.flatMap(topic => together.get(topic) ?? topic))].sort()
+    if (merged.length > 1 && request.members.some(member => subscribesToAll(member, merged)))
+      for (const topic of merged) together.set(topic, merged)
+  }
+  return together
+}
+
+const subscribesToAll = (member: PlanMember, topics: readonly string[]) =>
+  topics.every(topic => member.topics.includes(topic))
+
+/** Rewrites a request in units. A claim on a partition claims its unit, and only subscribers of all its topics can get it. */
+export function fold<Request extends Omit<PlanRequest, 'strategy'>>(
+  request: Request,
+  together: CoPartitioning,
+): Request {
+  const nameOf = (topic: string) => together.get(topic)?.[0] ?? topic
+  const foldClaims = (claims: ClaimedPartitions | undefined) =>
+    listsOf(claims).map(({ topic, partitions }) => ({ topic: nameOf(topic), partitions }))
+  const topics = Object.entries(request.topics)
+    .filter(([topic]) => nameOf(topic) === topic)
+    .map(([topic, spec]) => [topic, together.has(topic) ? foldSpecs(request.topics, together.get(topic)!) : spec])
+  const members = request.members.map(member => ({
+    ...member,
+    topics: member.topics.filter(
+      topic => nameOf(topic) === topic && subscribesToAll(member, together.get(topic) ?? []),
+    ),
+    owned: foldClaims(member.owned),
+    released: foldClaims(member.released),
+    incoming: foldClaims(member.incoming),
+    warming: foldClaims(member.warming),
+  }))
+  return { ...request, topics: Object.fromEntries(topics), members }
+}
+
+/** A unit is in the racks that hold a replica of each of its partitions. */
+function foldSpecs(specs: PlanRequest['topics'], topics: readonly string[]): TopicSpec {
+  const units = Math.max(...topics.map(topic => partitionsOf(specs, topic)))
+  const withRacks = topics.map(topic => specs[topic]!).filter(spec => typeof spec !== 'number')
+  if (withRacks.length === 0) return units
+  return Array.from({ length: units }, (_, id) => {
+    const all = withRacks.map(spec => spec[id] ?? [])
+    const known = all.filter(racks => racks.length > 0 && !racks.includes(null))
+    return known[0]?.filter(rack => known.every(racks => racks.includes(rack))) ?? all[0]!
+  })
+}
+
+/** Returns a function that turns a value for each unit of the `folded` group into a value for each partition of `group`. */
+export function unfolding(group: Group, folded: Group, together: CoPartitioning) {
+  const firstUnit = new Map(folded.topics.map((topic, t) => [topic, folded.start[t]!]))
+  const unitOf = new Int32Array(group.start.at(-1)!)
+  group.topics.forEach((topic, t) => {
+    const shift = firstUnit.get(together.get(topic)?.[0] ?? topic)! - group.start[t]!
+    for (let p = group.start[t]!; p < group.start[t + 1]!; p++) unitOf[p] = p + shift
+  })
+  return (byUnit: Int32Array): Int32Array => unitOf.map(unit => byUnit[unit]!)
+}
+
+/** Makes the `claims` on partitions withhold exactly those whose unit is withheld, so that no unit is assigned in part. */
+export function withholdingUnits(
+  claims: Claims,
+  onUnits: Claims,
+  unitOwners: Int32Array,
+  unfold: ReturnType<typeof unfolding>,
+): Claims {
+  const holders = unitOwners.map((m, unit) => (isWithheld(onUnits, unit, m) ? onUnits.holder[unit]! : m))
+  return { ...claims, holder: unfold(holders), ownerMustWait: claims.ownerMustWait.map(() => 1) }
+}
+
+/**
+ * Finds the sets of topics that have one partition count, and of which each member has the same partition numbers.
+ * @param shares the partitions of each member
+ */
+export function topicsTogether(
+  shares: readonly (readonly PartitionList[])[],
+  specs: PlanRequest['topics'],
+): string[][] {
+  const places = new Map<string, string[]>()
+  shares.forEach((share, m) => {
+    for (const { topic, partitions } of share) for (const id of partitions) append(places, topic, `${id}:${m}`)
+  })
+  const alike = new Map<string, string[]>()
+  for (const [topic, each] of places) append(alike, `${partitionsOf(specs, topic)} ${each.sort().join()}`, topic)
+  return [...alike.values()].filter(topics => topics.length > 1).map(topics => topics.sort())
+}

@@ -1,0 +1,131 @@
+// What this package adds to Kafka's consumer protocol, inside the userData of subscriptions and assignments. docs/protocol.md
+// has the layouts. Each starts with a version, and a later version may only append fields.
+
+import { canonicalPartitions, canonicalTopics, isWritable } from './canonical'
+import type { NameTable } from './names'
+import { Reader } from './reader'
+import type { PartitionList, Problem } from './types'
+import { Writer } from './writer'
+
+/** The ASCII bytes "KJSA". They tell this package's userData from that of other clients. */
+const marker = 0x4b4a5341
+const version = 0
+
+/** What a member tells the leader about hand-overs and co-partitioning. `PlanMember` in the planner describes the fields. */
+export interface SubscriptionExtension {
+  readonly version: string | null
+  readonly waiting: boolean
+  readonly leaving: boolean
+  readonly warmsUp: boolean
+  readonly incoming: readonly PartitionList[]
+  readonly warming: readonly PartitionList[]
+  readonly coPartitioned: readonly (readonly string[])[]
+}
+
+/** What the leader tells a member beside its partitions. */
+export interface AssignmentExtension {
+  /** The assigned partitions that are new in their topic. The member reads those from their first record. */
+  readonly added: readonly PartitionList[]
+  /** The member gets nothing until another member stops, or it gives up waiting. */
+  readonly waiting: boolean
+  /** The leader has understood that the member is leaving, and looks for a successor. */
+  readonly leaving: boolean
+  readonly incoming: readonly (PartitionList & { readonly from: string; readonly isRevoked: boolean })[]
+}
+
+export const noAssignmentExtension: AssignmentExtension = { added: [], waiting: false, leaving: false, incoming: [] }
+
+/**
+ * Appends the extension to a subscription's userData. It is followed by its length and the marker, so that it can be found from
+ * the end. Other clients read the standard bytes at the start, and ignore the rest.
+ */
+export function extendUserData(standard: Uint8Array, extension: SubscriptionExtension): Uint8Array<ArrayBuffer> {
+  const writer = new Writer()
+  writer.int16(version)
+  writer.int16(flagsOf(extension.waiting, extension.leaving, extension.warmsUp))
+  writer.nullableString(extension.version && isWritable(extension.version) ? extension.version : null)
+  writer.topicPartitions(canonicalPartitions(extension.incoming))
+  writer.topicPartitions(canonicalPartitions(extension.warming))
+  writer.int32(extension.coPartitioned.length)
+  for (const topics of extension.coPartitioned) writer.strings(canonicalTopics(topics))
+  writer.int32(writer.written.length)
+  writer.int32(marker)
+  const { written } = writer
+  const bytes = new Uint8Array(standard.length + written.length)
+  bytes.set(standard)
+  bytes.set(written, standard.length)
+  return bytes
+}
+
+/** Splits a subscription's userData into its standard bytes and the extension. A malformed extension is null. Never throws. */
+export function splitUserData(
+  userData: Uint8Array | null,
+  names: NameTable,
+): { standard: Uint8Array | null; extension: SubscriptionExtension | null; problem: Problem | null } {
+  const end = (userData?.length ?? 0) - 8
+  const tail = new Reader(end < 0 ? null : userData?.subarray(end), names)
+  const length = tail.int32('extension')
+  if (!userData || tail.int32('extension') !== marker) return { standard: userData, extension: null, problem: null }
+  if (length < 0 || length > end)
+    return { standard: userData, extension: null, problem: { field: 'extension', reason: 'oversized', offset: end } }
+  const reader = new Reader(userData.subarray(end - length, end), names)
+  reader.int16('extension.version')
+  const flags = reader.int16('extension.flags')
+  const extension = {
+    waiting: (flags & 1) !== 0,
+    leaving: (flags & 2) !== 0,
+    warmsUp: (flags & 4) !== 0,
+    version: reader.nullableString('extension.applicationVersion'),
+    incoming: reader.topicPartitions('extension.incoming'),
+    warming: reader.topicPartitions('extension.warming'),
+    coPartitioned: reader.array('extension.coPartitioned', 4, () =>
+      reader.array('extension.coPartitioned', 2, () => reader.string('extension.coPartitioned')),
+    ),
+  }
+  const { problem } = reader
+  return { standard: userData.subarray(0, end - length), extension: problem ? null : extension, problem }
+}
+
+/** Encodes an assignment's userData. It is null if there is nothing to tell: Kafka converts only such groups to KIP-848. */
+export function encodeAssignmentUserData({
+  added,
+  waiting,
+  leaving,
+  incoming,
+}: AssignmentExtension): Uint8Array | null {
+  if (added.length + incoming.length === 0 && !waiting && !leaving) return null
+  const writer = new Writer()
+  writer.int32(marker)
+  writer.int16(version)
+  writer.int16(flagsOf(waiting, leaving))
+  writer.topicPartitions(canonicalPartitions(added))
+  writer.int32(incoming.length)
+  for (const each of incoming) {
+    writer.string(each.from)
+    writer.int16(flagsOf(each.isRevoked))
+    writer.topicPartitions([each])
+  }
+  return writer.written
+}
+
+/** Decodes an assignment's userData. That of another client, and a malformed one, give null. Never throws. */
+export function decodeAssignmentUserData(
+  userData: Uint8Array | null,
+  names: NameTable,
+): { extension: AssignmentExtension | null; problem: Problem | null } {
+  const reader = new Reader(userData, names)
+  if (reader.int32('extension') !== marker) return { extension: null, problem: null }
+  reader.int16('extension.version')
+  const flags = reader.int16('extension.flags')
+  const added = reader.topicPartitions('extension.added')
+  const incoming = reader.array('extension.incoming', 8, () => {
+    const from = reader.string('extension.incoming')
+    const isRevoked = (reader.int16('extension.incoming') & 1) !== 0
+    return canonicalPartitions(reader.topicPartitions('extension.incoming')).map(list => ({ ...list, from, isRevoked }))
+  })
+  const extension = { added, waiting: (flags & 1) !== 0, leaving: (flags & 2) !== 0, incoming: incoming.flat() }
+  return { extension: reader.problem ? null : extension, problem: reader.problem }
+}
+
+/** Packs booleans into a bit field, the first into the lowest bit. */
+const flagsOf = (...bits: boolean[]): number => bits.reduce((flags, bit, i) => flags | (Number(bit) << i), 0)
