@@ -24,7 +24,7 @@ export const presets: readonly Preset[] = [
     key: 'deploy',
     title: 'A deploy of 8 pods over 72 partitions',
     about:
-      'Kubernetes replaces eight pods in waves. Every partition needs a new owner, so 72 moves are the least possible. Each move can mean a cache to rebuild.',
+      'Kubernetes replaces eight pods in waves. Every partition needs a new owner, so 72 moves are the least possible. With a hand-over, each partition moves once, to a pod that has warmed up.',
     start: deployed,
     steps: deployOf(pods),
   },

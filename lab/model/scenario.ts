@@ -26,10 +26,10 @@ export interface Service {
   readonly consumers: readonly Consumer[]
 }
 
-/** `start` and `stop` are a deploy's `join` and `leave`. They differ from those only for a group with hand-overs. */
 export type Action =
-  | { readonly do: 'join' | 'start' | 'subscribe'; readonly consumer: Consumer }
-  | { readonly do: 'leave' | 'stop' | 'crash'; readonly consumer: Pick<Consumer, 'id'> }
+  | { readonly do: 'join' | 'leave' | 'crash' | 'subscribe'; readonly consumer: Consumer }
+  /** The `join` and `leave` of a deploy `to` a version. They differ from those only for a group with hand-overs. */
+  | { readonly do: 'start' | 'stop'; readonly consumer: Consumer; readonly to: number }
   /** `grow` also creates a topic. */
   | { readonly do: 'grow' | 'delete'; readonly topic: Topic }
 
@@ -41,8 +41,8 @@ export interface Scenario {
   readonly steps: readonly Step[]
 }
 
-export const isDeploy = (step: Step | undefined): boolean =>
-  step?.some(action => action.do === 'start' || action.do === 'stop') ?? false
+/** The version that a step deploys, if it is part of a deploy. */
+export const deployTo = (step: Step): number | undefined => step.find(action => 'to' in action)?.to
 
 export const partitionsOf = (topics: readonly Topic[]) =>
   topics.flatMap(({ topic, partitions }) =>
@@ -95,9 +95,9 @@ export function deployOf(
   maxUnavailable = Math.floor(old.length / 4),
 ): Step[] {
   const version = Math.max(1, ...old.map(consumer => consumer.version ?? 1)) + 1
-  const stops = old.map(({ id }): Action => ({ do: 'stop', consumer: { id } }))
+  const stops = old.map(({ id }): Action => ({ do: 'stop', consumer: { id }, to: version }))
   const starts = old.map(({ topics, rackId }, i): Action => {
-    return { do: 'start', consumer: { id: podId(i, version), topics, rackId, version } }
+    return { do: 'start', consumer: { id: podId(i, version), topics, rackId, version }, to: version }
   })
   const steps = [stops.splice(0, maxUnavailable)]
   const wave = maxSurge + maxUnavailable

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { expect, test } from '@jest/globals'
 import { presets } from './presets'
-import { nextNames, podId, type Scenario, servicesOf } from './scenario'
+import { deployOf, nextNames, podId, type Scenario, servicesOf } from './scenario'
 import { countsOf, simulate, totalOf } from './simulate'
 
 const presetOf = (key: string) => presets.find(preset => preset.key === key)!
@@ -19,6 +19,27 @@ test.each([
   const { outcomes } = runOf(presetOf(key), name)
   expect(countsOf(outcomes.at(-1)!)).toEqual(counts)
   expect(totalOf(outcomes)).toMatchObject(total)
+})
+
+test.each(['deploy', 'deploy-surge', 'deploy-no-surge'])('with hand-overs, %s moves each partition once', key => {
+  const { outcomes } = runOf(presetOf(key), 'hand-over')
+  expect(totalOf(outcomes)).toEqual({ moved: 72, least: 72, stopped: 72, peak: 9 })
+  expect(outcomes.map(({ owners }) => owners.size)).toEqual(outcomes.map(() => 72))
+  expect(outcomes.at(-1)!.members.map(({ version }) => version)).toEqual(Array(8).fill('v2'))
+})
+
+test.each(presets.slice(3))('two deploys after $key move each partition twice', ({ start, steps: given }) => {
+  const steps = [...given]
+  for (const _ of [1, 2]) steps.push(...deployOf(servicesOf({ start, steps }).at(-1)!.consumers))
+  const { outcomes } = runOf({ start, steps }, 'hand-over')
+  const partitions = outcomes.at(-1)!.owners.size
+  expect(totalOf(outcomes.slice(given.length + 1))).toMatchObject({ moved: 2 * partitions, least: 2 * partitions })
+})
+
+test('an edit in the middle of a deploy ends all waits', () => {
+  const { start, steps } = presetOf('deploy')
+  const { outcomes } = runOf({ start, steps: [steps[0]!, []] }, 'hand-over')
+  expect(outcomes.map(countsOf)).toEqual([Array(8).fill(9), Array(8).fill(9), Array(6).fill(12)])
 })
 
 test.each(['own-topics', 'racks'])('kafka-sticky says that %s is not modelled', key => {

@@ -4,7 +4,7 @@ import { byTopic, groupBy } from '../../src/cluster/requests'
 import { StickyAssignorError } from '../../src/errors'
 import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
 import { fewestMoves, planAny, type ToolRequest } from '../../src/tools/strategies'
-import { type Consumer, isDeploy, partitionsOf, type Scenario, type Service, servicesOf, type Topic } from './scenario'
+import { type Consumer, deployTo, partitionsOf, type Scenario, type Service, type Step, servicesOf, type Topic } from './scenario'
 import { type Setup, setups } from './setups'
 
 /** Consumer ids by the name of a partition, such as `orders-3`. */
@@ -28,6 +28,8 @@ export interface Outcome extends Picture {
   /** Empty for a start that the scenario gives. */
   readonly rounds: readonly Round[]
   readonly before: Owners
+  /** The consumers that were told to stop, and still wait for a successor. */
+  readonly leaving: readonly Consumer[]
   readonly moved: number
   /** The fewest moves that reach the best balance. A deploy counts as one change, which its first step carries. */
   readonly least: number
@@ -43,26 +45,34 @@ export interface Run {
   readonly refusal?: string
 }
 
-export const simulate = (scenario: Scenario): Run[] => setups.map(setup => runOf(setup, scenario))
+/** Plays the scenario with each setup. Without a deploy, hand-overs change no figure, so that setup is left out. */
+export const simulate = (scenario: Scenario): Run[] =>
+  setups.filter(({ handsOver }) => !handsOver || scenario.steps.some(deployTo)).map(setup => runOf(setup, scenario))
 
 function runOf(setup: Setup, scenario: Scenario): Run {
   const services = servicesOf(scenario)
   const { steps } = scenario
+  // The last step of the change that each step belongs to. All steps of one deploy are one change.
+  const ends = steps.map((step, i) => (deployTo(step) ? steps.findLastIndex(other => deployTo(other) === deployTo(step)) : i))
   try {
     const outcomes = [begin(setup, scenario.start)]
     for (const [i, step] of steps.entries()) {
       const last = outcomes[i]!
-      let end = i + 1
-      while (isDeploy(step) && isDeploy(steps[end])) end++
-      const direct = planRound(setup, services[end]!, last.owners)
-      const least = isDeploy(step) && isDeploy(steps[i - 1]) ? 0 : fewestMoves(direct.request, direct.plan)
-      outcomes.push({ ...rebalance(setup, services[i + 1]!, last), least })
+      const least = ends[i] === ends[i - 1] ? 0 : leastMoves(setup, services[ends[i]! + 1]!, last.owners)
+      const to = setup.handsOver ? deployTo(step) : undefined
+      const deploy = to === undefined ? undefined : { to, leaving: [...last.leaving, ...stoppedBy(step, services[i]!)] }
+      outcomes.push({ ...rebalance(setup, services[i + 1]!, last.owners, deploy), least })
     }
     return { setup, outcomes }
   } catch (error) {
     if (!(error instanceof StickyAssignorError)) throw error
     return { setup, outcomes: [], refusal: error.message }
   }
+}
+
+function leastMoves(setup: Setup, service: Service, owners: Owners): number {
+  const { request, plan } = planRound(setup, service, owners)
+  return fewestMoves(request, plan)
 }
 
 function begin(setup: Setup, service: Service): Outcome {
@@ -72,26 +82,50 @@ function begin(setup: Setup, service: Service): Outcome {
   const round = planRound(setup, service, given)
   const start =
     given.size > 0 ? { ...round, owners: given, coming: new Map(), rounds: [] } : { ...round, rounds: [round] }
-  return { ...start, before: start.owners, moved: 0, least: 0, stopped: 0 }
+  return { ...start, before: start.owners, leaving: [], moved: 0, least: 0, stopped: 0 }
 }
 
-function rebalance(setup: Setup, service: Service, { owners: before }: Outcome): Omit<Outcome, 'least'> {
-  let round = planRound(setup, service, before)
+const stoppedBy = (step: Step, { consumers }: Service): Consumer[] =>
+  consumers.filter(({ id }) => step.some(action => action.do === 'stop' && action.consumer.id === id))
+
+interface Deploy {
+  readonly to: number
+  readonly leaving: readonly Consumer[]
+}
+
+/** Plans rounds until no partition is on its way. `deploy` is undefined unless the step is played with hand-overs. */
+function rebalance(setup: Setup, service: Service, before: Owners, deploy?: Deploy): Omit<Outcome, 'least'> {
+  const next = ({ owners, coming }: Omit<Picture, 'members'>) =>
+    planRound(setup, service, owners, deploy && { ...deploy, coming })
+  let round = next({ owners: before, coming: new Map() })
   const rounds = [round]
-  while (round.coming.size > 0) rounds.push((round = planRound(setup, service, round.owners)))
-  const moved = [...round.owners].filter(([name, owner]) => before.get(name) !== owner).length
+  while (round.coming.size > 0) rounds.push((round = next(round)))
+  const { owners, members } = round
+  const moved = [...owners].filter(([name, owner]) => before.get(name) !== owner).length
+  const owning = new Set(owners.values())
   return {
     ...round,
+    members: members.filter(member => !member.leaving || owning.has(member.memberId)),
+    leaving: deploy?.leaving.filter(({ id }) => owning.has(id)) ?? [],
     rounds,
     before,
     moved,
-    stopped: setup.strategy === 'cooperative-sticky' ? moved : round.owners.size,
+    stopped: setup.strategy === 'cooperative-sticky' ? moved : owners.size,
   }
 }
 
-function planRound({ strategy }: Setup, { topics, consumers }: Service, owners: Owners): Round {
+function planRound({ strategy }: Setup, { topics, consumers }: Service, owners: Owners, deploy?: Deploy & Pick<Picture, 'coming'>): Round {
   const owned = sharesOf(topics, owners)
-  const members = consumers.map(consumer => memberOf(consumer, topics, owned.get(consumer.id) ?? []))
+  const incoming = deploy && sharesOf(topics, deploy.coming)
+  const members = [...consumers, ...(deploy?.leaving ?? [])].map((consumer): PlanMember => {
+    const { id, version = 1 } = consumer
+    const member = memberOf(consumer, topics, owned.get(id) ?? [])
+    if (!incoming) return member
+    // Each warm-up ends before the next round, and no wait times out during a deploy.
+    const leaving = !consumers.includes(consumer)
+    const waiting = version === deploy.to && !owned.has(id)
+    return { ...member, version: `v${version}`, warmsUp: true, waiting, leaving, incoming: incoming.get(id) }
+  })
   const request = { strategy, topics: Object.fromEntries(topics.map(each => [each.topic, specOf(each)])), members }
   const plan = planAny(request)
   const ownersBy = (listsOf: (id: string) => PartitionList[]): Owners =>
@@ -105,7 +139,7 @@ function planRound({ strategy }: Setup, { topics, consumers }: Service, owners: 
     plan,
     members,
     owners: ownersBy(id => plan.assignment(id)),
-    coming: ownersBy(id => plan.withheld(id)),
+    coming: ownersBy(id => [...plan.withheld(id), ...plan.incoming(id)]),
   }
 }
 

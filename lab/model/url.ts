@@ -64,7 +64,7 @@ const isConsumer = shape({
 const isAction: Check = value =>
   isObject(value) && 'topic' in value
     ? shape({ do: oneOf('grow delete'), topic: isTopic })(value)
-    : shape({ do: oneOf('join start subscribe leave stop crash'), consumer: isConsumer })(value)
+    : shape({ do: oneOf('join start subscribe leave stop crash'), consumer: isConsumer, to: optional(isCount) })(value)
 const isStart = shape({ topics: listOf(isTopic), consumers: listOf(isConsumer) })
 const isScenario = (value: unknown): value is Scenario =>
   shape({ start: isStart, steps: listOf(listOf(isAction)) })(value)

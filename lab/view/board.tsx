@@ -49,11 +49,13 @@ function Board({ setup, outcome, isFront }: { setup: Setup; outcome: Outcome; is
     return { ...partition, status: 'moved', description: why ?? `${from ?? 'nobody'} → ${id}` }
   }
   const all = partitionsOf(topics)
-  const rows = members.map(({ memberId: id, rackId, topics }) => {
+  const rows = members.map(({ memberId: id, rackId, topics, leaving, waiting }) => {
     const chips = all.flatMap(partition => chipOf(partition, id))
     const count = chips.filter(chip => chip.status !== 'coming').length
-    const ifNone = chips.length > 0 ? 'waits' : topics.length > 0 ? 'idle' : 'no topic'
-    return { id, name: rackId ? `${id} (${rackId})` : id, summary: count || ifNone, chips }
+    const ifComing = setup.handsOver ? 'warms up' : 'waits'
+    const ifNone = chips.length > 0 ? ifComing : waiting ? 'waits' : topics.length > 0 ? 'idle' : 'no topic'
+    const summary = leaving ? `leaves · ${count}` : count || ifNone
+    return { id, name: rackId ? `${id} (${rackId})` : id, summary, chips }
   })
   const unassigned = all
     .filter(({ name }) => !owners.has(name) && !coming.has(name))
@@ -67,7 +69,7 @@ function Board({ setup, outcome, isFront }: { setup: Setup; outcome: Outcome; is
       {outcome.rounds.length > 1 && (
         <Switch
           name="Round"
-          options={['1 · revoke', '2 · assign']}
+          options={[setup.handsOver ? '1 · warm up' : '1 · revoke', '2 · assign']}
           value={state.showsFirstRound ? 0 : 1}
           onChange={i => showRound(i === 0)}
         />
