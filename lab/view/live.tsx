@@ -1,5 +1,6 @@
 /** The entry point of live.html, which `lab --group` serves. The page shows a real group's assignment and logs its changes. */
 
+import type { PartitionsByTopic } from '../../src/report/topics'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
 import { enumerate, partitionsOf } from '../model/scenario'
 import { type Change, changeBetween, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
@@ -97,18 +98,20 @@ function Members({ snapshot }: { snapshot: Snapshot }) {
     const from = changes[0].moved.get(each.name)
     return { ...each, status: 'moved', description: from ? `moved from ${from}` : 'newly assigned' }
   })
-  const rows = snapshot.members.map(({ memberId: id, clientId, host, subscription, assigned, lag }) => {
-    const chips = all.filter(
-      chip => Object.hasOwn(assigned, chip.topic) && assigned[chip.topic]!.includes(chip.partition),
-    )
+  const rows = snapshot.members.map(({ memberId: id, clientId, host, subscription, lag, version, handOver, ...member }) => {
+    const those = (byTopic: PartitionsByTopic) =>
+      all.filter(({ topic, partition }) => Object.hasOwn(byTopic, topic) && byTopic[topic]!.includes(partition))
+    const own = those(member.assigned)
+    const coming = those(member.incoming).map((chip): Chip => ({ ...chip, status: 'coming', description: 'is on its way' }))
     const suffix = id.startsWith(clientId) ? id.slice(clientId.length) : ` ${id}`
     const name = (
       <>
         <b>{clientId}</b>
-        {suffix} {host.replace(/^\//, '')} {subscription.rackId}
+        {suffix} {host.replace(/^\//, '')} {subscription.rackId} {version}
       </>
     )
-    return { id, name, chips, summary: `${chips.length || 'idle'}${lag ? ` · lag ${lag.records}` : ''}` }
+    const facts = [handOver?.replace('-', ' '), own.length || (!handOver && 'idle'), lag && `lag ${lag.records}`]
+    return { id, name, chips: [...own, ...coming], summary: facts.filter(Boolean).join(' · ') }
   })
   const owners = ownersOf(snapshot)
   return (

@@ -12,6 +12,7 @@ import {
 } from '../../cluster/requests'
 import {
   type Assignment,
+  type AssignmentExtension,
   claimsOf,
   decodeAssignment,
   decodeSubscription,
@@ -50,13 +51,15 @@ export interface LiveMember {
   readonly metadata: Uint8Array
   readonly subscription: Subscription
   readonly claims: MemberClaims
-  readonly assignment: Assignment
+  readonly assignment: Assignment & { readonly extension: AssignmentExtension }
 }
 
 export interface LiveTopic {
   readonly topic: string
   /** The partition count, or 0 if the topic does not exist. Inferred from the assignments if access to the topic is denied. */
   readonly partitions: number
+  /** The racks of each partition's replicas. Present only if a member has a rack and the topic's metadata can be read. */
+  readonly racks?: readonly (readonly (string | null)[])[]
   /** Unread records per partition; null for one without a committed offset. The list is null if the offsets cannot be read. */
   readonly lag: readonly (number | null)[] | null
 }
@@ -137,6 +140,8 @@ async function readDetails(
   const ends = await readEndOffsets(connection, { brokers, topicMetadata: committed ? topicMetadata : [] })
   for (const [topic, why] of ends.failures)
     notes.push(`offsets of topic ${JSON.stringify(topic)} cannot be read: ${why}`)
+  const hasRacks = members.some(({ subscription }) => subscription.rackId)
+  const rackOf = new Map(brokers.map(({ nodeId, rack }) => [nodeId, rack]))
   const topics = [...names].sort().map((topic): LiveTopic => {
     const { topicErrorCode, partitionMetadata = [] } = described.get(topic) ?? {}
     if (topicErrorCode === topicErrors.unauthorized) {
@@ -149,7 +154,10 @@ async function readDetails(
       return next === undefined ? null : Math.max(0, (ends.offsets.get(nameOf(topic, partition)) ?? 0) - next)
     })
     const isRead = committed && lag.length > 0 && !ends.failures.has(topic)
-    return { topic, partitions: lag.length, lag: isRead ? lag : null }
+    const racks = partitionMetadata
+      .toSorted((a, b) => a.partitionId - b.partitionId)
+      .map(({ replicas }) => replicas.map(id => rackOf.get(id) ?? null))
+    return { topic, partitions: lag.length, lag: isRead ? lag : null, ...(hasRacks && { racks }) }
   })
   return {
     groupId,

@@ -1,30 +1,47 @@
-import { partitionsByTopic } from '../../report/topics'
+import type { PlanMember, TopicSpec } from '../../planner/types'
+import { canonicalPartitions } from '../../protocol'
+import { partitionsByTopic, subtract } from '../../report/topics'
 import type { LiveGroup, LiveMember } from '../cluster/live-group'
 import type { ToolRequest, ToolStrategy } from '../strategies'
 
 /** Builds the planner's input for the group's next rebalance. Each member is taken to own its current assignment. */
 export function currentRequest(group: LiveGroup, strategy: ToolStrategy): ToolRequest {
   const generation = nextGeneration(group.members)
-  return {
-    strategy,
-    topics: existingTopics(group),
-    members: group.members.map(({ memberId, instanceId, subscription, claims, assignment }) => ({
+  const members = group.members.map((member): PlanMember => {
+    const { memberId, instanceId, subscription, claims, assignment } = member
+    return {
       memberId,
       instanceId,
       topics: subscription.topics,
-      // If a member's last JoinGroup was unreadable, its next probably is too. The leader then takes it to own nothing.
-      owned: claims.problem ? {} : partitionsByTopic(assignment.partitions),
-      generation: claims.problem ? null : generation,
+      owned: ownsNothing(member) ? {} : partitionsByTopic(assignment.partitions),
+      generation: ownsNothing(member) ? null : generation,
       rackId: subscription.rackId || null,
-    })),
-  }
+      coPartitioned: claims.coPartitioned,
+      ...handOverFields(member),
+    }
+  })
+  return { strategy, topics: specsOf(group), members }
+}
+
+/** If the claims in a member's last JoinGroup were unreadable, those in its next probably are too. */
+export const ownsNothing = ({ claims: { problem } }: LiveMember): boolean =>
+  problem !== null && !problem.field.startsWith('extension')
+
+/** What the member would say about hand-overs in a JoinGroup now: what it said last, updated by the leader's answer. */
+function handOverFields({ claims, assignment }: LiveMember): Partial<PlanMember> {
+  const { version, leaving, warmsUp } = claims
+  if (leaving === undefined) return {}
+  const incoming = canonicalPartitions(assignment.extension.incoming.map(({ topic, partitions }) => ({ topic, partitions })))
+  const ready = subtract(claims.incoming ?? [], claims.warming ?? [])
+  const waiting = claims.waiting && (assignment.extension.waiting || incoming.length > 0)
+  return { version, waiting, leaving, warmsUp, incoming, warming: warmsUp ? subtract(incoming, ready) : [] }
 }
 
 /** Rebuilds the planner's input of the group's last rebalance, from the bytes that the members sent in their last JoinGroup. */
 export function joinedRequest(group: LiveGroup, strategy: ToolStrategy) {
   return {
     strategy,
-    topics: existingTopics(group),
+    topics: specsOf(group),
     members: group.members.map(({ memberId, instanceId, metadata }) => ({
       memberId,
       instanceId,
@@ -44,8 +61,8 @@ function nextGeneration(members: readonly LiveMember[]): number | null {
   return generations.length === 0 ? null : generations.reduce((a, b) => Math.max(a, b)) + 1
 }
 
-/** Returns the partition count of each existing topic: the group's own topics, and those named in `--add` or `--partitions`. */
-export function existingTopics({ topics, extraTopics }: LiveGroup): Record<string, number> {
+/** Describes each existing topic for the planner: the group's own, and those named in `--add` or `--partitions`. */
+export function specsOf({ topics, extraTopics }: LiveGroup): Record<string, TopicSpec> {
   const existing = [...topics, ...extraTopics].filter(({ partitions }) => partitions > 0)
-  return Object.fromEntries(existing.map(({ topic, partitions }) => [topic, partitions]))
+  return Object.fromEntries(existing.map(({ topic, partitions, racks }) => [topic, racks ?? partitions]))
 }

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import type { LiveGroup } from '../cluster/live-group'
 import { planFromJson } from '../plan/plan-request'
 import { readRequest } from '../plan/read-request'
 import { currentRequest, joinedRequest } from './leader-request'
@@ -70,7 +71,6 @@ Balance     2 to 4 partitions per member, which is not optimal: 2 moves would gi
 Unassigned  1: audit 1
 Unreadable  evil\\u{1b}[2J
 Lag         unknown
-Note        members have racks, but predictions ignore them because replica racks are not read
 
 What if java-1 leaves, 1 member joins and reads audit, orders? With sticky:
 Moves       3 of 11 partitions; the minimum for the best balance is 3; 8 stay
@@ -109,6 +109,65 @@ test('renders a cooperative plan without changes, and notes a stock kafkajs grou
   expect(reportOn(foreign).notes).toEqual([
     'stock kafkajs stops the whole group at each rebalance; predictions assume this package instead',
   ])
+})
+
+const cooperative = { protocol: 'cooperative-sticky' }
+const textOf = (live: LiveGroup, remove: string[] = []) =>
+  renderText({
+    group: reportOn(live),
+    whatIf: whatIf(readRequest(currentRequest(live, 'cooperative-sticky')), { add: [], remove, partitions: new Map() }),
+  })
+
+test('shows who waits, warms up and leaves, and predicts the hand-over that is under way', () => {
+  const topics = ['t']
+  const isNew = { version: 'v2', waiting: true, warmsUp: true }
+  const incoming = [{ topic: 't', partitions: [0, 1], from: 'old-1', isRevoked: false }]
+  const members = {
+    'new-1': { topics, says: isNew, told: { waiting: true } },
+    'new-2': { topics, says: isNew, told: { incoming } },
+    'old-1': { topics, assigned: { t: [0, 1] }, says: { version: 'v1', leaving: true }, told: { leaving: true } },
+    'old-2': { topics, assigned: { t: [2, 3] }, says: { version: 'v1', waiting: true } },
+  }
+  const deploying = liveGroup({ t: 4 }, members, cooperative)
+  expect(reportOn(deploying).members.map(({ handOver }) => handOver)).toEqual(['waiting', 'warming-up', 'leaving', null])
+  const text = textOf(deploying)
+  expect(text).toMatch(/new-2\n.*\n {2}Version +v2\n.*\n.*\n {2}Hand-over +warms up.*\n {2}Incoming +2: t 0-1\n/)
+  expect(text).toContain('Note        a hand-over is under way')
+  expect(text).toContain(`Hand-over   2 of the moves wait until the next owner is ready
+
+  new-1  0 → 0      stays as it is
+  new-2  0 → 2      gets t 0-1
+  old-1  2 → 0      gives up t 0-1
+  old-2  2 → 2      stays as it is
+`)
+  expect(textOf(deploying, ['old-2'])).toContain('new-1  0 → 2      gets t 2-3')
+})
+
+test.each([
+  [[], 'a, b, c; by chance. A rebalance can separate them'],
+  [[['a', 'b']], 'a, b, c; coPartitioned has only [a, b]. A rebalance can separate them'],
+  [[['c', 'a', 'b']], 'a, b, c; coPartitioned keeps them so'],
+])('with coPartitioned %j, the topics that are together are %s', (coPartitioned, expected) => {
+  const topics = { a: 2, b: 2, c: 2, swapped: 2, longer: 3 }
+  const member = (p: number, longer: number[]) => ({
+    topics: Object.keys(topics),
+    assigned: { a: [p], b: [p], c: [p], swapped: [1 - p], longer },
+    says: { coPartitioned },
+  })
+  const text = textOf(liveGroup(topics, { x: member(0, [0]), y: member(1, [1, 2]) }, cooperative))
+  expect(text.match(/^Together +.*/gm)).toEqual([expect.stringContaining(expected)])
+})
+
+test('balance and predictions are in units if the members list coPartitioned topics', () => {
+  const [topics, says] = [['a', 'b'], { coPartitioned: [['a', 'b']] }]
+  const members = { x: { topics, says, assigned: { a: [0], b: [0] } }, y: { topics, says } }
+  expect(textOf(liveGroup({ a: 1, b: 1 }, members, cooperative))).toMatch(/which is optimal.*Moves +0 of 2/s)
+})
+
+test('predictions use the racks of the replicas', () => {
+  const t = { topic: 't', partitions: 2, lag: null, racks: [['r2'], ['r1']] }
+  const members = { a: { topics: ['t'], rackId: 'r1' }, b: { topics: ['t'], rackId: 'r2' } }
+  expect(textOf(liveGroup({ t }, members, cooperative))).toContain('a  0 → 1      gets t 1')
 })
 
 test('omits subscriptions and assignments of a rebalancing group', () => {

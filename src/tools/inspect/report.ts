@@ -1,8 +1,9 @@
-import { describeProblem } from '../../protocol'
+import { canonicalPartitions, describeProblem } from '../../protocol'
 import { stockName } from '../../report/rebalance-report'
 import { type PartitionsByTopic, partitionsByTopic } from '../../report/topics'
 import type { LiveGroup, LiveMember, LiveTopic } from '../cluster/live-group'
 import { strategies } from '../strategies'
+import { ownsNothing } from './leader-request'
 import { type Verdict, verdictOn } from './verdict'
 import type { WhatIf } from './what-if'
 
@@ -38,6 +39,12 @@ export interface MemberReport extends Pick<LiveMember, 'memberId' | 'clientId' |
     readonly held: boolean
   }
   readonly assigned: PartitionsByTopic
+  /** The version of the member's application, if it runs this package and has one. */
+  readonly version: string | null
+  /** The member's part in a hand-over, as of the last rebalance. */
+  readonly handOver: 'waiting' | 'warming-up' | 'leaving' | null
+  /** The partitions that are on their way to the member. */
+  readonly incoming: PartitionsByTopic
   readonly lag: Lag | null
 }
 
@@ -54,6 +61,8 @@ export function reportOn(group: LiveGroup): GroupReport {
   const isStable = state === 'Stable'
   const verdict = isStable ? verdictOn(group) : null
   const notes = [...group.notes, ...notesOn(group, isStable)]
+  const members = group.members.map(member => memberReport(member, group, isStable))
+  if (members.some(({ handOver }) => handOver)) notes.push('a hand-over is under way, so the balance is not final')
   if (protocol === 'cooperative-sticky' && Object.keys(verdict?.unassigned ?? {}).length > 0) {
     notes.push('moving partitions are unassigned between the two rounds of a cooperative rebalance: try again')
   }
@@ -62,7 +71,7 @@ export function reportOn(group: LiveGroup): GroupReport {
     state,
     protocol,
     topics: Object.fromEntries(topics.map(({ topic, partitions }) => [topic, partitions])),
-    members: group.members.map(member => memberReport(member, group, isStable)),
+    members,
     verdict,
     lag: sumOfLags(topics.filter(({ partitions }) => partitions > 0).map(({ lag }) => lag)),
     notes,
@@ -72,6 +81,8 @@ export function reportOn(group: LiveGroup): GroupReport {
 function memberReport(member: LiveMember, { topics }: LiveGroup, isStable: boolean): MemberReport {
   const { memberId, clientId, instanceId, host, subscription, claims, assignment } = member
   const held = claims.owned.length > 0
+  const { waiting, incoming } = assignment.extension
+  const consequence = ownsNothing(member) ? 'the member is treated as owning nothing' : 'it is ignored'
   const lagByTopic = new Map(topics.map(({ topic, lag }) => [topic, lag]))
   const lags = assignment.partitions.map(({ topic, partitions }) => {
     const lag = lagByTopic.get(topic)
@@ -83,13 +94,16 @@ function memberReport(member: LiveMember, { topics }: LiveGroup, isStable: boole
     host,
     instanceId,
     subscription: { topics: [...new Set(subscription.topics)].sort(), rackId: subscription.rackId || null },
-    unreadable: isStable && claims.problem ? describeProblem(claims.problem) : null,
+    unreadable: isStable && claims.problem ? `${describeProblem(claims.problem)}; ${consequence}` : null,
     claimed: {
       partitions: partitionsByTopic(held ? claims.owned : claims.released),
       generation: claims.generation,
       held,
     },
     assigned: partitionsByTopic(assignment.partitions),
+    version: claims.version ?? null,
+    handOver: claims.leaving ? 'leaving' : incoming.length > 0 ? 'warming-up' : waiting ? 'waiting' : null,
+    incoming: partitionsByTopic(canonicalPartitions(incoming)),
     lag: sumOfLags(lags),
   }
 }
@@ -109,9 +123,6 @@ function notesOn({ state, protocol, members }: LiveGroup, isStable: boolean): st
     notes.push('stock kafkajs stops the whole group at each rebalance; predictions assume this package instead')
   else if (members.length > 0 && !(strategies as readonly string[]).includes(protocol))
     notes.push(`the strategy ${protocol} is not supported; predictions use cooperative-sticky instead`)
-  if (members.some(({ subscription }) => subscription.rackId)) {
-    notes.push('members have racks, but predictions ignore them because replica racks are not read')
-  }
   return notes
 }
 

@@ -24,7 +24,7 @@ function groupLines(group: GroupReport): string[] {
     `Group ${groupId}: ${facts.join(', ')}`,
     '',
     ...members.flatMap(member => [...memberLines(member, verdict !== null), '']),
-    ...(verdict ? verdictLines(verdict, members) : []),
+    ...(verdict ? verdictLines(verdict, group) : []),
     field('Lag', lagText(lag)),
     ...notes.map(note => field('Note', note)),
     '',
@@ -38,10 +38,13 @@ function memberLines(member: MemberReport, isStable: boolean): string[] {
   const lines = [memberId, line('Client', `${clientId} at ${host.replace(/^\//, '')}`)]
   if (instanceId !== null) lines.push(line('Instance', `${instanceId}, a static member`))
   if (!isStable) return lines
+  if (member.version !== null) lines.push(line('Version', member.version))
   const rack = rackId === null ? '' : ` (rack ${rackId})`
   lines.push(line('Subscribes', `${topics.join(', ') || 'nothing'}${rack}`))
-  if (unreadable !== null) lines.push(line('Unreadable', `${unreadable}; the member is treated as owning nothing`))
+  if (unreadable !== null) lines.push(line('Unreadable', unreadable))
   lines.push(line('Assigned', countAndList(assigned)))
+  if (member.handOver) lines.push(line('Hand-over', handOverTexts[member.handOver]))
+  if (sizeOf(member.incoming) > 0) lines.push(line('Incoming', countAndList(member.incoming)))
   // "Before" shows the partitions that the member reported as its own in its last JoinGroup, if they differ from "Assigned".
   if (sizeOf(claimed.partitions) > 0 && countAndList(claimed.partitions) !== countAndList(assigned)) {
     const generation = claimed.generation === null ? 'no generation' : `generation ${claimed.generation}`
@@ -56,7 +59,22 @@ function memberLines(member: MemberReport, isStable: boolean): string[] {
   return lines
 }
 
-function verdictLines(verdict: Verdict, members: readonly MemberReport[]): string[] {
+const handOverTexts = {
+  waiting: 'waits for a member of another version to stop',
+  'warming-up': 'warms up, while the owner of its next partitions consumes them',
+  leaving: 'is leaving, and consumes until a successor is ready',
+}
+
+function togetherText({ topics, coPartitioned }: Verdict['together'][number], protocol: string): string {
+  const names = topics.join(', ')
+  if (protocol === 'range') return `${names}; range keeps them so`
+  if (coPartitioned[0]?.length === topics.length) return `${names}; coPartitioned keeps them so`
+  const only = coPartitioned.map(list => `[${list.join(', ')}]`).join(' and ')
+  const why = only ? `coPartitioned has only ${only}` : 'by chance'
+  return `${names}; ${why}. A rebalance can separate them: if the service joins them, list them in coPartitioned`
+}
+
+function verdictLines(verdict: Verdict, { members, protocol }: GroupReport): string[] {
   const { balance, best, movesToBest, optimum, unassigned, assignedTwice, stray } = verdict
   const unreadable = members.filter(member => member.unreadable !== null).map(({ memberId }) => memberId)
   return [
@@ -71,6 +89,7 @@ function verdictLines(verdict: Verdict, members: readonly MemberReport[]): strin
     ...stray.map(({ memberId, partitions }) =>
       field('Stray', `${memberId} has ${countAndList(partitions)}, which are not subscribed or do not exist`),
     ),
+    ...verdict.together.map(each => field('Together', togetherText(each, protocol))),
     field('Unreadable', unreadable.join(', ') || 'no member'),
   ]
 }
@@ -79,16 +98,18 @@ function whatIfLines({ changes, answer, members }: WhatIf): string[] {
   const { strategy, assignment, kept, moved, minimumMoves, balance, withheld, rejectedClaims } = answer
   const waiting = Object.values(withheld).reduce((sum, each) => sum + sizeOf(each), 0)
   const given = Object.values(assignment).reduce((sum, each) => sum + sizeOf(each), 0)
-  const all = moved + waiting
+  const deferred = answer.handOver?.deferred ?? 0
+  const all = moved + waiting + deferred
   const ids = members.map(({ memberId }) => printable(memberId))
   const width = Math.max(0, ...ids.map(id => id.length))
   const lines = [
     `What if ${changes.length === 0 ? 'the group rebalances as it is' : changes.join(', ')}? With ${strategy}:`,
     field(
       'Moves',
-      `${all} of ${counted(given + waiting, 'partition')}; the minimum for the best balance is ${minimumMoves}; ${kept} stay`,
+      `${all} of ${counted(given + waiting, 'partition')}; the minimum for the best balance is ${minimumMoves}; ${kept - deferred} stay`,
     ),
     field('Balance', `${range(balance)} per member`),
+    ...(deferred > 0 ? [field('Hand-over', `${deferred} of the moves wait until the next owner is ready`)] : []),
     ...rejectedClaims.map(({ memberId, topic, reason, count: n }) =>
       field('Rejected', `${counted(n, 'claim')} of ${memberId} on ${topic}: ${reason}`),
     ),

@@ -1,7 +1,8 @@
 import { plan } from '../../planner'
+import { readCoPartitioning, topicsTogether } from '../../planner/co-partitioning'
 import { countPartitions, type PartitionsByTopic, partitionsByTopic, subtract } from '../../report/topics'
 import type { LiveGroup } from '../cluster/live-group'
-import { existingTopics } from './leader-request'
+import { specsOf } from './leader-request'
 
 /** An evaluation of a group's current assignment: whether it covers every partition once, and whether it is balanced. */
 export interface Verdict {
@@ -18,17 +19,22 @@ export interface Verdict {
   readonly assignedTwice: PartitionsByTopic
   /** For each affected member, its assigned partitions that do not exist or belong to a topic that it does not subscribe to. */
   readonly stray: readonly { readonly memberId: string; readonly partitions: PartitionsByTopic }[]
+  /**
+   * The sets of topics that are together today: they have one partition count, and equal partition numbers are on one
+   * member. `coPartitioned` has the parts of a set that the members ask the leader to keep together.
+   */
+  readonly together: readonly { readonly topics: readonly string[]; readonly coPartitioned: readonly string[][] }[]
 }
 
 /** Compares a stable group's assignment with the best possible one. */
 export function verdictOn(group: LiveGroup): Verdict {
-  const sizes = new Map(Object.entries(existingTopics(group)))
-  const members = group.members.map(({ memberId, subscription, assignment }) => {
+  const sizes = new Map(group.topics.flatMap(({ topic, partitions }) => (partitions > 0 ? [[topic, partitions]] : [])))
+  const members = group.members.map(({ memberId, subscription, claims: { coPartitioned }, assignment }) => {
     const subscribed = new Set(subscription.topics.filter(topic => sizes.has(topic)))
     const owned = assignment.partitions
       .filter(({ topic }) => subscribed.has(topic))
       .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(p => p < sizes.get(topic)!) }))
-    return { memberId, topics: [...subscribed], owned, stray: subtract(assignment.partitions, owned) }
+    return { memberId, topics: [...subscribed], owned, coPartitioned, stray: subtract(assignment.partitions, owned) }
   })
   const assigned = members.flatMap(({ owned }) => owned)
   const loads = members.filter(({ topics }) => topics.length > 0).map(({ owned }) => countPartitions(owned))
@@ -47,7 +53,13 @@ export function verdictOn(group: LiveGroup): Verdict {
   const stray = members.flatMap(({ memberId, stray }) =>
     stray.length > 0 ? [{ memberId, partitions: partitionsByTopic(stray) }] : [],
   )
-  const best = plan({ strategy: 'sticky', topics: existingTopics(group), members }).report
+  const topics = specsOf(group)
+  const best = plan({ strategy: 'sticky', topics, members }).report
+  const lists = [...new Set(readCoPartitioning({ topics, members }).values())]
+  const together = topicsTogether(members.map(({ owned }) => owned), topics).map(topics => ({
+    topics,
+    coPartitioned: lists.map(list => list.filter(topic => topics.includes(topic))).filter(list => list.length > 1),
+  }))
   return {
     balance: { min: loads[0] ?? 0, max: loads.at(-1) ?? 0 },
     best: best.balance,
@@ -56,5 +68,6 @@ export function verdictOn(group: LiveGroup): Verdict {
     unassigned: withOwnerCount(count => count === 0),
     assignedTwice,
     stray,
+    together,
   }
 }

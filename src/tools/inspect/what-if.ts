@@ -36,7 +36,7 @@ export interface MemberMove {
   readonly isNew: boolean
   /** The member's partitions before the rebalance, according to its claims. */
   readonly before: PartitionsByTopic
-  /** The member's partitions after the rebalance, including withheld ones that a cooperative group assigns in its second round. */
+  /** The member's partitions after the rebalance, including those that a cooperative group assigns in a later round. */
   readonly after: PartitionsByTopic
   readonly gains: PartitionsByTopic
   readonly givesUp: PartitionsByTopic
@@ -78,10 +78,12 @@ function* newIds({ members }: ToolRequest): Generator<string, never> {
   for (let n = 1; ; n++) if (!taken.has(`new-${n}`)) yield `new-${n}`
 }
 
-function moveOf(member: PlanMember, isNew: boolean, { assignment, withheld }: PlanAnswer): MemberMove {
+function moveOf(member: PlanMember, isNew: boolean, { assignment, withheld, handOver }: PlanAnswer): MemberMove {
   const { memberId } = member
   const before = merged(member.owned, member.released)
-  const after = merged(assignment[memberId], withheld[memberId])
+  const incoming = new Map(Object.entries(handOver?.incoming ?? {}))
+  const staying = subtract(merged(assignment[memberId]), merged(...incoming.values()))
+  const after = merged(staying, withheld[memberId], incoming.get(memberId))
   return {
     memberId,
     isNew,

@@ -1,4 +1,4 @@
-import { encodeAssignment, encodeStickyUserData, encodeSubscription, type PartitionList } from '../../../protocol'
+import { type AssignmentExtension, extendUserData, type SubscriptionExtension, encodeAssignment, encodeStickyUserData, encodeSubscription, type PartitionList } from '../../../protocol'
 import { bytesOf } from '../../../protocol/testing/write'
 import { type LiveGroup, type LiveTopic, readMembers } from '../../cluster/live-group'
 
@@ -11,6 +11,9 @@ interface TestMember {
   claimed?: ByTopic
   generation?: number
   rackId?: string
+  /** What the member told the leader, and what the leader answered, in the extensions of this package. */
+  says?: Partial<SubscriptionExtension>
+  told?: Partial<AssignmentExtension>
   /** The member's subscription bytes in hex. If given, they are used instead of encoding `topics`, `claimed` and `rackId`. */
   metadata?: string
   /** The member's assignment bytes in hex. If given, they are used instead of encoding `assigned`. */
@@ -28,7 +31,7 @@ export function liveGroup(
     clientId: `client-${memberId}`,
     clientHost: '/10.0.0.1',
     memberMetadata: hexOr(member.metadata, metadataOf(member, protocol)),
-    memberAssignment: hexOr(member.assignment, encodeAssignment({ partitions: listOf(member.assigned) })),
+    memberAssignment: hexOr(member.assignment, encodeAssignment({ partitions: listOf(member.assigned), ...member.told })),
   }))
   const description = { groupId: 'g', protocol, protocolType: 'consumer', state: 'Stable' as const, members: described }
   return {
@@ -47,10 +50,13 @@ export function liveGroup(
 
 const hexOr = (hex: string | undefined, encoded: Uint8Array) => Buffer.from(hex === undefined ? encoded : bytesOf(hex))
 
-function metadataOf({ topics = [], claimed, generation = -1, rackId }: TestMember, protocol: string): Uint8Array {
+const nothingSaid = { version: null, waiting: false, leaving: false, warmsUp: false, incoming: [], warming: [], coPartitioned: [] }
+
+function metadataOf({ topics = [], claimed, generation = -1, rackId, says }: TestMember, protocol: string): Uint8Array {
   const rack = rackId === undefined ? {} : { rackId }
   if (protocol !== 'sticky') {
-    return encodeSubscription({ topics, ownedPartitions: listOf(claimed), generationId: generation, ...rack })
+    const userData = says ? extendUserData(new Uint8Array(4), { ...nothingSaid, ...says }) : null
+    return encodeSubscription({ topics, userData, ownedPartitions: listOf(claimed), generationId: generation, ...rack })
   }
   const userData = claimed ? encodeStickyUserData(listOf(claimed), generation) : null
   return encodeSubscription({ topics, userData, ...rack })
