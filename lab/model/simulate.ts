@@ -4,7 +4,16 @@ import { byTopic, groupBy } from '../../src/cluster/requests'
 import { StickyAssignorError } from '../../src/errors'
 import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
 import { fewestMoves, planAny, type ToolRequest } from '../../src/tools/strategies'
-import { type Consumer, deployTo, partitionsOf, type Scenario, type Service, type Step, servicesOf, type Topic } from './scenario'
+import {
+  type Consumer,
+  deployTo,
+  partitionsOf,
+  type Scenario,
+  type Service,
+  type Step,
+  servicesOf,
+  type Topic,
+} from './scenario'
 import { type Setup, setups } from './setups'
 
 /** Consumer ids by the name of a partition, such as `orders-3`. */
@@ -53,7 +62,9 @@ function runOf(setup: Setup, scenario: Scenario): Run {
   const services = servicesOf(scenario)
   const { steps } = scenario
   // The last step of the change that each step belongs to. All steps of one deploy are one change.
-  const ends = steps.map((step, i) => (deployTo(step) ? steps.findLastIndex(other => deployTo(other) === deployTo(step)) : i))
+  const ends = steps.map((step, i) =>
+    deployTo(step) ? steps.findLastIndex(other => deployTo(other) === deployTo(step)) : i,
+  )
   try {
     const outcomes = [begin(setup, scenario.start)]
     for (const [i, step] of steps.entries()) {
@@ -114,7 +125,12 @@ function rebalance(setup: Setup, service: Service, before: Owners, deploy?: Depl
   }
 }
 
-function planRound({ strategy }: Setup, { topics, consumers }: Service, owners: Owners, deploy?: Deploy & Pick<Picture, 'coming'>): Round {
+function planRound(
+  { strategy }: Setup,
+  { topics, consumers }: Service,
+  owners: Owners,
+  deploy?: Deploy & Pick<Picture, 'coming'>,
+): Round {
   const owned = sharesOf(topics, owners)
   const incoming = deploy && sharesOf(topics, deploy.coming)
   const members = [...consumers, ...(deploy?.leaving ?? [])].map((consumer): PlanMember => {

@@ -98,21 +98,25 @@ function Members({ snapshot }: { snapshot: Snapshot }) {
     const from = changes[0].moved.get(each.name)
     return { ...each, status: 'moved', description: from ? `moved from ${from}` : 'newly assigned' }
   })
-  const rows = snapshot.members.map(({ memberId: id, clientId, host, subscription, lag, version, handOver, ...member }) => {
-    const those = (byTopic: PartitionsByTopic) =>
-      all.filter(({ topic, partition }) => Object.hasOwn(byTopic, topic) && byTopic[topic]!.includes(partition))
-    const own = those(member.assigned)
-    const coming = those(member.incoming).map((chip): Chip => ({ ...chip, status: 'coming', description: 'is on its way' }))
-    const suffix = id.startsWith(clientId) ? id.slice(clientId.length) : ` ${id}`
-    const name = (
-      <>
-        <b>{clientId}</b>
-        {suffix} {host.replace(/^\//, '')} {subscription.rackId} {version}
-      </>
-    )
-    const facts = [handOver?.replace('-', ' '), own.length || (!handOver && 'idle'), lag && `lag ${lag.records}`]
-    return { id, name, chips: [...own, ...coming], summary: facts.filter(Boolean).join(' · ') }
-  })
+  const rows = snapshot.members.map(
+    ({ memberId: id, clientId, host, subscription, lag, version, handOver, ...member }) => {
+      const those = (byTopic: PartitionsByTopic) =>
+        all.filter(({ topic, partition }) => Object.hasOwn(byTopic, topic) && byTopic[topic]!.includes(partition))
+      const own = those(member.assigned)
+      const coming = those(member.incoming).map(
+        (chip): Chip => ({ ...chip, status: 'coming', description: 'is on its way' }),
+      )
+      const suffix = id.startsWith(clientId) ? id.slice(clientId.length) : ` ${id}`
+      const name = (
+        <>
+          <b>{clientId}</b>
+          {suffix} {host.replace(/^\//, '')} {subscription.rackId} {version}
+        </>
+      )
+      const facts = [handOver?.replace('-', ' '), own.length || (!handOver && 'idle'), lag && `lag ${lag.records}`]
+      return { id, name, chips: [...own, ...coming], summary: facts.filter(Boolean).join(' · ') }
+    },
+  )
   const owners = ownersOf(snapshot)
   return (
     <section class="card" aria-label="Members">

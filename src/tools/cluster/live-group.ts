@@ -51,7 +51,7 @@ export interface LiveMember {
   readonly metadata: Uint8Array
   readonly subscription: Subscription
   readonly claims: MemberClaims
-  readonly assignment: Assignment & { readonly extension: AssignmentExtension }
+  readonly assignment: Assignment & { readonly extension?: AssignmentExtension }
 }
 
 export interface LiveTopic {

@@ -31,9 +31,11 @@ export const ownsNothing = ({ claims: { problem } }: LiveMember): boolean =>
 function handOverFields({ claims, assignment }: LiveMember): Partial<PlanMember> {
   const { version, leaving, warmsUp } = claims
   if (leaving === undefined) return {}
-  const incoming = canonicalPartitions(assignment.extension.incoming.map(({ topic, partitions }) => ({ topic, partitions })))
+  const incoming = canonicalPartitions(
+    (assignment.extension?.incoming ?? []).map(({ topic, partitions }) => ({ topic, partitions })),
+  )
   const ready = subtract(claims.incoming ?? [], claims.warming ?? [])
-  const waiting = claims.waiting && (assignment.extension.waiting || incoming.length > 0)
+  const waiting = claims.waiting && (assignment.extension?.waiting || incoming.length > 0)
   return { version, waiting, leaving, warmsUp, incoming, warming: warmsUp ? subtract(incoming, ready) : [] }
 }
 

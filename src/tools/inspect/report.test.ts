@@ -129,7 +129,12 @@ test('shows who waits, warms up and leaves, and predicts the hand-over that is u
     'old-2': { topics, assigned: { t: [2, 3] }, says: { version: 'v1', waiting: true } },
   }
   const deploying = liveGroup({ t: 4 }, members, cooperative)
-  expect(reportOn(deploying).members.map(({ handOver }) => handOver)).toEqual(['waiting', 'warming-up', 'leaving', null])
+  expect(reportOn(deploying).members.map(({ handOver }) => handOver)).toEqual([
+    'waiting',
+    'warming-up',
+    'leaving',
+    null,
+  ])
   const text = textOf(deploying)
   expect(text).toMatch(/new-2\n.*\n {2}Version +v2\n.*\n.*\n {2}Hand-over +warms up.*\n {2}Incoming +2: t 0-1\n/)
   expect(text).toContain('Note        a hand-over is under way')

@@ -81,7 +81,7 @@ export function reportOn(group: LiveGroup): GroupReport {
 function memberReport(member: LiveMember, { topics }: LiveGroup, isStable: boolean): MemberReport {
   const { memberId, clientId, instanceId, host, subscription, claims, assignment } = member
   const held = claims.owned.length > 0
-  const { waiting, incoming } = assignment.extension
+  const { waiting, incoming = [] } = assignment.extension ?? {}
   const consequence = ownsNothing(member) ? 'the member is treated as owning nothing' : 'it is ignored'
   const lagByTopic = new Map(topics.map(({ topic, lag }) => [topic, lag]))
   const lags = assignment.partitions.map(({ topic, partitions }) => {

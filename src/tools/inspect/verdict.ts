@@ -56,7 +56,10 @@ export function verdictOn(group: LiveGroup): Verdict {
   const topics = specsOf(group)
   const best = plan({ strategy: 'sticky', topics, members }).report
   const lists = [...new Set(readCoPartitioning({ topics, members }).values())]
-  const together = topicsTogether(members.map(({ owned }) => owned), topics).map(topics => ({
+  const together = topicsTogether(
+    members.map(({ owned }) => owned),
+    topics,
+  ).map(topics => ({
     topics,
     coPartitioned: lists.map(list => list.filter(topic => topics.includes(topic))).filter(list => list.length > 1),
   }))

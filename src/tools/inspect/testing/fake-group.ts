@@ -1,4 +1,12 @@
-import { type AssignmentExtension, extendUserData, type SubscriptionExtension, encodeAssignment, encodeStickyUserData, encodeSubscription, type PartitionList } from '../../../protocol'
+import {
+  type AssignmentExtension,
+  encodeAssignment,
+  encodeStickyUserData,
+  encodeSubscription,
+  extendUserData,
+  type PartitionList,
+  type SubscriptionExtension,
+} from '../../../protocol'
 import { bytesOf } from '../../../protocol/testing/write'
 import { type LiveGroup, type LiveTopic, readMembers } from '../../cluster/live-group'
 
@@ -31,7 +39,10 @@ export function liveGroup(
     clientId: `client-${memberId}`,
     clientHost: '/10.0.0.1',
     memberMetadata: hexOr(member.metadata, metadataOf(member, protocol)),
-    memberAssignment: hexOr(member.assignment, encodeAssignment({ partitions: listOf(member.assigned), ...member.told })),
+    memberAssignment: hexOr(
+      member.assignment,
+      encodeAssignment({ partitions: listOf(member.assigned), ...member.told }),
+    ),
   }))
   const description = { groupId: 'g', protocol, protocolType: 'consumer', state: 'Stable' as const, members: described }
   return {
@@ -50,7 +61,15 @@ export function liveGroup(
 
 const hexOr = (hex: string | undefined, encoded: Uint8Array) => Buffer.from(hex === undefined ? encoded : bytesOf(hex))
 
-const nothingSaid = { version: null, waiting: false, leaving: false, warmsUp: false, incoming: [], warming: [], coPartitioned: [] }
+const nothingSaid = {
+  version: null,
+  waiting: false,
+  leaving: false,
+  warmsUp: false,
+  incoming: [],
+  warming: [],
+  coPartitioned: [],
+}
 
 function metadataOf({ topics = [], claimed, generation = -1, rackId, says }: TestMember, protocol: string): Uint8Array {
   const rack = rackId === undefined ? {} : { rackId }
