@@ -21,6 +21,18 @@ async function fill(fields: Record<string, string>): Promise<void> {
   for (const [label, value] of Object.entries(fields)) await field(label).fill(value)
 }
 
+browserTest('the first view compares a whole deploy, and its steps show who waits, warms up and leaves', async () => {
+  await open('')
+  await page.getByText('least possible: 72').waitFor()
+  const totals = (name: string) => page.getByRole('row', { name }).locator('b').allTextContents()
+  expect(await totals('kafkajs’ default')).toEqual(['316', '360', '12'])
+  expect(await totals('hand-over')).toEqual(['72', '72', '9'])
+  await page.locator('.step').nth(2).click()
+  await click('1 · warm up')
+  const states = await board('hand-over').locator('.count').allTextContents()
+  expect(states.slice(6).sort()).toEqual(['leaves · 9', 'leaves · 9', 'waits', 'waits', 'warms up', 'warms up'])
+})
+
 browserTest('buttons and keys go to other steps, and update the URL', async () => {
   await open('#preset=there-and-back')
   await click('Step 2: c3 joins', 'Step back')
@@ -165,11 +177,13 @@ browserTest('follows the dark colour scheme, and gives every control an accessib
 })
 
 browserTest.each([360, 768, 1280])('fits a screen %i pixels wide, with one board at a time on a phone', async width => {
-  await open('#preset=deploy', { viewport: { width, height: 844 }, isMobile: true })
+  await open('#preset=there-and-back', { viewport: { width, height: 844 }, isMobile: true })
   if (width < 768) await click('range')
   expect(await page.locator('.board:visible').count()).toBe(width < 768 ? 1 : 5)
   const box = await board('range').boundingBox()
   expect(box!.y + box!.height).toBeLessThanOrEqual(844)
+  await page.getByLabel('Scenario').selectOption('deploy')
+  await untilAt(/Step 5 of 5/)
   await click('Step back', podId(0, 2))
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(width)
   await screenshot(`width-${width}`)

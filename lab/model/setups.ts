@@ -35,14 +35,14 @@ export const setups: readonly Setup[] = [
   ),
   setup(
     'cooperative-sticky',
-    'this package, no hand-over',
+    'this package',
     'The same plan as sticky, in two rounds: moving partitions are revoked first, and the others keep being consumed.',
   ),
   {
     name: 'hand-over',
     strategy: 'cooperative-sticky',
     handsOver: true,
-    subtitle: 'this package, with handOver()',
+    subtitle: 'this package, handOver()',
     rule: 'cooperative-sticky, but a new pod waits for an old one to stop, and an old pod consumes on until its successor has warmed up.',
   },
 ]

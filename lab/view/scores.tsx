@@ -18,7 +18,9 @@ export function Scores() {
             <th scope="col">{step === lastStep() ? 'Total' : `After step ${step}`}</th>
             <th scope="col">Partitions that moved (least possible: {rows.at(-1)?.least})</th>
             <th scope="col">Partitions that stopped</th>
-            <th scope="col">Most on one consumer</th>
+            <th scope="col" class="wide-only">
+              Most on one consumer
+            </th>
           </tr>
         </thead>
         <tbody>
@@ -45,7 +47,7 @@ export function Scores() {
                     most={mostStopped}
                     note={stopped > 0 && `up to ${setup.strategy === 'cooperative-sticky' ? 1 : 3} s each`}
                   />
-                  <td>
+                  <td class="wide-only">
                     <b>{peak}</b>
                   </td>
                 </>

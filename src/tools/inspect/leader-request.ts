@@ -24,7 +24,7 @@ export function currentRequest(group: LiveGroup, strategy: ToolStrategy): ToolRe
 }
 
 /** If the claims in a member's last JoinGroup were unreadable, those in its next probably are too. */
-export const ownsNothing = ({ claims: { problem } }: LiveMember): boolean =>
+const ownsNothing = ({ claims: { problem } }: LiveMember): boolean =>
   problem !== null && !problem.field.startsWith('extension')
 
 /** What the member would say about hand-overs in a JoinGroup now: what it said last, updated by the leader's answer. */

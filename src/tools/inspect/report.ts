@@ -3,7 +3,6 @@ import { stockName } from '../../report/rebalance-report'
 import { type PartitionsByTopic, partitionsByTopic } from '../../report/topics'
 import type { LiveGroup, LiveMember, LiveTopic } from '../cluster/live-group'
 import { strategies } from '../strategies'
-import { ownsNothing } from './leader-request'
 import { type Verdict, verdictOn } from './verdict'
 import type { WhatIf } from './what-if'
 
@@ -82,7 +81,6 @@ function memberReport(member: LiveMember, { topics }: LiveGroup, isStable: boole
   const { memberId, clientId, instanceId, host, subscription, claims, assignment } = member
   const held = claims.owned.length > 0
   const { waiting, incoming = [] } = assignment.extension ?? {}
-  const consequence = ownsNothing(member) ? 'the member is treated as owning nothing' : 'it is ignored'
   const lagByTopic = new Map(topics.map(({ topic, lag }) => [topic, lag]))
   const lags = assignment.partitions.map(({ topic, partitions }) => {
     const lag = lagByTopic.get(topic)
@@ -94,7 +92,7 @@ function memberReport(member: LiveMember, { topics }: LiveGroup, isStable: boole
     host,
     instanceId,
     subscription: { topics: [...new Set(subscription.topics)].sort(), rackId: subscription.rackId || null },
-    unreadable: isStable && claims.problem ? `${describeProblem(claims.problem)}; ${consequence}` : null,
+    unreadable: isStable && claims.problem ? describeProblem(claims.problem) : null,
     claimed: {
       partitions: partitionsByTopic(held ? claims.owned : claims.released),
       generation: claims.generation,

@@ -41,7 +41,10 @@ function memberLines(member: MemberReport, isStable: boolean): string[] {
   if (member.version !== null) lines.push(line('Version', member.version))
   const rack = rackId === null ? '' : ` (rack ${rackId})`
   lines.push(line('Subscribes', `${topics.join(', ') || 'nothing'}${rack}`))
-  if (unreadable !== null) lines.push(line('Unreadable', unreadable))
+  const effect = unreadable?.startsWith('extension')
+    ? 'the extension is ignored'
+    : 'the member is treated as owning nothing'
+  if (unreadable !== null) lines.push(line('Unreadable', `${unreadable}; ${effect}`))
   lines.push(line('Assigned', countAndList(assigned)))
   if (member.handOver) lines.push(line('Hand-over', handOverTexts[member.handOver]))
   if (sizeOf(member.incoming) > 0) lines.push(line('Incoming', countAndList(member.incoming)))
