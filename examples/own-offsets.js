@@ -33,7 +33,9 @@ async function onPartitionsAssigned({ partitions }) {
 }
 
 const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
-const consumer = kafka.consumer({ groupId, partitionAssigners: [cooperativeStickyAssignor({ onPartitionsAssigned })] })
+// Nothing is committed to Kafka. Without the second option, a GROUP_JOIN listener would make kept partitions start over.
+const assignor = cooperativeStickyAssignor({ onPartitionsAssigned, serviceKeepsUncommittedRecords: true })
+const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor] })
 
 async function main() {
   await mkdir(folder, { recursive: true })

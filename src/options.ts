@@ -53,6 +53,11 @@ export interface AssignorOptions {
    */
   readonly drainTimeoutMs?: number | undefined
   /**
+   * Set this to true if no listener of REBALANCING or GROUP_JOIN discards records or seeks. The two events then never wait
+   * for a handler, and the uncommitted records of kept partitions are not delivered again after them. Default: false.
+   */
+  readonly serviceKeepsUncommittedRecords?: boolean | undefined
+  /**
    * `group.instance.id` for static membership (KIP-345). The id must be unique in the group, and the same after a restart.
    * A member that restarts within `sessionTimeout` gets its partitions back without a rebalance. If the option is a
    * function, it is called for the id each time the consumer starts.
@@ -106,6 +111,7 @@ export const memberOptions = (
   maxPollIntervalMs: options.maxPollIntervalMs ?? Math.max(300_000, sessionTimeout),
   isMaxPollIntervalSet: options.maxPollIntervalMs !== undefined,
   drainTimeoutMs: options.drainTimeoutMs ?? defaults.drainTimeoutMs,
+  serviceKeepsUncommittedRecords: options.serviceKeepsUncommittedRecords ?? false,
   onStop: options.onStop ?? defaults.onStop,
   handOverTimeoutMs: options.handOverTimeoutMs ?? defaults.handOverTimeoutMs,
   version: options.version ?? podVersion(),
@@ -132,6 +138,7 @@ const topicLists: Check = value => {
 }
 
 const aFunction: Check = value => (typeof value === 'function' ? undefined : 'a function')
+const aBoolean: Check = value => (typeof value === 'boolean' ? undefined : 'true or false')
 
 const milliseconds =
   (least: number): Check =>
@@ -166,6 +173,7 @@ const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
   heartbeatIntervalMs: milliseconds(20),
   maxPollIntervalMs: milliseconds(1),
   drainTimeoutMs: milliseconds(0),
+  serviceKeepsUncommittedRecords: aBoolean,
   groupInstanceId: value => (typeof value === 'function' ? undefined : instanceId(value)),
   onStop: value =>
     value === 'default' || value === 'leave' || value === 'remain' ? undefined : "'default', 'leave' or 'remain'",
@@ -174,7 +182,7 @@ const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
   version: value =>
     typeof value === 'string' && value !== '' && value.length <= 255 ? undefined : 'a string of 1 to 255 characters',
   coPartitioned: topicLists,
-  plansOnly: value => (typeof value === 'boolean' ? undefined : 'true or false'),
+  plansOnly: aBoolean,
 }
 
 /** Returns a copy of an assignor's options. Throws a `StickyAssignorError` for an unknown or invalid one. */

@@ -14,6 +14,7 @@ export const timers = {
   setInterval: unfaked(nodeTimers.setInterval, 'setInterval'),
   clearInterval: unfaked(nodeTimers.clearInterval, 'clearInterval'),
   setImmediate: unfaked(nodeTimers.setImmediate, 'setImmediate'),
+  nextTick: unfaked(process.nextTick, 'nextTick'),
   now: performance.now.bind(performance),
 }
 

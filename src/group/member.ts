@@ -104,10 +104,9 @@ export class Member {
   private async rebalance(): Promise<void> {
     const { membership } = this
     await this.waitWhileFailing()
-    await this.waitBetweenEagerRounds()
     if (!membership.isActive) return
     do {
-      const isCooperative = (await this.probe.mayKeepPartitions()) && !this.listener.needsEagerRebalance()
+      const isCooperative = await this.probe.mayKeepPartitions()
       await this.ownership.beforeJoin(isCooperative)
       const earliest = membership.syncedAt + betweenRoundsMs
       if (membership.lastRound && now() < earliest) await membership.group.coordinator.sleep(earliest - now())
@@ -126,17 +125,6 @@ export class Member {
   private waitWhileFailing(): Promise<void> {
     const { sessionTimeout, rebalanceTimeout } = this.membership.config
     return this.waitWhile(() => this.consumer.isFailing(), now() + Math.min(sessionTimeout, rebalanceTimeout) / 2)
-  }
-
-  /**
-   * Delays the JoinGroup of a member that rebalances eagerly and defers its commits, because each round repeats its uncommitted
-   * records. With the delay, several members that start at about the same time cause one round instead of one each.
-   */
-  private waitBetweenEagerRounds(): Promise<void> {
-    const { membership, listener } = this
-    const deadline =
-      membership.syncedAt + Math.min(listener.betweenRebalancesMs(), membership.config.rebalanceTimeout / 3)
-    return this.waitWhile(() => membership.group.partitions.held.length > 0, deadline)
   }
 
   /** Waits while `isTrue()`, but not beyond `deadline`, and only as long as the member takes part in rebalances. */

@@ -39,6 +39,7 @@ export interface MemberOptions {
   readonly maxPollIntervalMs: number
   readonly isMaxPollIntervalSet: boolean
   readonly drainTimeoutMs: number
+  readonly serviceKeepsUncommittedRecords: boolean
   readonly handOverTimeoutMs: number
   readonly version: string | null
   readonly onWarmUp: WarmUpCallback | undefined
@@ -69,16 +70,12 @@ export interface PartitionConsumer {
 
 /** Receives the events of a member. `src/kafkajs/run.ts` turns them into kafkajs' events, such as GROUP_JOIN. */
 export interface MemberListener {
-  /** Whether the member must revoke all its partitions in a rebalance, because the service may discard buffered records then. */
-  needsEagerRebalance(): boolean
-  /** How long the member waits after a round before it joins again; usually 0. See `Member.waitBetweenEagerRounds()`. */
-  betweenRebalancesMs(): number
   /** Called just before a JoinGroup is sent. `reason` says why the member joins, in words for the log. */
   joining(reason: string): void
   /** Called after each round. `assignedTopics` also has any topics that the member was assigned without subscribing to them. */
   joined(round: Round, assignedTopics: readonly string[]): void
   /** Called just before revoked partitions are given up. If the listener starts a commit here, the member waits for it. */
-  releasing(partitions: readonly Partition[]): void
+  releasing(partitions: readonly Partition[]): Promise<void>
   /** Called when the coordinator has acknowledged a heartbeat. */
   heartbeat(): void
   failed(error: unknown): void

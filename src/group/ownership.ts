@@ -50,7 +50,7 @@ export class Ownership {
   }
 
   private async release(partitions: readonly Partition[]): Promise<void> {
-    this.listener.releasing(partitions)
+    await this.listener.releasing(partitions)
     await this.consumer.flush(partitions)
     await this.announceEnd('onPartitionsRevoked', partitions)
     // Flush again, because `onPartitionsRevoked` may have started a commit without awaiting it.

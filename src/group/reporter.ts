@@ -89,10 +89,6 @@ export class Reporter {
     if (options.logger) this.log = logTo(options.logger)
   }
 
-  hasCallback(name: PartitionsCallbackName): boolean {
-    return this.options[name] !== undefined
-  }
-
   info({ fields, message }: LogLine): void {
     this.log.info({ ...fields, groupId: this.groupId }, message)
   }

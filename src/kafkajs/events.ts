@@ -3,7 +3,6 @@ import { describeError } from '../errors'
 import type { Group } from '../group/membership'
 import { listOf, type Partition } from '../group/partitions'
 import type { Round } from '../group/reporter'
-import { secondRound } from '../group/rounds'
 import type { BatchSummary, RecordEvents } from '../records/service'
 import type { Runner } from './internals'
 
@@ -31,15 +30,16 @@ export class Events implements RecordEvents {
     return this.runner.instrumentationEmitter.emitter.listenerCount(`consumer.${event}`) > 0
   }
 
+  /** Logs a JoinGroup. Most rounds change nothing for this member, so the warning is left to `rebalancing()`. */
   rejoining(reason: string): void {
     const fields = { ...this.member, error: reason }
     if (reason.includes('UNKNOWN_MEMBER_ID'))
       this.runner.logger.error('The coordinator is not aware of this member, re-joining the group', fields)
-    // The second round is part of the rebalance that has just been logged, so it gets no warning of its own.
-    else this.runner.logger[reason === secondRound ? 'debug' : 'warn']('The group is rebalancing, re-joining', fields)
+    else this.runner.logger.debug('The group is rebalancing, re-joining', fields)
   }
 
-  rebalancing(): void {
+  rebalancing(reason: string): void {
+    this.runner.logger.warn('The group is rebalancing, re-joining', { ...this.member, error: reason })
     this.emit('rebalancing', this.member)
   }
 

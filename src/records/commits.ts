@@ -11,11 +11,6 @@ const overdueMs = 1500
 
 /** Decides which offsets are committed and when, both for `autoCommit` and for the service's manual commits. */
 export class Commits {
-  /**
-   * True once a handler has returned without committing its records. The service may then be buffering them, so a rebalance may
-   * have to deliver them again. Null until the first handler returns, and always null with `autoCommit`.
-   */
-  areDeferred: boolean | null = null
   private readonly queue: CommitQueue
   /**
    * The partitions whose position has changed since their last commit was queued. An auto commit checks only these.
@@ -52,8 +47,8 @@ export class Commits {
     this.dirty.delete(state)
   }
 
-  handlerReturned(state: PartitionState): void {
-    if (!this.run.service.autoCommit) this.areDeferred ||= state.stored > this.sentOffset(state)
+  isPending({ name }: PartitionState): boolean {
+    return this.queue.latest(name) !== undefined
   }
 
   /** Called after a seek or an offset reset. With `autoCommit`, commits the new position at once, as stock kafkajs does. */
@@ -137,7 +132,7 @@ export class Commits {
         run.service.autoCommit &&
         !run.service.fromBeginning(state.topic) &&
         state.committed < 0n &&
-        !queue.latest(state.name)
+        !this.isPending(state)
       )
         this.addPosition(state)
     queue.send()
@@ -199,6 +194,7 @@ export class Commits {
         `A commit for partition ${entry.partition} of ${topic} was left out: this member has released it, so its records may be handled again. To avoid that, let onPartitionsRevoked commit, and wait there for writes that are under way`,
       )
     if (turn) turn.pendingCommits++
+    if (state) state.uncommittedFrom = offset
     if (state && offset >= state.position) this.markClean(state)
     if (state) this.maybeUncommitted.add(state)
     const error = await new Promise(resolve => this.queue.add({ topic, name, entry: { ...entry }, state }, resolve))
@@ -235,13 +231,8 @@ export class Commits {
    * If there is none, returns the offset at which reading began.
    */
   committedOffset(state: PartitionState): bigint {
-    return this.hasCommitted(state) ? state.committed : state.initial
-  }
-
-  /** Whether the partition has a committed offset. First takes over the offset, if any, that a transaction has sent. */
-  hasCommitted(state: PartitionState): boolean {
     state.committed = this.run.service.takeTransactionOffset(state.partition) ?? state.committed
-    return state.committed >= 0n
+    return state.committed >= 0n ? state.committed : state.initial
   }
 }
 

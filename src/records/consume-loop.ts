@@ -8,6 +8,7 @@ import { Fetcher } from './fetcher'
 import { Positions } from './positions'
 import { Progress } from './progress'
 import { Retries } from './retries'
+import { Rewinds } from './rewinds'
 import { Seeks } from './seeks'
 import type { Service } from './service'
 import { PartitionState, RunState } from './state'
@@ -34,6 +35,7 @@ export interface Obstacle {
 export class ConsumeLoop implements PartitionConsumer {
   readonly commits: Commits
   readonly seeks: Seeks
+  readonly rewinds: Rewinds
   readonly progress: Progress
   private readonly run: RunState
   private readonly retries: Retries
@@ -48,10 +50,11 @@ export class ConsumeLoop implements PartitionConsumer {
     this.retries = new Retries(this.run)
     this.commits = new Commits(this.run)
     this.seeks = new Seeks(this.run, this.commits)
+    this.rewinds = new Rewinds(this.run, this.commits, this.seeks)
     this.positions = new Positions(this.run, this.commits, this.retries)
     this.fetcher = new Fetcher(this.run, this.retries)
     this.progress = new Progress(this.run)
-    this.workers = new Workers(this.run, this.commits, this.seeks, this.retries)
+    this.workers = new Workers(this.run, this.commits, this.seeks, this.rewinds, this.retries)
   }
 
   /**
@@ -141,19 +144,18 @@ export class ConsumeLoop implements PartitionConsumer {
     return this.retries.isFailing
   }
 
-  /**
-   * Whether the service may count on a rebalance to deliver its uncommitted records again, as stock kafkajs does. Stock goes back
-   * to the committed offset, or without one to the start of the log if `fromBeginning` is set. A service whose GROUP_JOIN
-   * listener seeks a partition that has no committed offset does not count on that: it rewinds the partition itself.
-   */
-  get mayRelyOnRedelivery(): boolean {
-    const { partitions, service } = this.run
-    return [...partitions.values()].some(
-      state =>
-        state.lookup === 'committed' ||
-        this.commits.hasCommitted(state) ||
-        (service.fromBeginning(state.topic) && !this.seeks.soughtAtJoin.has(state.name)),
-    )
+  /** Lets the handlers start on these partitions, which the last GROUP_JOIN event has listed. */
+  announced(partitions: ReadonlySet<Partition>): void {
+    for (const state of this.run.partitions.values()) state.awaitsEvents = !partitions.has(state.partition)
+    this.wake()
+  }
+
+  hasUncommitted({ name }: Partition): boolean {
+    return this.run.partitions.get(name)?.hasUncommitted ?? false
+  }
+
+  get isRunning(): boolean {
+    return this.run.isRunning
   }
 
   get handledAt(): number {
@@ -183,7 +185,8 @@ export class ConsumeLoop implements PartitionConsumer {
     if (partition.phase === 'waiting') return 'onPartitionsAssigned has not returned'
     if (partition.phase === 'draining')
       return 'its revocation waits for other handlers, a commit or onPartitionsRevoked'
-    if (lookup === 'committed') return `its committed offset cannot be read${cause}`
+    if (state.awaitsEvents) return 'its GROUP_JOIN event waits for the handlers of other partitions'
+    if (lookup === 'committed' || lookup === 'rewind') return `its committed offset cannot be read${cause}`
     if (buffer.isEmpty && broker === undefined) return 'it has no leader'
     if (buffer.isEmpty && (cause || lookup)) return `it cannot be fetched from broker ${broker}${cause}`
     const hasRecords = !buffer.isEmpty || buffer.hasBacklog

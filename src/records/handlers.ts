@@ -21,7 +21,6 @@ const graceMs = 3000
 export class HandlerTurn implements Turn {
   progressAt = now()
   pendingCommits = 0
-  callEndOffset: bigint
   /**
    * True once the handler's `heartbeat()` has rejected because the partition is revoked or lost. An error that the handler
    * throws after that is expected, so it is neither logged nor counted as a retry.
@@ -41,12 +40,11 @@ export class HandlerTurn implements Turn {
     private readonly run: RunState,
     private readonly commits: Commits,
     private readonly seeks: Seeks,
-  ) {
-    this.callEndOffset = state.position
-  }
+  ) {}
 
   get mayContinue(): boolean {
-    return this.run.mayHandle(this.state) && !this.seeks.has(this.state)
+    const { state } = this
+    return this.run.mayHandle(state) && !state.awaitsEvents && !state.isRewindDue && !this.seeks.has(state)
   }
 
   /**
@@ -62,11 +60,10 @@ export class HandlerTurn implements Turn {
     while (open.handled < messages.length && this.mayContinue) {
       const message = messages[open.handled]!
       const next = BigInt(message.offset) + 1n
-      this.callEndOffset = next
+      state.delivering(open.startOffset, next)
       await run.service.eachMessage!({ topic, partition, message, heartbeat, pause })
       open.handled++
-      open.startOffset = state.stored = next
-      commits.handlerReturned(state)
+      open.startOffset = next
       run.handledAt = this.progressAt = now()
       // If a seek is pending, the record is not resolved. A handler may seek to its own record to get it again, and an auto
       // commit must not move past that record.
@@ -88,7 +85,7 @@ export class HandlerTurn implements Turn {
   async eachBatch({ batch, rest }: OpenBatch): Promise<BatchSummary> {
     const { state, run, commits, heartbeat, pause } = this
     const afterLast = BigInt(batch.messages.at(-1)!.offset) + 1n
-    this.callEndOffset = rest.nextOffset
+    state.delivering(state.position, afterLast)
     await run.service.eachBatch!({
       batch,
       heartbeat,
@@ -109,8 +106,6 @@ export class HandlerTurn implements Turn {
     if (run.service.eachBatchAutoResolve && !this.wasToldToReturn) commits.resolve(state, rest.nextOffset)
     run.handledAt = now()
     state.buffer.closeBatch()
-    state.stored = state.position === rest.nextOffset ? afterLast : state.position
-    commits.handlerReturned(state)
     // Fetch unresolved records again instead of reusing them. The handler may have modified the message objects, or may
     // want to get these records again together with newer ones.
     state.resolvesInPart = state.position < rest.nextOffset

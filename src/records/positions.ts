@@ -1,6 +1,6 @@
 import { retriableError } from '../cluster/failures'
 import { type Address, byName, byTopic, errorOf, groupBy, type OffsetsResponse } from '../cluster/requests'
-import { whileOverdue } from '../timing'
+import { now, whileOverdue } from '../timing'
 import type { Commits } from './commits'
 import type { Retries } from './retries'
 import type { PartitionState, RunState } from './state'
@@ -10,6 +10,11 @@ const earliest = -2
 const latest = -1
 /** While a ListOffsets request is unanswered, the metadata are refreshed at this interval, in case the leader has changed. */
 const overdueMs = 1000
+/**
+ * With `fromBeginning: false`, a partition that has had no commit for this long is not rewound. Stock kafkajs would jump to
+ * the end of the log, so no service relies on the rewind, and one that never commits would repeat all that it has read.
+ */
+const firstCommitMs = 60_000
 
 type Results = ReturnType<typeof byName<{ offset: string }>>
 
@@ -34,7 +39,7 @@ export class Positions {
       ({ lookup, partition, retryAt }) => lookup && partition.phase === 'active' && this.run.isDueOrWake(retryAt),
     )
     const targetOf = ({ lookup, topic, partition }: PartitionState) =>
-      lookup === 'committed' ? 'coordinator' : cluster.leaderOf(topic, partition.id)?.nodeId
+      lookup === 'committed' || lookup === 'rewind' ? 'coordinator' : cluster.leaderOf(topic, partition.id)?.nodeId
     const lookups: Promise<void>[] = []
     for (const [target, all] of groupBy(due, targetOf)) {
       const states = all.filter(state => this.inFlight.get(state) !== target)
@@ -76,14 +81,24 @@ export class Positions {
     return (state: PartitionState) => {
       const offset = offsetOf(results, state)
       state.backoff.succeeded()
+      if (state.lookup === 'rewind') return this.rewind(state, offset)
       if (offset < 0n) {
         state.lookup = this.run.service.fromBeginning(state.topic) || state.partition.wasAdded ? 'earliest' : 'latest'
         return
       }
-      state.committed = state.stored = offset
+      state.committed = offset
       state.lookup = null
       state.moveTo(offset)
     }
+  }
+
+  /** Goes back to the committed offset, or to where reading began if that is later. */
+  private rewind(state: PartitionState, committed: bigint): void {
+    state.lookup = null
+    if (committed > state.uncommittedFrom) state.uncommittedFrom = committed
+    const neverCommits = committed < 0n && now() - state.assignedAt > firstCommitMs
+    if (state.hasUncommitted && (!neverCommits || this.run.service.fromBeginning(state.topic)))
+      state.moveTo(state.uncommittedFrom)
   }
 
   private async listOffsets(leader: Address, states: readonly PartitionState[]) {
@@ -119,7 +134,6 @@ export class Positions {
   private begin(state: PartitionState, offset: bigint): void {
     if (offset < 0n) throw retriableError('The leader does not know the offset yet')
     state.moveTo(offset)
-    if (state.lookup === 'latest') state.stored = offset
     if (state.committed < 0n) state.initial = offset
     else this.commits.moved(state)
   }

@@ -24,19 +24,24 @@ export class PartitionState {
    * of the missing committed offset, so that nothing counts as uncommitted until `position` has moved.
    */
   initial = -1n
-  /**
-   * The offset after the last handled record, or the target of the last seek. Some services save this offset in their own
-   * database, and seek to it at each GROUP_JOIN event. `Seeks` uses this field to recognise those seeks and ignore them.
-   */
-  stored = -1n
+  /** Where a rewind goes at most: the service's last manual commit, or the first record that a handler got, or -1. */
+  uncommittedFrom = -1n
+  /** The offset after the last record that was passed to a handler. Unlike `position`, it does not count control records. */
+  deliveredTo = -1n
+  readonly assignedAt = now()
+  /** True while no handler may start, because REBALANCING and GROUP_JOIN are due or their listeners are at work. */
+  awaitsEvents = true
+  /** True if those events were emitted during the running handler call, so that `Rewinds` has to act when it returns. */
+  isRewindDue = false
   /**
    * Which offset `Positions` has to request from a broker before the partition can be fetched; null if none.
    * - `committed`: the group's committed offset;
+   * - `rewind`: the same, to deliver the uncommitted records again;
    * - `earliest`, `latest`: the start or the end of the log;
    * - `zero`: offset 0 if the log still has it, otherwise the end. This imitates stock kafkajs' seek to -1 without `autoCommit`;
    * - `range`: both ends of the log, to check the fetch offset after OFFSET_OUT_OF_RANGE.
    */
-  lookup: 'committed' | 'earliest' | 'latest' | 'zero' | 'range' | null = 'committed'
+  lookup: 'committed' | 'rewind' | 'earliest' | 'latest' | 'zero' | 'range' | null = 'committed'
   buffer: FetchBuffer
   /** The replica that the partition's leader has told this consumer to fetch from (KIP-392), and until when that applies. */
   readReplica: { readonly nodeId: number; readonly until: number } | null = null
@@ -68,6 +73,17 @@ export class PartitionState {
     this.buffer = new FetchBuffer(partition, service, -1n)
   }
 
+  /** Whether a handler has returned from records that the service has yet to commit. Commits in transactions do not count. */
+  get hasUncommitted(): boolean {
+    return !this.service.autoCommit && this.uncommittedFrom < this.position && this.uncommittedFrom < this.deliveredTo
+  }
+
+  /** Notes that a handler is about to get the records from `from` up to `to`. */
+  delivering(from: bigint, to: bigint): void {
+    if (this.uncommittedFrom < 0n || from < this.uncommittedFrom) this.uncommittedFrom = from
+    this.deliveredTo = to
+  }
+
   /** Sets the position, and discards the buffered records, so that the next Fetch begins at `offset`. */
   moveTo(offset: bigint): void {
     this.position = offset
@@ -86,8 +102,6 @@ export interface Turn {
   progressAt: number
   /** How many manual commits of this partition are pending. A handler that waits for a commit does not count as stuck. */
   pendingCommits: number
-  /** The offset after the last record that was passed to the running `eachMessage` or `eachBatch` call. */
-  callEndOffset: bigint
 }
 
 /** The state that all parts of the consume loop (fetcher, workers, commits and so on) share during one `consumer.run()`. */

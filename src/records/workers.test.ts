@@ -5,6 +5,7 @@ import type { Membership } from '../group/membership'
 import { Partition } from '../group/partitions'
 import { Commits } from './commits'
 import { Retries } from './retries'
+import { Rewinds } from './rewinds'
 import { Seeks } from './seeks'
 import type { Service } from './service'
 import { PartitionState, RunState } from './state'
@@ -22,10 +23,12 @@ test.each([
   const run = new RunState(service, { mayConsume } as Membership, {} as Cluster, ignore, ignore)
   run.isRunning = true
   const state = new PartitionState(Object.assign(new Partition('t', 0), { phase: 'active' }), service)
+  state.awaitsEvents = false
   state.moveTo(0n)
   state.buffer.add({ records: Buffer.alloc(10), nextOffset: 1n } as FetchedPartition)
   run.partitions.set(state.name, state)
   const commits = new Commits(run)
-  new Workers(run, commits, new Seeks(run, commits), new Retries(run)).update([state])
+  const seeks = new Seeks(run, commits)
+  new Workers(run, commits, seeks, new Rewinds(run, commits, seeks), new Retries(run)).update([state])
   expect(run.turns.size).toBe(turns)
 })

@@ -3,6 +3,7 @@ import type { Commits } from './commits'
 import type { OpenBatch } from './fetch-buffer'
 import { HandlerTurn } from './handlers'
 import type { Retries } from './retries'
+import type { Rewinds } from './rewinds'
 import type { Seeks } from './seeks'
 import type { PartitionState, RunState } from './state'
 import { WaitingPartitions } from './waiting'
@@ -20,6 +21,7 @@ export class Workers {
     private readonly run: RunState,
     private readonly commits: Commits,
     private readonly seeks: Seeks,
+    private readonly rewinds: Rewinds,
     private readonly retries: Retries,
   ) {
     this.waiting = new WaitingPartitions(run.service.fetch.maxBytes)
@@ -51,7 +53,7 @@ export class Workers {
 
   private isReady(state: PartitionState): boolean {
     const { run } = this
-    if (state.buffer.isEmpty || state.awaitsCommit || run.turns.has(state.name)) return false
+    if (state.buffer.isEmpty || state.awaitsCommit || state.awaitsEvents || run.turns.has(state.name)) return false
     return run.isWanted(state) && !this.retries.isBackingOff(state)
   }
 
@@ -81,6 +83,7 @@ export class Workers {
     }
     run.turns.delete(state.name)
     this.seeks.update(state)
+    this.rewinds.rewindIfDue(state)
     if (run.service.autoCommit && (!state.buffer.open || !run.mayHandle(state) || commits.isOverdue)) {
       commits.autoCommit()
       state.awaitsCommit = true
@@ -124,7 +127,7 @@ export class Workers {
       const error = thrown ?? new TypeError(`The handler rejected with ${thrown}`)
       service.events.handlerFailed(
         state.partition,
-        service.eachMessage ? turn.callEndOffset - 1n : open.rest.firstOffset,
+        service.eachMessage ? state.deliveredTo - 1n : open.rest.firstOffset,
         error,
       )
       // Reset the retry count if the handler made progress before it threw. For `eachBatch`, that needs `autoCommit` and a

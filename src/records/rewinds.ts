@@ -1,0 +1,73 @@
+import { now } from '../timing'
+import type { Commits } from './commits'
+import type { Seeks } from './seeks'
+import type { PartitionState, RunState } from './state'
+
+/** How long the handlers wait for an async listener to commit or seek. In stock kafkajs the round gives it that time. */
+const listenerMs = 300
+const pollMs = 10
+/** How much longer a partition without a commit waits for a seek, if the service seeks: its offset is in a database. */
+const ownOffsetMs = 2000
+
+/**
+ * Gives the listeners of REBALANCING and GROUP_JOIN what they have in stock kafkajs: no handler runs during the events,
+ * and uncommitted records are delivered again afterwards. So a listener may discard buffered records, commit, or seek.
+ */
+export class Rewinds {
+  constructor(
+    private readonly run: RunState,
+    private readonly commits: Commits,
+    private readonly seeks: Seeks,
+  ) {}
+
+  /**
+   * Whether the events have to wait for the running handler calls. They do if a listener could discard a record while a
+   * call goes on to buffer a later one, whose commit would skip the first. They also do if the service seeks, because a
+   * listener would seek to the records that a call is working on.
+   */
+  get needsIdleHandlers(): boolean {
+    const { service, partitions } = this.run
+    if (this.seeks.wasCalled) return true
+    if (!service.eachMessage) return !service.autoCommit || !service.eachBatchAutoResolve
+    return [...partitions.values()].some(state => state.hasUncommitted)
+  }
+
+  /** Resolves when no handler runs. Until the calls that are running now have returned, other partitions are consumed. */
+  async finishCalls(): Promise<void> {
+    const { turns, partitions, membership } = this.run
+    const running = [...turns.values()]
+    for (const { state } of running) state.awaitsEvents = true
+    while (running.some(turn => turns.get(turn.state.name) === turn)) await membership.changed.wait()
+    for (const state of partitions.values()) state.awaitsEvents = true
+    while (turns.size > 0) await membership.changed.wait()
+  }
+
+  /** Calls `emit`, gives its listeners a moment, and rewinds the partitions that they have neither committed nor sought. */
+  async around(emit: () => Promise<void>): Promise<void> {
+    const { run, commits, seeks } = this
+    const states = [...run.partitions.values()]
+    const isOpen = (state: PartitionState) =>
+      !seeks.recent.has(state.name) && (state.hasUncommitted || (seeks.wasCalled && state.partition.phase === 'active'))
+    for (const state of states) state.awaitsEvents = true
+    seeks.recent.clear()
+    const open = states.filter(isOpen)
+    await emit()
+    const deadline = now() + listenerMs
+    while (run.isRunning && now() < deadline && open.some(state => isOpen(state) || commits.isPending(state)))
+      await run.membership.changed.wait(pollMs)
+    for (const state of states) {
+      state.isRewindDue = !run.service.autoCommit && !seeks.recent.has(state.name)
+      if (!run.turns.has(state.name)) this.rewindIfDue(state)
+    }
+  }
+
+  /** Has `Positions` ask for the committed offset. Only the coordinator knows whether a transaction has committed one. */
+  rewindIfDue(state: PartitionState): void {
+    if (state.isRewindDue && state.hasUncommitted) {
+      state.refetchFrom(state.position)
+      state.lookup = 'rewind'
+      if (this.seeks.wasCalled && state.committed < 0n) state.retryAt = now() + ownOffsetMs
+    }
+    state.isRewindDue = false
+  }
+}
