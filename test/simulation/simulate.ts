@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util'
 import { root } from '../support/root'
 import { randomScenario } from './group/generate'
 import { loadScenarios, savedFiles } from './group/saved'
+import { assigners } from './group/scenario'
 import { runAll } from './runner/pool'
 import { Summary } from './runner/summary'
 import { matchingScripts, randomService, seeds, type Task } from './runner/tasks'
@@ -36,25 +37,22 @@ const { values } = parseArgs({
 function* suite(first: number, runs: number): Generator<Task> {
   yield* savedFiles().flatMap(loadScenarios)
   yield* matchingScripts('.')
-  const assigners = ['cooperative', 'cooperative', 'sticky', 'cooperative', 'cooperative', 'range', 'roundrobin']
+  const usual = ['cooperative', 'cooperative', 'sticky', 'cooperative', 'cooperative', 'range', 'roundrobin'] as const
   for (const [i, seed] of seeds(first, runs).entries()) {
-    const options = {
-      assigner: assigners[i % assigners.length]!,
-      faults: i % 2 ? 'all' : 'joins',
-      ms: 8000,
-      statics: false,
-    }
+    const options = { assigner: usual[i % usual.length]!, faults: i % 2 ? 'all' : 'joins', ms: 8000 } as const
     yield { ...randomScenario(seed, options), twice: i < 10 }
   }
-  for (const kind of [{ assigner: 'mixed' }, { assigner: 'changeover' }, { assigner: 'cooperative', statics: true }])
-    yield* seeds(first, 0.03 * runs).map(seed =>
-      randomScenario(seed, { statics: false, ...kind, faults: 'all', ms: 8000 }),
-    )
+  for (const assigner of ['mixed', 'changeover', 'cooperative'] as const)
+    for (const seed of seeds(first, 0.03 * runs))
+      yield randomScenario(seed, { assigner, statics: assigner === 'cooperative', faults: 'all', ms: 8000 })
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
 }
 
 function* selection(first: number, runs: number): Generator<Task> {
-  const { scenario, script, differential, assigner, faults, ms, statics } = values
+  const { scenario, script, differential, statics } = values
+  const assigner = ([...assigners, 'mixed', 'changeover'] as const).find(name => name === values.assigner)
+  if (!assigner) throw new Error(`there is no assigner ${values.assigner}`)
+  const [faults, ms] = [values.faults === 'all' ? 'all' : 'joins', values.ms ? Number(values.ms) : undefined] as const
   if (scenario) return yield* loadScenarios(scenario).filter(({ seed }) => !values.seed || seed === first)
   for (const seed of seeds(first, runs)) {
     if (script) yield* matchingScripts(script, seed)

@@ -1,87 +1,82 @@
-// @ts-nocheck
 // Checks the callbacks onPartitionsAssigned, onPartitionsRevoked and onPartitionsLost. A partition must be assigned before it is
 // revoked or lost, a member's callbacks must not overlap, and a partition must not be assigned to two members at once.
+import type { AssignorOptions, PartitionsEvent } from '../../../src'
+import { partitionKey, recordKey } from '../../support/history'
 import { sleep } from '../runtime/clock'
+import type { Call } from './records'
+import type { MemberFacts, World } from './world'
+
+type Kind = 'assigned' | 'revoked' | 'lost'
 
 export class CallbackInvariants {
-  /**
-   * By `topic-partition`: the set of members for which onPartitionsAssigned has reported the partition, and no callback has taken
-   * it away since. Two members in a set are a violation, unless one may have been evicted from the group without knowing it yet.
-   */
-  owners = new Map()
-  constructor(sim) {
-    this.sim = sim
-  }
+  /** For each member with callbacks: the partitions that its callbacks have reported as its own. */
+  private readonly owned = new Map<MemberFacts, Set<string>>()
+  private readonly running = new Map<MemberFacts, { what: Kind; keys: string[] }>()
 
-  /** Returns the three rebalance callbacks for a member's assignor options. They check the rules at the top of this file. */
-  of(member) {
-    member.hasCallbacks = true
-    const call = what => event => this.call(member, what, keysOf(event))
-    return {
-      onPartitionsAssigned: call('assigned'),
-      onPartitionsRevoked: call('revoked'),
-      onPartitionsLost: call('lost'),
-    }
-  }
+  constructor(private readonly sim: World) {}
 
-  async call(member, what, keys) {
-    const { checker, config } = this.sim
-    member.log(`callback: ${what} ${keys.join(' ') || 'nothing'}`)
-    const fail = text => {
-      if (!member.gone) checker.fail('callbacks', `${member.name}: ${text}`, member)
-    }
-    if (member.callback) fail(`${what} while ${member.callback} still runs`)
-    member.callback = what
-    if (what === 'assigned') member.assigning = keys
-    for (const key of keys) {
-      const isOwner = this.has(member, key)
-      if (what !== 'assigned') {
-        member.sought.delete(key)
-        if (!isOwner && !checker.mayBeZombie(member)) fail(`${key} is ${what} and had not been assigned`)
-        if (what === 'revoked' && checker.running.get(key)?.some(r => r.member === member))
-          fail(`${key} is revoked while a handler works on it`)
-        continue
+  /** Returns the three callbacks for a member's assignor options. `onAssigned` is called with each new partition. */
+  of(member: MemberFacts, onAssigned: (key: string) => void): AssignorOptions {
+    const owned = new Set<string>()
+    this.owned.set(member, owned)
+    const callback = (what: Kind) => async (event: PartitionsEvent) => {
+      const keys = keysOf(event)
+      this.check(member, what, keys)
+      this.running.set(member, { what, keys })
+      for (const key of keys) {
+        if (what === 'lost') owned.delete(key)
+        if (what !== 'assigned') continue
+        owned.add(key)
+        onAssigned(key)
       }
-      if (isOwner) fail(`${key} is assigned twice`)
-      const owners = this.owners.get(key) ?? new Set()
-      for (const owner of owners)
-        if (owner !== member && !checker.mayBeZombie(owner) && !checker.mayBeZombie(member))
-          fail(`${key} is assigned while it is ${owner.name}'s`)
-      this.owners.set(key, owners.add(member))
+      await sleep(this.sim.config.callbackMs)
+      if (what === 'revoked') for (const key of keys) owned.delete(key)
+      this.running.delete(member)
     }
-    const release = () => {
-      for (const key of keys) this.owners.get(key)?.delete(member)
+    return {
+      onPartitionsAssigned: callback('assigned'),
+      onPartitionsRevoked: callback('revoked'),
+      onPartitionsLost: callback('lost'),
     }
-    if (what === 'lost') release()
-    if (what === 'assigned' && config.seeksBack) for (const key of keys) member.seekBack(key)
-    await sleep(config.callbackMs)
-    if (what === 'revoked') release()
-    member.callback = member.assigning = null
   }
 
-  has(member, key) {
-    return this.owners.get(key)?.has(member) ?? false
+  private check(member: MemberFacts, what: Kind, keys: string[]) {
+    const { sim } = this
+    sim.log(`${member.name} callback: ${what} ${keys.join(' ') || 'nothing'}`)
+    if (member.gone) return
+    const fail = (text: string) => sim.fail('callbacks', `${member.name}: ${text}`, member)
+    const running = this.running.get(member)
+    if (running) fail(`${what} while ${running.what} still runs`)
+    for (const key of keys) {
+      const owners = [...this.owned].flatMap(([owner, owned]) => (owned.has(key) ? owner : []))
+      if (what === 'assigned' && owners.includes(member)) fail(`${key} is assigned twice`)
+      if (what === 'revoked' && sim.records.runningOn(key).some(call => call.member === member.name))
+        fail(`${key} is revoked while a handler works on it`)
+      if (sim.mayBeZombie(member)) continue
+      if (what !== 'assigned' && !owners.includes(member)) fail(`${key} is ${what} and had not been assigned`)
+      const other = owners.find(owner => owner !== member && !sim.mayBeZombie(owner))
+      if (what === 'assigned' && other) fail(`${key} is assigned while it is ${other.name}'s`)
+    }
   }
 
-  handlerStarted(call, key) {
-    const { checker } = this.sim
-    const { member, offset } = call
-    const sought = member.sought.get(key) ?? offset
-    if (offset !== sought)
-      checker.fail('seek undone', `${member.name} begins ${key}@${offset}, sought ${sought}`, member)
-    member.sought.delete(key)
-    if (member.assigning?.includes(key) && !checker.mayOverlap(call))
-      checker.fail('callbacks', `${member.name} handles ${key} before onPartitionsAssigned has returned`, member)
-    if (member.hasCallbacks && !this.has(member, key) && !checker.mayOverlap(call))
-      checker.fail('callbacks', `${member.name} handles ${key}@${offset}, which is not assigned to it`, member)
+  handlerStarted(member: MemberFacts, call: Call) {
+    const { sim } = this
+    const owned = this.owned.get(member)
+    // A batch that was running at an eviction cannot be interrupted.
+    if (!owned || sim.mayBeZombie(member) || call.calledAt <= member.lostAt) return
+    const running = this.running.get(member)
+    const fail = (text: string) => sim.fail('callbacks', `${member.name} handles ${recordKey(call)}${text}`, member)
+    if (running?.what === 'assigned' && running.keys.includes(partitionKey(call)))
+      fail(' before onPartitionsAssigned has returned')
+    if (!owned.has(partitionKey(call))) fail(', which is not assigned to it')
   }
 
   /** Called after a member's disconnect(). Checks that each partition assigned to the member was also revoked or lost. */
-  ended(member) {
-    const left = [...this.owners.keys()].filter(key => this.has(member, key))
-    for (const key of left) this.owners.get(key).delete(member)
-    if (left.length) this.sim.checker.fail('callbacks', `${member.name} has stopped; never revoked: ${left}`, member)
+  ended(member: MemberFacts) {
+    const left = [...(this.owned.get(member) ?? [])]
+    if (left.length) this.sim.fail('callbacks', `${member.name} has stopped; never revoked: ${left}`, member)
   }
 }
 
-const keysOf = ({ partitions }) => Object.entries(partitions).flatMap(([topic, ids]) => ids.map(id => `${topic}-${id}`))
+const keysOf = ({ partitions }: PartitionsEvent) =>
+  Object.entries(partitions).flatMap(([topic, ids]) => ids.map(id => `${topic}-${id}`))

@@ -1,19 +1,37 @@
-// @ts-nocheck
 // Generates a random scenario from a seed: its settings, and a list of timed steps such as starting a member or killing a broker.
 // The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
-import { createRandom, mix } from '../runtime/random'
+import { createRandom, mix, type Random } from '../runtime/random'
+import {
+  type Assigner,
+  type Config,
+  defaults,
+  type MemberSpec,
+  type Scenario,
+  type Step,
+  type StepKind,
+} from './scenario'
 
-const membershipSteps = ['start', 'start', 'stop', 'stop', 'restart']
+export interface RandomOptions {
+  assigner: Config['assigner']
+  faults: 'all' | 'joins'
+  /** The duration. */
+  ms?: number | undefined
+  statics?: boolean | undefined
+}
+
+/** The kinds of steps that are drawn at random. Each `brokerStop` brings its `brokerStart`. */
+type Drawn = Exclude<StepKind, 'setClock' | 'blackhole' | 'brokerStart' | 'emptyMetadata' | 'recreateTopic'>
+
+const membershipSteps: Drawn[] = ['start', 'start', 'stop', 'stop', 'restart']
 /** The steps that call `consumer.pause()` and `consumer.seek()`. They also occur in scenarios without faults. */
-const apiSteps = ['pause', 'seek']
-const faultSteps =
-  'kill kill freeze freeze reset cut broker broker coordinator coordinator leader leader grow throw deleteTopic describe omitOffsets'.split(
-    ' ',
-  )
+const apiSteps: Drawn[] = ['pause', 'seek']
+const frequentFaults: Drawn[] = ['kill', 'freeze', 'brokerStop', 'coordinator', 'leader']
+const rareFaults: Drawn[] = ['reset', 'cut', 'grow', 'throw', 'deleteTopic', 'describe', 'omitOffsets']
+const faultSteps = [...frequentFaults, ...frequentFaults, ...rareFaults]
 
-export function randomScenario(seed, { assigner, faults, ms, statics }) {
+export function randomScenario(seed: number, { assigner, faults, ms, statics }: RandomOptions): Scenario {
   const random = createRandom(mix(seed, 3))
-  const config = settings(random, { assigner, ms })
+  const config = settings(random, assigner, ms)
   // Each scenario draws its steps from a random subset of all kinds ("swarm testing"). With fewer kinds, each one occurs often
   // enough in a scenario to coincide with the others.
   const kinds = [...membershipSteps, ...apiSteps.filter(() => random.chance(0.2))]
@@ -22,7 +40,7 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
   if (faults === 'all')
     kinds.push(...faultSteps.filter(kind => random.chance(0.3) && !(hasStock && kind === 'deleteTopic')))
   if (statics && faults === 'all')
-    kinds.push('killAndRestart', 'killAndRestart', ...['duplicateInstance'].filter(() => random.chance(0.3)))
+    kinds.push('killAndRestart', 'killAndRestart', ...(random.chance(0.3) ? (['duplicateInstance'] as const) : []))
   // kafkajs notices added partitions and deleted topics only at a metadata refresh, so force one at least every 10 s.
   if (kinds.includes('grow') || kinds.includes('deleteTopic'))
     config.metadataMaxAge = Math.min(config.metadataMaxAge, 10_000)
@@ -35,23 +53,22 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
   // A run fails if a partition that keeps its owner in a rebalance stalls for longer than this. The limit grows with the network
   // latency, because the partition may wait for a handler that awaits a commit after each record.
   if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
-  const steps = []
-  const add = (at, what, more = {}) => steps.push({ at: Math.round(at), do: what, ...more })
+  const steps: Step[] = []
   let count = 0
   const subscriptionsDiffer = !hasStock && config.topics.length > 1 && random.chance(0.2)
-  const start = at => {
-    const more = { who: count++ }
+  const start = (at: number) => {
+    const more: MemberSpec = { who: count++ }
     // The first member subscribes to all topics, so that each has a consumer at the start.
     if (subscriptionsDiffer && more.who > 0)
       more.topics = config.topics.map(([name]) => name).filter(() => random.chance(0.6))
     if (more.topics?.length === 0) delete more.topics
     if (assigner === 'mixed') more.assigners = mixed(random)
     // 'changeover' simulates a migration to the package or a rollback: each member is either stock kafkajs or cooperative.
-    if (assigner === 'changeover') more.assigners = [random.pick(['stock', 'cooperative'])]
+    if (assigner === 'changeover') more.assigners = [random.pick<Assigner>(['stock', 'cooperative'])]
     if (config.racks) more.rack = `rack${random.int(0, config.racks - 1)}`
     if (statics) more.instance = `pod${more.who}`
-    if (statics && random.chance(0.1)) more.onStop = random.pick(['leave', 'remain'])
-    add(at, 'start', more)
+    if (statics && random.chance(0.1)) more.onStop = random.pick(['leave', 'remain'] as const)
+    steps.push({ at: Math.round(at), do: 'start', ...more })
   }
   for (let i = random.int(1, 4); i > 0; i--)
     start(random.chance(0.5) ? random.between(0, 200) : random.between(0, 8000))
@@ -60,15 +77,7 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
   for (let at = random.between(500, Math.min(12_000, config.durationMs / 3)); at < config.durationMs; at += next()) {
     const kind = random.pick(kinds)
     if (kind === 'start') start(at)
-    else if (['restart', 'killAndRestart', 'duplicateInstance'].includes(kind))
-      add(at, kind, { who: random.int(0, 99), ms: random.logUniform(1, 5000), as: count++ })
-    else if (kind === 'broker') {
-      const broker = random.int(1, config.brokers)
-      const loseMs = random.chance(0.3) ? random.logUniform(1, 1000) : 0
-      const how = random.pick([{ clean: true }, { clean: true }, {}, { silent: true }, { frozen: true }])
-      add(at, 'brokerStop', { broker, ...how, failOverMs: random.logUniform(300, 9000), loseMs })
-      add(at + random.logUniform(200, 30_000), 'brokerStart', { broker })
-    } else add(at, kind, details(kind, random, config))
+    else steps.push(...draw(kind, Math.round(at), random, config, () => count++))
   }
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
   // The name is a command line: with these options and `--seed`, simulate.ts generates the same scenario again.
@@ -76,12 +85,13 @@ export function randomScenario(seed, { assigner, faults, ms, statics }) {
   return { name, seed, config, steps: inTime.sort((a, b) => a.at - b.at) }
 }
 
-function settings(random, { assigner, ms }) {
+function settings(random: Random, assigner: Config['assigner'], ms: number | undefined): Config {
   const sessionTimeout = random.pick([6000, 10_000, 10_000, 30_000])
   const brokers = random.int(1, 3)
-  const topics = Array.from({ length: random.int(1, 3) }, (_, i) => [`t${i}`, random.int(1, 8)])
+  const topics = Array.from({ length: random.int(1, 3) }, (_, i): [string, number] => [`t${i}`, random.int(1, 8)])
   const partitions = topics.reduce((n, [, count]) => n + count, 0)
   return {
+    ...defaults,
     assigner,
     brokers,
     topics,
@@ -92,7 +102,7 @@ function settings(random, { assigner, ms }) {
     maxWait: random.pick([250, 500, 5000]),
     metadataMaxAge: random.pick([3000, 10_000, 300_000]),
     initialDelay: random.pick([0, 100, 3000]),
-    each: random.pick(['message', 'batch']),
+    each: random.pick(['message', 'batch'] as const),
     autoCommit: random.chance(0.7),
     autoCommitInterval: random.pick([null, null, 500, 5000]),
     autoCommitThreshold: random.pick([null, null, 10]),
@@ -108,40 +118,68 @@ function settings(random, { assigner, ms }) {
     transactions: random.chance(0.2),
     retries: random.pick([5, 5, 12]),
     cost: random.chance(0.5) ? null : [random.logUniform(0.01, 1), random.logUniform(5, 500)],
-    latency: random.pick([
+    latency: random.pick<Config['latency']>([
       [0.1, 1],
       [0.2, 5],
       [2, 40],
     ]),
     options: random.chance(0.3) ? { heartbeatIntervalMs: random.pick([100, 500, 2000]) } : {},
     producedEveryMs: partitions * random.logUniform(100, 1500),
-    durationMs: ms ? Number(ms) : random.int(30, 90) * 1000,
+    durationMs: ms ?? random.int(30, 90) * 1000,
   }
 }
 
 /** Random names for a member's `partitionAssigners`. All lists include 'stock', so that the members share a protocol. */
-function mixed(random) {
+function mixed(random: Random): Assigner[] {
   if (random.chance(0.3)) return ['stock']
-  const list = ['cooperative', 'sticky', 'range', 'roundrobin'].filter(() => random.chance(0.4))
-  list.splice(random.int(0, list.length), 0, 'stock')
-  return list
+  const ours: Assigner[] = ['cooperative', 'sticky', 'range', 'roundrobin']
+  const list = ours.filter(() => random.chance(0.4))
+  return list.toSpliced(random.int(0, list.length), 0, 'stock')
 }
 
-/** Draws a step's parameters. `who`, `part` and `topic` are indexes into the members, partitions and topics, and wrap around. */
-function details(kind, random, { sessionTimeout, brokers }) {
-  const who = random.int(0, 99)
-  const part = random.int(0, 99)
-  const broker = random.int(1, brokers)
-  const details = {
-    freeze: () => ({ who, ms: random.logUniform(50, 2.5 * sessionTimeout) }),
-    cut: () => ({ who, broker: random.int(0, brokers), ms: random.logUniform(50, 2 * sessionTimeout) }),
-    coordinator: () => ({ broker, loseMs: random.chance(0.2) ? random.logUniform(1, 1000) : 0 }),
-    leader: () => ({ part, broker }),
-    grow: () => ({ topic: random.int(0, 99), by: random.int(1, 4) }),
-    deleteTopic: () => ({ topic: random.int(0, 99) }),
-    pause: () => ({ who, part, ms: random.logUniform(10, 10_000) }),
-    seek: () => ({ part, back: random.int(0, 50) }),
-    omitOffsets: () => ({ ms: random.logUniform(50, 1000) }),
+/** Draws a step's parameters. `nextMember` returns the number for a new member. */
+function draw(
+  kind: Exclude<Drawn, 'start'>,
+  at: number,
+  random: Random,
+  config: Config,
+  nextMember: () => number,
+): Step[] {
+  const { sessionTimeout, brokers } = config
+  const { logUniform, int, chance } = random
+  const [who, part, topic, broker] = [int(0, 99), int(0, 99), int(0, 99), int(1, brokers)]
+  const loseMs = chance(0.3) ? logUniform(1, 1000) : 0
+  switch (kind) {
+    case 'restart':
+    case 'killAndRestart':
+    case 'duplicateInstance':
+      return [{ at, do: kind, who, ms: logUniform(1, 5000), as: nextMember() }]
+    case 'brokerStop': {
+      const how = random.pick([{ clean: true }, { clean: true }, {}, { silent: true }, { frozen: true }])
+      return [
+        { at, do: kind, broker, ...how, failOverMs: logUniform(300, 9000), loseMs },
+        { at: Math.round(at + logUniform(200, 30_000)), do: 'brokerStart', broker },
+      ]
+    }
+    case 'freeze':
+      return [{ at, do: kind, who, ms: logUniform(50, 2.5 * sessionTimeout) }]
+    case 'cut':
+      return [{ at, do: kind, who, broker: int(0, brokers), ms: logUniform(50, 2 * sessionTimeout) }]
+    case 'coordinator':
+      return [{ at, do: kind, broker, loseMs }]
+    case 'leader':
+      return [{ at, do: kind, part, broker }]
+    case 'grow':
+      return [{ at, do: kind, topic, by: int(1, 4) }]
+    case 'deleteTopic':
+      return [{ at, do: kind, topic }]
+    case 'pause':
+      return [{ at, do: kind, who, part, ms: logUniform(10, 10_000) }]
+    case 'seek':
+      return [{ at, do: kind, part, back: int(0, 50) }]
+    case 'omitOffsets':
+      return [{ at, do: kind, ms: logUniform(50, 1000) }]
+    default:
+      return [{ at, do: kind, who }]
   }
-  return details[kind]?.() ?? { who }
 }

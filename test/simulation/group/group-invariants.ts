@@ -1,36 +1,59 @@
-// @ts-nocheck
 // Checks the group as a whole: it must become stable and balanced, and no partition may stall or move unnecessarily.
+import { partitionKey } from '../../support/history'
+import type { Partition } from '../kafka/cluster'
 import { partitionsOf } from '../kafka/protocol'
+import type { GroupMember } from '../kafka/roster'
+import type { MemberFacts, World } from './world'
 
 /** A name for a group member that survives its restart if possible: the instance id of a static member, otherwise the member id. */
-const nameOf = ({ id, instanceId }) => instanceId ?? id
+const nameOf = ({ id, instanceId }: GroupMember) => instanceId ?? id
+
+interface Progress {
+  /** The offset after the last handled record, the member that has handled it, and since when the next one waits. */
+  handled: number
+  by: MemberFacts | undefined
+  since: number
+  /** Since when `by` has run no handler. */
+  idleSince: number
+  /** True while `by` owns the partition. Only such partitions must never pause. */
+  isKept: boolean
+  /** For each other partition of the owner: when its first handler call during this wait began. */
+  turns: Map<string, number>
+}
+
+interface Snapshot {
+  at: number
+  members: string[]
+  partitions: number
+  owners: Map<string, string>
+  leader: string | null
+}
 
 export class GroupInvariants {
-  /** For each partition: the number of records `handled`, the member that handled the last (`by`), and when (`since`). */
-  progress = new Map()
-  stableAt = 0
-  unstableAt = 0
+  private readonly progress = new Map<string, Progress>()
+  private stableAt = 0
+  private unstableAt = 0
+  /** The generation at the end of the time for recovery from the latest fault. */
+  private generation = 0
   /** The latest complete and balanced assignment, with which `checkStickiness` compares the next one. */
-  lastAssignment = null
-  constructor(sim) {
-    this.sim = sim
-    const { sessionTimeout, rebalanceTimeout, options } = sim.config
-    /** For this many ms the partitions of a member that has left may stay unassigned, waiting for its replacement. */
-    this.delay = options.rebalanceDelayMs ?? 0
-    /** How long the group may take to become stable after a fault. Dead members can cost up to three session timeouts. */
-    this.convergenceMs = 3 * sessionTimeout + rebalanceTimeout + this.delay + 10_000
+  private lastAssignment: Snapshot | null = null
+  /** How long the group may take to become stable after a fault. Dead members can cost up to three session timeouts. */
+  private readonly convergenceMs: number
+
+  constructor(private readonly sim: World) {
+    this.convergenceMs = 3 * sim.config.sessionTimeout + sim.config.rebalanceTimeout + 10_000
   }
 
   /** Whether all records are handled, all members are in the group, and every partition has one owner. */
   hasConverged() {
-    const { group, checker, members } = this.sim
+    const { group, cluster, records, members } = this.sim
     return (
       members.every(m => m.gone || !m.stopping) &&
       group.state === 'stable' &&
       group.members.size === this.sim.working().length &&
       this.sim.working().every(m => this.sim.inGroup(m)) &&
       this.assignmentProblem() === null &&
-      checker.missing().length === 0
+      cluster.partitions.every(partition => records.isComplete(partition) || !this.sim.readers(partition.topic).length)
     )
   }
 
@@ -39,61 +62,58 @@ export class GroupInvariants {
    * stopped, and call the returned function with the member that replaces it. Returns null if a rebalance would be legitimate,
    * for example because the group is not stable.
    */
-  expectNoRebalance(member) {
-    const { clock, group, config, checker, live } = this.sim
+  expectNoRebalance(member: MemberFacts) {
+    const { clock, group, config } = this.sim
     const isStable =
       group.state === 'stable' &&
       clock.now > this.unstableAt + 5000 &&
       this.assignmentProblem() === null &&
-      group.members.size === live().length &&
-      live().every(m => this.sim.inGroup(m))
+      group.members.size === this.sim.live().length &&
+      this.sim.live().every(m => this.sim.inGroup(m))
     // After any fault in this run, skip the check: a fault can cause a legitimate rebalance much later.
-    if (!member.instance || member.step.onStop === 'leave' || checker.hadFault || !isStable) return null
+    if (!member.instance || member.spec.onStop === 'leave' || this.sim.hadFault || !isStable) return null
     const { generation } = group
     const { stepCount } = this.sim
     const [owners, goneAt] = [this.owners(), clock.now]
-    return next => {
+    return (next: MemberFacts) => {
       const check = () => {
         if (this.sim.stepCount !== stepCount || next.gone) return
         if (this.sim.members.some(m => m !== next && m.startedAt >= goneAt)) return
-        if (!next.ran) return clock.at(clock.now + 100, null, 11, check)
+        if (!next.ran) return void clock.at(clock.now + 100, null, 11, check)
         if (next.joinedAt - goneAt > config.sessionTimeout * 0.9) return
         if (group.generation !== generation)
-          checker.fail('restart of a static member causes a rebalance', next.name, next)
+          this.sim.fail('restart of a static member causes a rebalance', next.name, next)
         else if ([...this.owners()].some(([key, name]) => owners.get(key) !== name))
-          checker.fail('restart of a static member moves partitions', next.name, next)
+          this.sim.fail('restart of a static member moves partitions', next.name, next)
       }
       clock.at(clock.now + 5000, null, 11, check)
     }
   }
 
-  mayStillConverge(faultAt) {
-    const since = this.sim.group.state === 'stable' ? this.unstableAt : this.stableAt
-    return this.sim.clock.now < Math.max(faultAt, since) + this.convergenceMs
+  mayStillConverge() {
+    const { group, clock, faultAt } = this.sim
+    return (
+      clock.now < Math.max(faultAt, group.state === 'stable' ? this.unstableAt : this.stableAt) + this.convergenceMs
+    )
   }
 
-  /** Maps each `topic-partition` to its owner's name. Returns an error message instead if a partition has two owners. */
-  owners() {
-    const owners = new Map()
-    for (const member of this.sim.group.all)
-      for (const key of partitionsOf(member.assignment)) {
-        if (owners.has(key)) return `${key} belongs to two members`
-        owners.set(key, nameOf(member))
-      }
-    return owners
+  /** Maps each `topic-partition` to its owner's name. */
+  private owners() {
+    return new Map(this.sim.group.all.flatMap(m => partitionsOf(m.assignment).map(key => [key, nameOf(m)])))
   }
 
   /** Whether all members subscribe to the same topics. Otherwise a correct assignment can be uneven, so balance is not checked. */
-  isUniform() {
+  private isUniform() {
     const sets = this.sim.working().map(m => [...m.topics].sort().join(' '))
     return new Set(sets).size === 1
   }
 
   /** Returns a message if a partition has two owners or none, or if the assignment is unbalanced. Otherwise returns null. */
-  assignmentProblem() {
+  private assignmentProblem() {
     const { cluster, config, group } = this.sim
     const owners = this.owners()
-    if (typeof owners === 'string') return owners
+    const twice = group.all.flatMap(m => partitionsOf(m.assignment).filter(key => owners.get(key) !== nameOf(m)))
+    if (twice.length > 0) return `${twice[0]} belongs to two members`
     for (const { topic, key } of cluster.partitions)
       if (!owners.has(key) && this.sim.readers(topic).length) return `${key} belongs to nobody`
     // The range assignor balances each topic separately, so its totals may differ by more than one.
@@ -102,67 +122,74 @@ export class GroupInvariants {
     return Math.max(...counts) - Math.min(...counts) > 1 ? `unbalanced: ${counts}` : null
   }
 
-  /** Runs the checks that repeat every 500 ms. `faultAt` is the time at which the latest fault or other disturbance ends. */
-  check(faultAt) {
-    const { clock, checker, group, working } = this.sim
+  /** Runs the checks that repeat every 500 ms. */
+  check() {
+    const { clock, group, faultAt } = this.sim
     if (group.state !== 'stable') this.unstableAt = clock.now
     else this.stableAt = clock.now
-    if (working().length > 0 && clock.now - Math.max(this.stableAt, faultAt) > this.convergenceMs) {
-      const absent = working().find(m => m.isStock && !this.sim.inGroup(m))
-      checker.fail('group not stable', `the group is ${group.state} since ${this.stableAt}`, absent)
+    if (this.sim.working().length > 0 && clock.now - Math.max(this.stableAt, faultAt) > this.convergenceMs) {
+      const absent = this.sim.working().find(m => m.isStock && !this.sim.inGroup(m))
+      this.sim.fail('group not stable', `the group is ${group.state} since ${this.stableAt}`, absent)
     }
     if (clock.now < faultAt + this.convergenceMs) this.generation = group.generation
     else if (group.generation > this.generation + 8)
-      checker.fail('endless rebalances', `${group.generation - this.generation} generations without a cause`)
-    for (const partition of this.sim.cluster.partitions) this.checkProgress(partition, faultAt)
+      this.sim.fail('endless rebalances', `${group.generation - this.generation} generations without a cause`)
+    for (const partition of this.sim.cluster.partitions) this.checkProgress(partition)
     this.checkStickiness()
   }
 
   /** Reports a violation if a partition has unhandled records, is not paused, and no handler has worked on it for too long. */
-  checkProgress({ topic, key, end }, faultAt) {
-    const { clock, checker, config, group } = this.sim
-    const handled = checker.handled.get(key)?.length ?? 0
+  private checkProgress({ topic, key, end }: Partition) {
+    const { clock, records, config, group, members, faultAt } = this.sim
+    const finishers = records.finishedBy(key)
+    const handled = finishers.length
     const known = this.progress.get(key)
     const readers = this.sim.readers(topic)
-    const busy = checker.running.get(key)?.length || readers.some(m => m.paused.has(key))
+    const busy = records.runningOn(key).length || readers.some(m => m.paused.has(key))
     if (!known || known.handled !== handled || handled >= end || busy || !readers.length) {
-      const by = checker.handled.get(key)?.at(-1)?.by
-      if (known?.isKept && handled > known.handled && by === known.by) this.checkKeptStall(key, known)
-      this.progress.set(key, { handled, by, since: clock.now, idleSince: clock.now, isKept: true })
+      const by = members.find(({ name }) => name === finishers.at(-1))
+      if (by && known?.isKept && handled > known.handled && by === known.by)
+        this.checkKeptStall(key, by, known.idleSince)
+      this.progress.set(key, { handled, by, since: clock.now, idleSince: clock.now, isKept: true, turns: new Map() })
       return
     }
-    // `isKept` stays true while the member that last handled the partition owns it. Only such partitions must never pause.
     known.isKept &&= known.by === undefined || group.loading || this.sim.owns(known.by, key)
-    if ([...checker.running.values()].flat().some(call => call.member === known.by)) known.idleSince = clock.now
-    const limit = config.maxStallMs ?? config.sessionTimeout + this.delay + 10_000 + config.slowMs
+    const reader = readers.find(member => this.sim.owns(member, key))
+    for (const call of records.running) {
+      if (call.member === known.by?.name) known.idleSince = clock.now
+      if (call.member !== reader?.name) continue
+      // A partition may have to wait for one batch of each other partition of its owner, however long those take.
+      if (!known.turns.has(partitionKey(call))) known.turns.set(partitionKey(call), call.calledAt)
+      if (known.turns.get(partitionKey(call)) === call.calledAt) known.since = clock.now
+    }
+    const limit = config.sessionTimeout + 10_000 + config.slowMs
     if (clock.now - Math.max(known.since, faultAt, this.unstableAt) <= limit) return
-    const owner = group.all.find(m => partitionsOf(m.assignment).includes(key))
     const since = `since ${Math.round(known.since)}, last fault at ${Math.round(faultAt)}`
-    checker.fail('partition stalls', `${key} at ${handled} of ${end} ${since}; owner ${owner?.id}`)
+    this.sim.fail('partition stalls', `${key} at ${handled} of ${end} ${since}; owner ${reader?.name}`)
   }
 
   /**
    * Checks that a cooperative member goes on consuming the partitions that it keeps during a rebalance. Reports a violation if
    * the partition `key` has had records waiting for more than `maxKeptStallMs` while no handler of the member `by` was running.
    */
-  checkKeptStall(key, { by, idleSince }) {
-    const { clock, config, checker } = this.sim
+  private checkKeptStall(key: string, by: MemberFacts, idleSince: number) {
+    const { clock, config } = this.sim
     const ms = Math.round(clock.now - idleSince)
     // Stock kafkajs sleeps for maxWaitTimeInMs when all partitions of a broker are paused, and notices a resume() only
     // afterwards. So a member that has ever called pause() is allowed that much more time.
     const asleep = by.hasPaused ? config.maxWait : 0
-    if (ms > config.maxKeptStallMs + asleep)
-      checker.fail('kept partition pauses', `${key} of ${by.name} for ${ms} ms`, by)
+    if (ms > (config.maxKeptStallMs ?? Infinity) + asleep)
+      this.sim.fail('kept partition pauses', `${key} of ${by.name} for ${ms} ms`, by)
   }
 
   /**
    * Compares the current assignment with the previous one. With a sticky assignor, a member that is in both must not have lost a
    * partition, unless the group has grown. The early returns skip the cases in which moves are legitimate.
    */
-  checkStickiness() {
-    const { checker, cluster, config, group, clock } = this.sim
+  private checkStickiness() {
+    const { cluster, config, group, clock } = this.sim
     if (group.state !== 'stable' && group.state !== 'empty') return
-    if (!['cooperative-sticky', 'sticky'].includes(group.protocol) || group.state === 'empty') {
+    if (!['cooperative-sticky', 'sticky'].includes(group.protocol ?? '') || group.state === 'empty') {
       this.lastAssignment = null
       return
     }
@@ -181,16 +208,7 @@ export class GroupInvariants {
     const before = this.lastAssignment
     this.lastAssignment = now
     if (!before || before.partitions !== now.partitions) return
-    const changed = this.changedInDelay(before)
-    const [left, joined] = changed
-    const hasSpare = new Set(before.owners.values()).size < before.members.length
-    if (changed.length === 1 && now.members.length < before.members.length && !hasSpare)
-      checker.fail(
-        'rebalanceDelayMs ignored',
-        `the partitions of ${left.name} were reassigned before the delay was over`,
-      )
-    const isReplaced = changed.length === 2 && left.startedAt < before.at && left.stoppedAt <= joined.startedAt
-    if (now.members.some(id => !before.members.includes(id)) && !isReplaced) return
+    if (now.members.some(id => !before.members.includes(id))) return
     // Skip the check if a member has joined and left again since the previous assignment: its share had to move twice.
     if ([...group.removedAt].some(([id, at]) => at >= before.at && !before.members.includes(id))) return
     // Skip the check if a member that started since the previous assignment is not in the group now. The others may already have
@@ -202,56 +220,44 @@ export class GroupInvariants {
     // A move is excused if the leader cannot know which partitions the old or new owner had. That happens if the member was
     // removed from the group meanwhile. It also happens if a static member restarted and the leader changed: the new process does
     // not know its former partitions, and only the previous leader remembered them.
-    const isForgotten = id =>
-      group.removedAt.get(id) >= before.at ||
+    const isForgotten = (id: string) =>
+      (group.removedAt.get(id) ?? -1) >= before.at ||
       (now.leader !== before.leader && this.sim.members.some(m => m.instance === id && m.startedAt >= before.at))
     const moved = [...now.owners].filter(([key, id]) => {
       const owner = before.owners.get(key)
-      return id !== owner && now.members.includes(owner) && !isForgotten(owner) && !isForgotten(id)
+      return owner && id !== owner && now.members.includes(owner) && !isForgotten(owner) && !isForgotten(id)
     })
-    if (moved.length) checker.fail('unnecessary moves', `${moved.length} partitions: ${moved.map(([key]) => key)}`)
+    if (moved.length) this.sim.fail('unnecessary moves', `${moved.length} partitions: ${moved.map(([key]) => key)}`)
   }
 
-  /**
-   * Returns the members that have started or stopped since `at`, as long as `rebalanceDelayMs` forbids reassigning partitions.
-   * Returns none after that delay, after a fault or with racks, because partitions may then legitimately move.
-   */
-  changedInDelay({ at }) {
-    const { clock, config, checker, members } = this.sim
-    if (checker.hadFault || config.racks || clock.now >= at + this.delay) return []
-    return members.filter(m => m.startedAt >= at || m.stopAt >= at)
-  }
-
-  /** Checks that the group has recovered at the end: it is stable, has the right members, and has handled every record. */
+  /** Checks that the group has recovered at the end: it is stable, and has the right members. */
   checkConverged() {
-    const { group, checker, live, working, members } = this.sim
-    const missing = working().filter(m => !this.sim.inGroup(m))
-    for (const m of missing) checker.fail('not in the group', m.name, m)
-    const surplus = group.members.size - working().length + missing.length
-    if (surplus > 0) checker.fail('dead members in the group', `${surplus} of ${group.members.size}`)
-    if (group.state !== (working().length ? 'stable' : 'empty'))
-      checker.fail('group not stable', `the group is ${group.state}`)
-    else if (missing.length + surplus === 0 && this.assignmentProblem())
-      checker.fail('wrong assignment', this.assignmentProblem())
-    for (const { key, end, first, skipped } of checker.missing())
-      checker.fail(skipped ? 'lost' : 'not handled', `${key}@${first}, of ${end} records`)
+    const { group, members } = this.sim
+    const missing = this.sim.working().filter(m => !this.sim.inGroup(m))
+    for (const m of missing) this.sim.fail('not in the group', m.name, m)
+    const surplus = group.members.size - this.sim.working().length + missing.length
+    const problem = this.assignmentProblem()
+    if (surplus > 0) this.sim.fail('dead members in the group', `${surplus} of ${group.members.size}`)
+    if (group.state !== (this.sim.working().length ? 'stable' : 'empty'))
+      this.sim.fail('group not stable', `the group is ${group.state}`)
+    else if (missing.length + surplus === 0 && problem) this.sim.fail('wrong assignment', problem)
     for (const m of members)
-      if (m.failed && !m.stopping) checker.fail('start failed', `${m.name}: ${m.failed.message}`, m)
-    for (const m of live())
-      if (m.crashed && !m.crashed.restart) checker.fail('dead consumer', `${m.name}: ${m.crashed.error.message}`, m)
+      if (m.failed && !m.stopping) this.sim.fail('start failed', `${m.name}: ${m.failed.message}`, m)
+    for (const m of this.sim.live())
+      if (m.crashed && !m.crashed.restart) this.sim.fail('dead consumer', `${m.name}: ${m.crashed.error.message}`, m)
   }
 
   /** Checks, at the end of a scenario, that the disconnect() of every member has resolved, and has not taken too long. */
   checkStopped() {
-    const { checker, config, members } = this.sim
+    const { config, members } = this.sim
     for (const m of members) {
       if (m.killed) continue
       // Unless the scenario sets a limit, disconnect() must finish within 20 s. A member that was cut off or frozen around that
       // time may take longer, because kafkajs waits for a Fetch to an unreachable broker until the request times out.
       const limit = config.maxStopMs ?? (m.mayBeEvictedUntil < m.stopAt ? 20_000 : Number.POSITIVE_INFINITY)
       const took = Math.round(m.stoppedAt - m.stopAt)
-      if (!m.stopped) checker.fail('stop hangs', `${m.name}, stopped at ${Math.round(m.stopAt)}`, m)
-      else if (took > limit) checker.fail('slow stop', `${m.name} took ${took} ms`, m)
+      if (!m.gone) this.sim.fail('stop hangs', `${m.name}, stopped at ${Math.round(m.stopAt)}`, m)
+      else if (took > limit) this.sim.fail('slow stop', `${m.name} took ${took} ms`, m)
     }
   }
 }

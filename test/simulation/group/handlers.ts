@@ -1,53 +1,71 @@
-// @ts-nocheck
-// The eachMessage and eachBatch handlers of a scenario's consumers. They report the start and end of each record to `checker`
-// (record-invariants.ts), which detects lost and repeated records.
+// The eachMessage and eachBatch handlers of a scenario's consumers. They report each record's start and end.
+import type { Consumer, EachBatchPayload, EachMessagePayload, KafkaMessage, Offsets, TopicPartition } from 'kafkajs'
+import { partitionKey } from '../../support/history'
 import { sleep } from '../runtime/clock'
-import { createRandom, mix } from '../runtime/random'
+import { createRandom, mix, type Random } from '../runtime/random'
+import type { CallbackInvariants } from './callback-invariants'
+import type { MemberFacts, World } from './world'
 
 export class Handlers {
   throwNext = false
-  constructor(member) {
-    this.member = member
-    this.config = member.config
-    this.checker = member.sim.checker
-    this.random = createRandom(mix(member.sim.seed, 99 + member.id))
+  /** Whether an error has kept eachBatch from committing the records that it had finished. */
+  hasSkippedCommit = false
+  /** The offsets that a kafkajs producer shares with the consumers of its Kafka instance. */
+  sharedOffsets: Record<string, Record<string, string>> = {}
+  private readonly random: Random
+
+  constructor(
+    private readonly sim: World,
+    private readonly member: MemberFacts,
+    private readonly callbacks: CallbackInvariants,
+  ) {
+    this.random = createRandom(mix(sim.seed, 100 + member.spec.who))
   }
 
-  forRun() {
-    if (this.config.each === 'message') return { eachMessage: payload => this.message(payload) }
-    return { eachBatch: payload => this.batch(payload), eachBatchAutoResolve: this.config.autoResolve }
+  forRun(consumer: Consumer) {
+    const { each, autoResolve } = this.sim.config
+    if (each === 'message') return { eachMessage: (payload: EachMessagePayload) => this.message(payload, consumer) }
+    return { eachBatch: (payload: EachBatchPayload) => this.batch(payload), eachBatchAutoResolve: autoResolve }
   }
 
-  async work(topic, partition, message, batchAt = this.member.clock.now) {
-    const { config, checker, random } = this
-    const done = checker.handlerStarted(this.member, `${topic}-${partition}`, Number(message.offset), batchAt)
-    const slow = random.chance(config.slowProbability)
-    await sleep(slow ? config.slowMs : config.handlerMs * (0.5 + random.next()))
+  private async work({ topic, partition }: TopicPartition, message: KafkaMessage, calledAt: number) {
+    const { random, member } = this
+    const { config, records } = this.sim
+    if (member.gone) member.wasActiveAfterStop = true
+    const call = records.started(member, { topic, partition, offset: Number(message.offset) }, calledAt)
+    this.callbacks.handlerStarted(member, call)
+    await sleep(random.chance(config.slowProbability) ? config.slowMs : config.handlerMs * (0.5 + random.next()))
     const fails = this.throwNext
     this.throwNext = false
-    done(!fails)
-    if (fails) throw new Error('the handler failed')
+    records.ended(call, fails)
+    if (!fails) return
+    this.hasSkippedCommit = !config.autoCommit && config.each === 'batch'
+    if (this.hasSkippedCommit) records.note('cannotCommit', member)
+    throw new Error('the handler failed')
   }
 
-  async message({ topic, partition, message }) {
-    await this.work(topic, partition, message)
-    if (this.config.autoCommit) return
+  private async message({ topic, partition, message }: EachMessagePayload, consumer: Consumer) {
+    const { config, records } = this.sim
+    await this.work({ topic, partition }, message, records.now())
+    if (config.autoCommit) return
+    // kafkajs ignores commitOffsets() after stop().
+    if (this.member.stopping) records.note('cannotCommit', this.member)
     const offset = after(message)
-    await this.commit([{ topic, partition, offset }], () =>
-      this.member.consumer.commitOffsets([{ topic, partition, offset }]),
-    )
+    const offsets = { topics: [{ topic, partitions: [{ partition, offset }] }] }
+    await this.commit(offsets, () => consumer.commitOffsets([{ topic, partition, offset }]))
   }
 
-  async batch({ batch, resolveOffset, heartbeat, isRunning, isStale, commitOffsetsIfNecessary, uncommittedOffsets }) {
+  private async batch(payload: EachBatchPayload) {
+    const { batch, resolveOffset, heartbeat, isRunning, isStale, commitOffsetsIfNecessary } = payload
     const { topic, partition } = batch
-    const { autoCommit, autoResolve, commitsIfNecessary } = this.config
-    let last = null
-    const batchAt = this.member.clock.now
+    const { autoCommit, autoResolve, commitsIfNecessary, commitsUncommitted, transactions } = this.sim.config
+    const calledAt = this.sim.records.now()
+    let last: KafkaMessage | undefined
     for (const message of batch.messages) {
       // Leave the batch early only without eachBatchAutoResolve. With that option, stock kafkajs would resolve the whole batch
       // after an early return, and so skip the remaining records.
       if (!autoResolve && (!isRunning() || isStale())) break
-      await this.work(topic, partition, message, batchAt)
+      await this.work(batch, message, calledAt)
       resolveOffset(message.offset)
       last = message
       // heartbeat() rejects when the partition is revoked. The handler then leaves the loop instead of throwing, so that the code
@@ -60,21 +78,44 @@ export class Handlers {
       if (autoCommit || commitsIfNecessary) await commitOffsetsIfNecessary()
     }
     if (autoCommit || commitsIfNecessary || !last) return
-    const offsets = this.config.commitsUncommitted
-      ? uncommittedOffsets()
+    const offsets = commitsUncommitted
+      ? payload.uncommittedOffsets()
       : { topics: [{ topic, partitions: [{ partition, offset: after(last) }] }] }
-    if (this.config.transactions) return this.member.sendOffsets(offsets)
-    const list = offsets.topics.flatMap(t => t.partitions.map(p => ({ topic: t.topic, ...p })))
-    await this.commit(list, () => commitOffsetsIfNecessary(offsets))
+    if (transactions) this.sendOffsets(offsets)
+    else await this.commit(offsets, () => commitOffsetsIfNecessary(offsets))
   }
 
-  /** Awaits `send()`, which commits the offsets in `list`, and then checks that the coordinator has really stored those offsets. */
-  async commit(list, send) {
-    const began = this.member.clock.now
+  /** Awaits `send()`, which commits `offsets`, and then checks that the coordinator has stored them or newer ones. */
+  private async commit({ topics }: Offsets, send: () => Promise<void>) {
+    const { sim, member } = this
+    const began = sim.records.now()
     await send()
-    for (const { topic, partition, offset } of list)
-      this.checker.checkExplicitCommit(this.member, `${topic}-${partition}`, Number(offset), began)
+    for (const { topic, partitions } of topics)
+      for (const { partition, offset } of partitions) {
+        const key = partitionKey({ topic, partition })
+        // The consumer may skip a commit if nothing was read, it is stopping, or the partition is no longer its own.
+        if (offset === '0' || member.stopping || !sim.exists(key) || !sim.owns(member, key)) continue
+        if (
+          sim.group.offsets.get(key) >= Number(offset) ||
+          sim.records.hasCommitted(member, key, ({ at }) => at > began)
+        )
+          continue
+        sim.fail('commit resolved too early', `${member.name} is told that ${key}@${offset} is committed`, member)
+      }
+  }
+
+  /** Simulates a producer's `transaction.sendOffsets()`: stores offsets at the coordinator without involving the consumer. */
+  private sendOffsets({ topics }: Offsets) {
+    const { sim, sharedOffsets } = this
+    const entry = sim.inGroup(this.member)
+    if (!entry) return sim.records.note('cannotCommit', this.member)
+    for (const { topic, partitions } of topics)
+      for (const { partition, offset } of partitions) {
+        sim.group.offsets.commit(entry.id, [{ topic, partitions: [{ partition, offset: Number(offset) }] }])
+        if (sim.config.transactions !== 'elsewhere')
+          sharedOffsets[topic] = { ...sharedOffsets[topic], [partition]: offset }
+      }
   }
 }
 
-const after = message => String(Number(message.offset) + 1)
+const after = (message: KafkaMessage) => String(Number(message.offset) + 1)

@@ -1,42 +1,32 @@
-// @ts-nocheck
 // One member of a scenario's group: a simulated process that runs a real kafkajs consumer with the assigners under test.
+import type { Cluster, Consumer, LogEntry, PartitionAssigner } from 'kafkajs'
+import type { ConsumerStatus } from '../../../src'
+import { partitionKey } from '../../support/history'
+import type { Partition } from '../kafka/cluster'
 import { Process, sleep } from '../runtime/clock'
+import type { CallbackInvariants } from './callback-invariants'
 import { Handlers } from './handlers'
+import type { Assigner, MemberSpec } from './scenario'
+import { MemberFacts, type World } from './world'
 
-export class Member {
-  stopping = false
-  stopped = false
-  /** True once the member's process has been killed, or its disconnect() has finished. */
-  gone = false
-  /**
-   * Set when a fault makes the member unresponsive. Until this virtual time the coordinator may have evicted the member without
-   * the member knowing, so the checks tolerate that another member handles the same partitions.
-   */
-  mayBeEvictedUntil = -1
-  /** The virtual time at which the package last logged `partitions-lost` for this member, or -1 if it never has. */
-  lostAt = -1
-  /** By `topic-partition`: the offset of a seek() in onPartitionsAssigned. The next handled record must have that offset. */
-  sought = new Map()
-  paused = new Set()
-  hasPaused = false
+export class Member extends MemberFacts {
+  readonly process: Process
+  readonly handlers: Handlers
+  /** The consumer is created by the first event of the member's process. */
+  private consumer!: Consumer
+  private assignor: { status(): ConsumerStatus } | undefined
+  private runCalled = false
 
-  /**
-   * `step` is the scenario's `start` step for this member. `step.who` is the member's number. Optional fields: `topics`,
-   * `assigners` (a list of names), `rack`, `instance` (the group.instance.id), and the assignor option `onStop`.
-   */
-  constructor(sim, step) {
-    const { clock, config } = sim
-    Object.assign(this, { sim, step, clock, config, name: `m${step.who}`, id: step.who + 1 })
-    this.topics = step.topics ?? config.topics.map(([topic]) => topic)
-    this.assigners = step.assigners ?? [config.assigner]
-    this.rack = step.rack
-    this.instance = step.instance
-    this.isStock = this.assigners.every(name => name === 'stock')
-    this.process = new Process(this.id, this.name)
-    this.process.cost = config.cost
+  constructor(
+    private readonly sim: World,
+    private readonly callbacks: CallbackInvariants,
+    spec: MemberSpec,
+  ) {
+    super(spec, sim.config, sim.clock.now)
+    this.process = new Process(spec.who + 1, this.name)
+    this.process.cost = sim.config.cost
     this.process.member = this
-    this.handlers = new Handlers(this)
-    this.startedAt = clock.now
+    this.handlers = new Handlers(sim, this, callbacks)
     this.log('starts')
     this.process.run(() =>
       this.start().catch(error => {
@@ -46,128 +36,147 @@ export class Member {
     )
   }
 
-  log(text) {
+  log(text: string) {
     this.sim.log(`${this.name} ${text}`)
   }
 
-  async start() {
-    this.consumer = this.create()
-    const { config, consumer } = this
+  private async start() {
+    const { config, cluster } = this.sim
+    const consumer = (this.consumer = this.create())
+    this.listen(consumer)
     // Retry until the cluster is reachable, as a real service would.
-    for (let ready = false; !ready; )
+    for (let ready = false; !ready; ) {
       try {
         await consumer.connect()
         // Leave out topics that the scenario has deleted. If that leaves none, subscribe to every topic of the cluster.
-        const known = [...this.sim.cluster.topics.keys()]
+        const known = [...cluster.topics.keys()]
         const wanted = known.filter(topic => this.topics.includes(topic))
         this.topics = wanted.length ? wanted : known
         for (const topic of this.topics) await consumer.subscribe({ topic, fromBeginning: true })
         ready = true
       } catch (error) {
-        this.log(`cannot start yet: ${error.message}`)
+        this.log(`cannot start yet: ${error}`)
         await sleep(1000)
-        if (this.stopping) return this.end()
       }
-    if (this.stopping) return this.end()
+      if (this.stopping) return this.end()
+    }
     this.runCalled = true
     await consumer.run({
       autoCommit: config.autoCommit,
       autoCommitInterval: config.autoCommitInterval,
       autoCommitThreshold: config.autoCommitThreshold,
       partitionsConsumedConcurrently: config.concurrency,
-      ...this.handlers.forRun(),
+      ...this.handlers.forRun(consumer),
     })
     this.log('runs')
     if (!this.stopping) this.ran = true
     else if (this.isStock) return this.end()
   }
 
-  create() {
-    const { config, sim } = this
-    const { kafkajs } = sim.modules
-    const kafka = sim.createClient(this.process, {
+  private create() {
+    const { config, modules } = this.sim
+    const kafka = this.sim.createClient(this.process, {
       retry: { retries: config.retries },
-      logLevel: kafkajs.logLevel[config.logLevel ?? 'INFO'],
+      logLevel: modules.kafkajs.logLevel[config.logLevel],
       logCreator: () => entry => this.logged(entry),
     })
-    const consumer = kafka.consumer({
+    return kafka.consumer({
       groupId: 'group',
-      partitionAssigners: this.assigners.map(name => this.capturingCluster(this.assigner(name))),
-      rackId: this.rack,
+      partitionAssigners: this.assigners.map(name => this.sharingOffsets(this.assigner(name))),
+      ...(this.spec.rack && { rackId: this.spec.rack }),
       sessionTimeout: config.sessionTimeout,
       rebalanceTimeout: config.rebalanceTimeout,
       heartbeatInterval: config.heartbeatInterval,
       maxWaitTimeInMs: config.maxWait,
       metadataMaxAge: config.metadataMaxAge,
     })
+  }
+
+  private listen(consumer: Consumer) {
+    const { sim, name } = this
+    const { config, records } = sim
     consumer.on('consumer.crash', ({ payload: { error, restart } }) => {
       this.log(`CRASH restart=${restart} ${error.name}: ${error.message}`)
       this.crashed = { restart, error }
-      if (error.code === 'STICKY_ERR_FENCED_INSTANCE_ID' && this.hasDuplicate && !restart) this.stop()
-      if (!config.stopsOnCrash || this.stopping) return
-      // `stopsOnCrash` simulates a service that calls disconnect() directly in its CRASH listener. `end()` makes that call at
-      // once, whereas `stop()` would schedule it as a later event.
-      this.stopping = true
-      this.end()
+      records.note('restart', this)
+      if (!this.mayCrash)
+        sim.fail('crash without a cause', `${name}: ${error.message}`, { isStock: this.usesStockLoop })
+      if ('code' in error && error.code === 'STICKY_ERR_FENCED_INSTANCE_ID' && this.mayCrash && !restart) this.stop()
+      // `end()` calls disconnect() inside this listener, whereas `stop()` would schedule that as a later event.
+      if (config.stopsOnCrash && !this.stopping) void this.end()
     })
-    consumer.on('consumer.end_batch_process', ({ payload: { topic, partition, batchSize, lastOffset } }) => {
-      if (config.each === 'message' && batchSize > 0)
-        sim.checker.checkBatchEvent(this, `${topic}-${partition}`, Number(lastOffset))
+    consumer.on('consumer.end_batch_process', ({ payload: { batchSize, lastOffset, ...batch } }) => {
+      // kafkajs' own consume loop reports the whole batch even if a stop or a seek has cut the batch short.
+      if (config.each !== 'message' || batchSize === 0 || this.usesStockLoop) return
+      if (!records.finishedBy(partitionKey(batch))[Number(lastOffset)])
+        sim.fail('END_BATCH_PROCESS too early', `${name} reports ${partitionKey(batch)}@${lastOffset}`)
     })
     consumer.on('consumer.commit_offsets', ({ payload: { topics } }) => {
       for (const { topic, partitions } of topics)
-        for (const { partition, offset } of partitions)
-          sim.checker.checkCommitEvent(this, `${topic}-${partition}`, Number(offset))
+        for (const { partition, offset } of partitions) {
+          const key = `${topic}-${partition}`
+          if (!records.hasCommitted(this, key, commit => commit.offset === Number(offset)))
+            sim.fail('COMMIT_OFFSETS too early', `${name} reports ${key}@${offset}`, this)
+        }
     })
-    return consumer
   }
 
-  /** Wraps an assigner factory to capture kafkajs' internal cluster object, for the method `sendOffsets()` below. */
-  capturingCluster(factory) {
+  /** If a consumer lists a third-party assigner, the package does not take over, and kafkajs runs its own consume loop. */
+  private get usesStockLoop() {
+    return this.isStock || this.assigners.includes('foreign')
+  }
+
+  /** Wraps an assigner factory, to get at the offsets that kafkajs' internal cluster object shares with producers. */
+  private sharingOffsets(factory: PartitionAssigner): PartitionAssigner {
     return config => {
-      this.cluster = config.cluster
+      const { cluster }: { cluster: Cluster } = config
+      this.handlers.sharedOffsets = Object.getPrototypeOf(cluster).committedOffsets.call(cluster, { groupId: 'group' })
       return factory(config)
     }
   }
 
-  assigner(name) {
-    const { config, sim } = this
-    const { kafkajs, plugin } = sim.modules
-    if (name === 'stock') return kafkajs.PartitionAssigners.roundRobin
-    // 'foreign' stands for a third-party assigner: kafkajs' round robin under another protocol name. If a consumer lists such an
-    // assigner, the package does not take over, and kafkajs runs its own consume loop.
-    if (name === 'foreign') return config => ({ ...kafkajs.PartitionAssigners.roundRobin(config), name: 'Foreign' })
+  private assigner(name: Assigner): PartitionAssigner {
+    const { config, modules } = this.sim
+    const { roundRobin } = modules.kafkajs.PartitionAssigners
+    if (name === 'stock') return roundRobin
+    if (name === 'foreign') return config => ({ ...roundRobin(config), name: 'Foreign' })
     const factories = {
-      cooperative: plugin.cooperativeStickyAssignor,
-      sticky: plugin.stickyAssignor,
-      range: plugin.rangeAssignor,
-      roundrobin: plugin.roundRobinAssignor,
+      cooperative: modules.plugin.cooperativeStickyAssignor,
+      sticky: modules.plugin.stickyAssignor,
+      range: modules.plugin.rangeAssignor,
+      roundrobin: modules.plugin.roundRobinAssignor,
     }
-    this.assignor = factories[name]({
-      ...(config.callbacks && sim.callbacks.of(this)),
-      rackId: this.rack,
+    const assignor = factories[name]({
+      ...(config.callbacks && this.callbacks.of(this, key => config.seeksBack && this.seekBack(key))),
+      rackId: this.spec.rack,
       groupInstanceId: this.instance,
-      onStop: this.step.onStop,
+      onStop: this.spec.onStop,
       ...config.options,
     })
-    return this.assignor
+    this.assignor = assignor
+    return assignor
   }
 
-  logged({ namespace, level, log: { message, timestamp, logger, groupId, ...more } }) {
+  private logged({ namespace, label, log: { message, timestamp, logger, groupId, ...more } }: LogEntry) {
+    const { sim } = this
     const text = JSON.stringify(more, (key, value) => (key === 'stack' ? undefined : value))
     const line = `[${namespace}] ${message} ${text.length > 400 ? `${text.slice(0, 400)}…` : text}`
-    this.log(`${{ 1: 'ERROR', 2: 'WARN', 4: 'INFO', 5: 'DEBUG' }[level]} ${line}`)
-    // The log event `partitions-lost` shows that the member has noticed its eviction. From now on it must not start records of
-    // partitions that other members own, so the grace period `mayBeEvictedUntil` ends now.
-    if (more.event === 'partitions-lost')
-      this.mayBeEvictedUntil = Math.min(this.mayBeEvictedUntil, (this.lostAt = this.clock.now))
-    this.sim.checker.logged(this, level === 1, line)
+    sim.quote(`${this.name} ${label} ${line}`)
+    // kafkajs' own code logs ordinary rebalances as errors.
+    if (label === 'ERROR' && !sim.hadFault && !this.stopping && !this.usesStockLoop)
+      sim.fail('error logged without a fault', line)
+    if (more.event !== 'partitions-lost') return
+    // The member has noticed its eviction. From now on it must not start records of partitions that others own.
+    sim.lostSession(this, more.reason)
+    sim.records.note('noticed', this)
+    this.lostAt = sim.records.now()
+    this.mayBeEvictedUntil = Math.min(this.mayBeEvictedUntil, sim.clock.now)
   }
 
-  /** Called by the broker at each JoinGroup of this member. Notes the first join, and any join after disconnect(). */
+  /** Called by the broker at each JoinGroup of this member. */
   onJoinRequest() {
     if (this.gone) this.wasActiveAfterStop = true
-    this.joinedAt ??= this.clock.now
+    if (this.joinedAt < 0) this.joinedAt = this.sim.clock.now
   }
 
   // ---- Calls of the consumer's API
@@ -176,18 +185,18 @@ export class Member {
    * Logs `what`, and runs `code` in the member's simulated process. An error from `code` is only logged, because kafkajs'
    * pause(), resume() and seek() throw whenever the consumer is not running, for example during a restart after a crash.
    */
-  callConsumer(what, code) {
+  private callConsumer(what: string, code: () => void) {
     this.process.run(() => {
       this.log(what)
       try {
         code()
       } catch (error) {
-        this.log(error.message)
+        this.log(String(error))
       }
     })
   }
 
-  pause({ topic, id, key }, ms) {
+  pause({ topic, id, key }: Partition, ms: number) {
     if (!this.ran || this.stopping) return
     this.callConsumer(`pauses ${key} for ${Math.round(ms)} ms`, () => {
       this.consumer.pause([{ topic, partitions: [id] }])
@@ -200,52 +209,36 @@ export class Member {
     })
   }
 
-  seek({ topic, id, key }, offset) {
+  seek({ topic, id, key }: Partition, offset: number) {
     if (!this.ran || this.stopping) return
-    this.sought.delete(key)
     this.callConsumer(`seeks ${key}@${offset}`, () => {
       this.consumer.seek({ topic, partition: id, offset: String(offset) })
-      this.sim.checker.seeks(this, key, offset)
+      this.sim.records.sought(this, key, offset)
     })
   }
 
-  /** Called from onPartitionsAssigned: seeks to three records before the committed offset of the partition `key`. */
-  seekBack(key) {
+  private seekBack(key: string) {
     const { cluster, group } = this.sim
-    const partition = cluster.partitions.find(p => p.key === key)
+    const partition = cluster.partitions.find(each => each.key === key)
     const offset = group.offsets.get(key) - 3
-    if (!this.ran || !partition || offset < partition.start) return
-    this.seek(partition, offset)
-    this.sought.set(key, offset)
-  }
-
-  /** Simulates a producer's `transaction.sendOffsets()`: stores offsets at the coordinator without involving the consumer. */
-  sendOffsets({ topics }) {
-    const member = this.sim.inGroup(this)
-    if (!member) return
-    const asNumbers = ({ partition, offset }) => ({ partition: Number(partition), offset: Number(offset) })
-    const sent = topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(asNumbers) }))
-    this.sim.group.offsets.commit(member.id, sent)
-    if (this.config.transactions === 'elsewhere') return
-    // A kafkajs producer also writes the offsets of a transaction into a cache that it shares with the consumers of its Kafka
-    // instance. Do the same, unless the scenario's producer belongs to another Kafka instance ('elsewhere', above).
-    const cached = Object.getPrototypeOf(this.cluster).committedOffsets.call(this.cluster, { groupId: 'group' })
-    for (const { topic, partitions } of topics)
-      for (const { partition, offset } of partitions) cached[topic] = { ...cached[topic], [partition]: offset }
+    if (partition && offset >= partition.start) this.seek(partition, offset)
   }
 
   describe() {
     if (!this.ran || this.stopping) return
-    const calledAt = this.clock.now
-    const { checker, faultAt } = this.sim
+    const { sim } = this
+    const { clock, faultAt } = sim
+    const calledAt = clock.now
     let hasResponse = false
     this.callConsumer('calls describeGroup()', async () => {
       const { state } = await this.consumer.describeGroup().catch(error => ({ state: error.message }))
       this.log(`describeGroup: ${state}`)
       hasResponse = Boolean(state)
     })
-    this.clock.at(calledAt + 3000, null, this.id, () => {
-      if (!hasResponse && !this.stopping && calledAt > faultAt + 5000) checker.notDescribed(this, calledAt)
+    clock.at(calledAt + 3000, null, this.process.id, () => {
+      const calmFrom = Math.max(faultAt + 5000, (sim.cluster.movedAt ?? 0) + 5000, this.mayBeEvictedUntil)
+      if (!hasResponse && !this.stopping && !this.gone && calledAt > calmFrom)
+        sim.fail('describeGroup() hangs', `${this.name} called it at ${Math.round(calledAt)}`, this)
     })
   }
 
@@ -253,63 +246,54 @@ export class Member {
 
   stop() {
     if (this.stopping || this.gone) return
-    this.stopping = true
-    this.stopAt = this.clock.now
+    this.stopAt = this.sim.clock.now
     // kafkajs leaks sockets if disconnect() is called during connect() or subscribe(), or while a stock member joins. So a member
     // that is still starting is not ended here. `start()` checks `stopping` after those steps, and calls `end()` itself.
     this.process.run(() => {
-      if (this.isStock ? this.ran : this.runCalled) this.end()
+      if (this.isStock ? this.ran : this.runCalled) void this.end()
     })
   }
 
-  async end() {
+  private async end() {
+    const { clock, records } = this.sim
     this.log('stops')
-    this.stopAt = this.clock.now
-    try {
-      await this.consumer.disconnect()
-    } catch (error) {
-      this.log(`disconnect() failed: ${error.message}`)
-    }
+    this.stopAt = clock.now
+    if (this.troubledUntil >= clock.now) records.note('cannotCommit', this)
+    await this.consumer.disconnect().catch(error => this.log(`disconnect() failed: ${error.message}`))
     this.log('has stopped')
-    this.stopped = this.gone = true
-    this.stoppedAt = this.clock.now
-    this.clock.at(this.clock.now + 10_000, null, this.id, () => this.checkForLeaks())
+    this.stoppedAt = clock.now
+    clock.at(clock.now + 10_000, null, this.process.id, () => this.checkForLeaks())
   }
 
   /** Reports timers and sockets left after disconnect(). Kills a leaking process, so that it causes no further violations. */
-  checkForLeaks(isLast = false) {
-    const { process, sim } = this
-    const { network, checker } = sim
-    const timers = [...(process.timers ?? [])].filter(t => !t.isUnrefed)
-    const open = [...network.links].filter(l => l.process === process && !l.socket.ended)
-    sim.callbacks.ended(this)
-    if (!checker.hadFault && this.assignor?.status().healthy === false)
-      checker.fail('unhealthy after a stop', `${this.name}: ${this.assignor.status().reason}`, this)
+  private checkForLeaks(isLast = false): void {
+    const { process, sim, name } = this
+    const { network, clock } = sim
+    const timers = [...process.timers].filter(timer => !timer.isUnrefed)
+    const open = [...network.links].filter(link => link.process === process && !link.socket.ended)
+    this.callbacks.ended(this)
+    const status = sim.hadFault ? undefined : this.assignor?.status()
+    if (status?.healthy === false) sim.fail('unhealthy after a stop', `${name}: ${status.reason}`, this)
     if (timers.length + open.length === 0) return
     // After a fault or an unfinished start, kafkajs' own retries of unreachable brokers can outlast disconnect(). That is not a
     // leak of the package, so in those cases wait 30 s and check one last time.
-    if ((!this.ran || checker.hadFault) && !this.wasActiveAfterStop && !isLast)
-      return this.clock.at(this.clock.now + 30_000, null, this.id, () => this.checkForLeaks(true))
+    if ((!this.ran || sim.hadFault) && !this.wasActiveAfterStop && !isLast) {
+      clock.at(clock.now + 30_000, null, process.id, () => this.checkForLeaks(true))
+      return
+    }
     for (const { origin } of timers) if (origin) this.log(`has a timer left, ${origin}`)
-    const when = this.ran ? '' : ' while it was starting'
-    const what = `${open.length} sockets, ${timers.length} timers`
-    checker.fail(
-      this.wasActiveAfterStop ? 'active after disconnect()' : 'process does not exit',
-      `${this.name}, told to stop at ${this.stopAt.toFixed()}${when}: ${what}`,
-      this,
-    )
-    process.kill()
-    network.processDied(process)
-    checker.killed(this)
-    checker.allowDuplicates(this.config.sessionTimeout + 5000)
-    checker.faultAt = this.clock.now + this.config.sessionTimeout
+    const when = `${this.stopAt.toFixed()}${this.ran ? '' : ' while it was starting'}`
+    const kind = this.wasActiveAfterStop ? 'active after disconnect()' : 'process does not exit'
+    sim.fail(kind, `${name}, told to stop at ${when}: ${open.length} sockets, ${timers.length} timers`, this)
+    this.kill()
+    sim.faultAt = Math.max(sim.faultAt, clock.now + sim.config.sessionTimeout)
   }
 
   kill() {
     this.log('is killed')
-    this.gone = this.killed = true
+    this.killed = true
     this.process.kill()
     this.sim.network.processDied(this.process)
-    this.sim.checker.killed(this)
+    this.sim.records.killed(this)
   }
 }

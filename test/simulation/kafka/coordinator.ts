@@ -46,7 +46,7 @@ export class Coordinator extends Membership {
    */
   failOver(ms: number, loseMs = 0) {
     this.end()
-    this.offsets.lose(loseMs)
+    for (const key of this.offsets.lose(loseMs)) this.observer?.commitLost(key)
     this.deadlines.set('phase', ms, () => {
       const { members, ...group } = this.saved
       Object.assign(this, group)
@@ -62,5 +62,6 @@ export class Coordinator extends Membership {
     const { generation, protocol, leader } = this
     const members = this.all.map(m => ({ ...m, protocols: m.protocols.filter(p => p.name === protocol) }))
     this.saved = { generation, protocol, leader, members }
+    this.observer?.saved()
   }
 }

@@ -25,6 +25,14 @@ export interface MembershipOptions {
   /** The broker setting group.initial.rebalance.delay.ms. */
   initialDelay: number
 }
+/** Learns what a checker of records has to know. */
+export interface Observer {
+  /** The group's assignments are stored. */
+  saved(): void
+  /** A member is removed that has not asked to leave. */
+  expelled(memberId: string): void
+  commitLost(key: string): void
+}
 export type MemberRequest = MemberIds & { generation: number }
 
 /** How long a broker holds the first JoinGroup of a member before it gives that member up. */
@@ -48,6 +56,9 @@ export abstract class Membership {
   readonly members = new Map<string, GroupMember>()
   /** When each member last left or expired, by instance id or else member id. It excuses partition moves. */
   readonly removedAt = new Map<string, number>()
+  /** The client id of each member id that was ever issued. */
+  readonly clientIds = new Map<string, string>()
+  observer?: Observer
   /** The members of this generation that have not sent a SyncGroup yet. */
   pendingSync = new Set<string>()
   /** The time limit of the current `phase`, and one for each member id. */
@@ -76,6 +87,7 @@ export abstract class Membership {
     if (this.state !== 'empty' && !firstShared(this.all, protocols))
       return reply(joinError(errors.inconsistentProtocol, memberId))
     const id = memberId || this.newId(instanceId ?? request.clientId)
+    if (!memberId) this.clientIds.set(id, request.clientId)
     if (!memberId && !instanceId) {
       this.issuedIds.add(id)
       this.deadlines.set(id, sessionTimeout, () => this.withdraw(id, 'a pending member did not join again'))
@@ -133,7 +145,7 @@ export abstract class Membership {
     const isIssued = this.issuedIds.has(ids.memberId)
     const error = isIssued ? 0 : identityError(this.all, ids)
     if (isIssued) this.withdraw(ids.memberId, 'it left')
-    else if (!error) this.evict(this.members.get(ids.memberId)!, 'it left')
+    else if (!error) this.evict(this.members.get(ids.memberId)!, 'it left', true)
     return error
   }
 
@@ -189,11 +201,11 @@ export abstract class Membership {
     this.changed(`${id} ${what}`)
   }
 
-  private evict({ id, instanceId }: GroupMember, reason: string) {
+  private evict({ id, instanceId }: GroupMember, reason: string, hasLeft = false) {
     this.removedAt.set(instanceId ?? id, this.options.clock.now)
     this.log(`${id} is out: ${reason}`)
     this.joins.answer(id, joinError(errors.unknownMemberId))
-    this.drop(id)
+    this.drop(id, hasLeft)
     this.changed(`${id} is out`)
   }
 
@@ -208,7 +220,8 @@ export abstract class Membership {
     this.syncs.answer(id, { error, assignment: noBytes })
   }
 
-  private drop(id: string) {
+  private drop(id: string, hasLeft = false) {
+    if (!hasLeft && this.members.has(id)) this.observer?.expelled(id)
     this.deadlines.clear(id)
     for (const list of [this.members, this.issuedIds, this.pendingSync, this.joins, this.syncs]) list.delete(id)
     if (this.leader === id) this.leader = this.all[0]?.id ?? null

@@ -30,12 +30,13 @@ export class Offsets {
   }
 
   /** Undoes each partition's last commit if it is less than `ms` old, as if the coordinator died before replicating it. */
-  lose(ms: number) {
-    for (const [key, { at, before }] of this.values)
-      if (at > this.clock.now - ms) {
-        if (before) this.values.set(key, before)
-        else this.values.delete(key)
-      }
+  lose(ms: number): string[] {
+    const lost = [...this.values].filter(([, { at }]) => at > this.clock.now - ms)
+    for (const [key, { before }] of lost) {
+      if (before) this.values.set(key, before)
+      else this.values.delete(key)
+    }
+    return lost.map(([key]) => key)
   }
 
   deleteTopic(topic: string) {

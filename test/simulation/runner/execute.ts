@@ -6,9 +6,10 @@ import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
 import { runScenario } from '../group/run'
-import { defaults, toFile } from '../group/saved'
+import { toFile } from '../group/saved'
+import { defaults, type Scenario } from '../group/scenario'
 import type { Modules, Trace } from '../kafka/simulation'
-import type { Result, ScenarioTask, Task } from './tasks'
+import type { Result, Task } from './tasks'
 
 const print = (text: string) => writeSync(1, `${text}\n`)
 
@@ -25,10 +26,12 @@ export function execute(task: Task, module: string, trace?: Trace): Promise<Resu
 /** Prints everything that happens in a run. Returns whether there was a violation. */
 export async function trace(task: Task, module: string) {
   print(JSON.stringify(task))
-  subscribe('kafkajs-sticky-assignor:state', message => {
-    const { clientId, what, state } = message as Record<string, string>
-    print(`${' '.repeat(9)} ${clientId} ${what}: ${state}`)
-  })
+  // A scenario logs the state changes itself.
+  if (!('steps' in task))
+    subscribe('kafkajs-sticky-assignor:state', message => {
+      const { clientId, what, state } = message as Record<string, string>
+      print(`${' '.repeat(9)} ${clientId} ${what}: ${state}`)
+    })
   const { violations, hash } = await execute(task, module, print)
   print(`seed ${task.seed} hash ${hash.toString(16)}`)
   for (const { kind, text } of violations) print(`${kind}: ${text}`)
@@ -39,9 +42,9 @@ export async function trace(task: Task, module: string) {
  * Reduces `scenario` to the fewest steps and settings that still cause a violation of the given `kind`, and prints the result as
  * JSON for a file in scenarios/. Returns false if the original scenario has no such violation.
  */
-export async function shrink(scenario: ScenarioTask, module: string, kind: string) {
+export async function shrink(scenario: Scenario, module: string, kind: string) {
   let best = scenario
-  const keepIfFailing = async (steps: ScenarioTask['steps'], config?: Partial<ScenarioTask['config']>) => {
+  const keepIfFailing = async (steps: Scenario['steps'], config?: Partial<Scenario['config']>) => {
     const candidate = { ...best, steps, config: { ...best.config, ...config } }
     const violation = (await execute(candidate, module)).violations.find(v => v.kind === kind)
     if (violation) best = candidate

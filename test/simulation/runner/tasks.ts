@@ -1,12 +1,11 @@
 // A task describes one simulation run as plain data, so that it can be sent to a worker process.
 // The results of tasks with the same `name` are printed as one summary.
 import { scripts } from '../differential/scripts/index'
-import type { loadScenarios } from '../group/saved'
+import type { Scenario } from '../group/scenario'
 
-export type ScenarioTask = Omit<ReturnType<typeof loadScenarios>[number], 'steps'> & { steps: { at: number }[] }
 export type DifferentialTask = { name: string; seed: number; script?: string }
 /** A task that runs `twice` must give the same hash both times. */
-export type Task = (ScenarioTask | DifferentialTask) & { twice?: boolean }
+export type Task = (Scenario | DifferentialTask) & { twice?: boolean }
 
 export interface Result {
   /** The broken guarantees. `at` is a virtual time. */

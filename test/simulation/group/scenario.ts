@@ -1,0 +1,161 @@
+// A scenario is plain data: settings, and a list of timed steps. Times are in ms.
+import type { AssignorOptions } from '../../../src'
+import type { StopOptions } from '../kafka/cluster'
+
+/** 'stock' is kafkajs' round robin. 'foreign' is the same under another protocol name, like a third-party assigner. */
+export const assigners = ['cooperative', 'sticky', 'range', 'roundrobin', 'stock', 'foreign'] as const
+export type Assigner = (typeof assigners)[number]
+
+export interface Config {
+  durationMs: number
+  brokers: number
+  topics: [name: string, partitions: number][]
+  racks: number
+  /** The broker setting group.initial.rebalance.delay.ms. */
+  initialDelay: number
+  /** The one-way network latency. */
+  latency: [min: number, max: number]
+  /** The approximate interval between two batches produced to one partition. */
+  producedEveryMs: number
+  maxMembers: number
+  /** With 'mixed' and 'changeover', each `start` step lists its member's assigners. */
+  assigner: Assigner | 'mixed' | 'changeover'
+  options: AssignorOptions
+  sessionTimeout: number
+  rebalanceTimeout: number
+  heartbeatInterval: number
+  maxWait: number
+  metadataMaxAge: number
+  retries: number
+  logLevel: 'INFO' | 'DEBUG'
+  /** The handler: eachMessage or eachBatch. */
+  each: 'message' | 'batch'
+  autoCommit: boolean
+  autoCommitInterval: number | null
+  autoCommitThreshold: number | null
+  autoResolve: boolean
+  concurrency: number
+  /** Whether eachBatch commits all of uncommittedOffsets() instead of only its partition. */
+  commitsUncommitted: boolean
+  /** Whether eachBatch commits only by commitOffsetsIfNecessary() without an argument. */
+  commitsIfNecessary: boolean
+  /** Whether eachBatch commits in a transaction. 'elsewhere': with a producer from another `Kafka` instance. */
+  transactions: boolean | 'elsewhere'
+  handlerMs: number
+  /** The probability that handling a record takes `slowMs` instead of about `handlerMs`. */
+  slowProbability: number
+  slowMs: number
+  /** Whether members have onPartitionsAssigned, -Revoked and -Lost callbacks, which take `callbackMs`. */
+  callbacks: boolean
+  callbackMs: number
+  /** Whether onPartitionsAssigned seeks to three records before the committed offset. */
+  seeksBack: boolean
+  /** Whether each member calls disconnect() in its listener for kafkajs' CRASH event. */
+  stopsOnCrash: boolean
+  /** The simulated CPU time of the members: see `Process.cost` in runtime/clock.ts. */
+  cost: [usual: number, rare: number] | null
+  /** The longest pause of a partition that stays with its member. */
+  maxKeptStallMs?: number
+  /** The longest disconnect(). */
+  maxStopMs?: number
+  /** The highest generation that the group may have reached by `durationMs`. */
+  maxGeneration?: number
+  /** How many records must be handled by `durationMs`. */
+  minRecords?: number
+}
+
+/** The settings that a saved scenario may omit. */
+export const defaults: Config = {
+  durationMs: 12_000,
+  brokers: 1,
+  topics: [['t0', 4]],
+  racks: 0,
+  initialDelay: 0,
+  latency: [0.5, 1],
+  producedEveryMs: 500,
+  maxMembers: 6,
+  assigner: 'cooperative',
+  options: {},
+  sessionTimeout: 10_000,
+  rebalanceTimeout: 10_000,
+  heartbeatInterval: 500,
+  maxWait: 500,
+  metadataMaxAge: 300_000,
+  retries: 5,
+  logLevel: 'INFO',
+  each: 'message',
+  autoCommit: true,
+  autoCommitInterval: null,
+  autoCommitThreshold: null,
+  autoResolve: true,
+  concurrency: 1,
+  commitsUncommitted: false,
+  commitsIfNecessary: false,
+  transactions: false,
+  handlerMs: 5,
+  slowProbability: 0,
+  slowMs: 0,
+  callbacks: false,
+  callbackMs: 1,
+  seeksBack: false,
+  stopsOnCrash: false,
+  cost: null,
+}
+
+export interface MemberSpec {
+  /** The member's number: 3 names it `m3`. */
+  who: number
+  topics?: string[]
+  assigners?: Assigner[]
+  rack?: string
+  /** The group.instance.id. */
+  instance?: string
+  onStop?: AssignorOptions['onStop']
+}
+
+/**
+ * The parameters of each kind of step; steps.ts carries them out. Except in `start`, `who`, `part` and `topic` are
+ * indexes into the running members, the partitions and the topics, and wrap around. `as` is the number of a new member.
+ */
+export interface StepParameters {
+  start: MemberSpec
+  stop: { who: number }
+  restart: { who: number; ms: number; as: number }
+  pause: { who: number; part: number; ms: number }
+  seek: { part: number; back: number }
+  describe: { who: number }
+  setClock: { who: number; by: number }
+  kill: { who: number }
+  killAndRestart: { who: number; ms: number; as: number }
+  duplicateInstance: { who: number; as: number }
+  freeze: { who: number; ms: number }
+  throw: { who: number }
+  /** `broker` 0, or none, means all brokers. */
+  cut: { who: number; broker?: number; ms: number }
+  reset: { who: number }
+  blackhole: { who: number; request: string }
+  brokerStop: { broker: number } & StopOptions
+  brokerStart: { broker: number }
+  emptyMetadata: { broker: number; ms: number }
+  coordinator: { broker: number; loadMs?: number; loseMs?: number }
+  leader: { part: number; broker: number }
+  omitOffsets: { ms: number }
+  grow: { topic: number; by: number }
+  recreateTopic: { topic: number; ms: number; records: number }
+  deleteTopic: { topic: number }
+}
+
+export type StepKind = keyof StepParameters
+export type Step<Kind extends StepKind = StepKind> = { [K in Kind]: { at: number; do: K } & StepParameters[K] }[Kind]
+
+/** A regular expression for a fact (see `World.log`), optionally with the time by which it must have occurred. */
+export type Milestone = string | [pattern: string, by: number]
+
+export interface Scenario {
+  name: string
+  seed: number
+  config: Config
+  steps: Step[]
+  /** What must happen, in this order. It shows that a saved scenario still gets into the situation it is about. */
+  reaches?: Milestone[]
+}

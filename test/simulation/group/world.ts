@@ -1,0 +1,176 @@
+// What the members, the steps and the checks of one run of a scenario share.
+import { partitionsOf } from '../kafka/protocol'
+import { type Modules, Simulation, type Trace } from '../kafka/simulation'
+import { createRandom, mix, type Random } from '../runtime/random'
+import { Records } from './records'
+import type { Assigner, Config, MemberSpec, Milestone, Scenario } from './scenario'
+
+/** What the checks know of a member. Times are virtual, and -1 until the event has happened. */
+export class MemberFacts {
+  readonly name: string
+  readonly instance: string | undefined
+  readonly assigners: Assigner[]
+  readonly isStock: boolean
+  topics: string[]
+  /** Whether `run()` has resolved. */
+  ran = false
+  failed: Error | undefined
+  crashed: { restart: boolean; error: Error } | undefined
+  joinedAt = -1
+  /** When the member was told to stop, and when its disconnect() finished. */
+  stopAt = -1
+  stoppedAt = -1
+  killed = false
+  /** Until this time, the coordinator may have evicted the member without the member knowing. */
+  mayBeEvictedUntil = -1
+  /** Until this time, a fault may keep the member from reaching the coordinator. */
+  troubledUntil = -1
+  /** When the member last found out that it had lost its partitions. */
+  lostAt = -1
+  /** Whether its handler was made to fail, or another process has its instance id. */
+  mayCrash = false
+  wasActiveAfterStop = false
+  /** The partitions that are paused now, such as `orders-3`. */
+  readonly paused = new Set<string>()
+  hasPaused = false
+
+  constructor(
+    readonly spec: MemberSpec,
+    { assigner, topics }: Config,
+    readonly startedAt: number,
+  ) {
+    this.name = `m${spec.who}`
+    this.instance = spec.instance
+    this.topics = spec.topics ?? topics.map(([topic]) => topic)
+    this.assigners = spec.assigners ?? (assigner === 'mixed' || assigner === 'changeover' ? [] : [assigner])
+    this.isStock = this.assigners.every(name => name === 'stock')
+  }
+
+  get stopping() {
+    return this.stopAt >= 0
+  }
+  get gone() {
+    return this.killed || this.stoppedAt >= 0
+  }
+}
+
+export class World<Member extends MemberFacts = MemberFacts> extends Simulation {
+  readonly config: Config
+  readonly members: Member[] = []
+  readonly records: Records
+  readonly violations: { kind: string; text: string; at: number }[] = []
+  /** The milestones of the scenario that have not been reached yet. */
+  readonly unreached: Milestone[]
+  /** The time at which all steps so far, such as a freeze, are over. Deadlines for recovery count from this time. */
+  faultAt = 0
+  hadFault = false
+  stepCount = 0
+  producing = true
+  private readonly random: Random
+  private readonly withProducer = new WeakSet<object>()
+
+  constructor({ seed, config, reaches = [] }: Scenario, modules: Modules, trace: Trace | undefined) {
+    super({ ...config, seed, modules, trace })
+    this.config = config
+    this.unreached = [...reaches]
+    this.records = new Records(this.clock, this.cluster)
+    this.random = createRandom(mix(seed, 7))
+    for (const [topic, count] of config.topics) {
+      this.cluster.grow(topic, count)
+      this.startProducers(topic)
+    }
+    this.cluster.publish(0)
+  }
+
+  /** Logs a fact: what a broker or a step has done, or a message on one of the package's diagnostics channels. */
+  override log(text: string) {
+    super.log(text)
+    const [next] = this.unreached
+    const [pattern, by = Infinity] = typeof next === 'string' ? [next] : (next ?? [])
+    if (pattern && this.clock.now <= by && text.match(pattern)) this.unreached.shift()
+  }
+
+  /** Logs what a member has written to its own log. No milestone can depend on such a text. */
+  quote(text: string) {
+    super.log(text)
+  }
+
+  /** Notes the first violation of each `kind`. If a member to blame runs stock kafkajs, the run does not fail for it. */
+  fail(kind: string, text: string, ...blamed: (Pick<MemberFacts, 'isStock'> | undefined)[]) {
+    this.failAt(this.clock.now, blamed.some(member => member?.isStock) ? `stock kafkajs: ${kind}` : kind, text)
+  }
+
+  failAt(at: number, kind: string, text: string) {
+    if (this.violations.some(violation => violation.kind === kind)) return
+    this.quote(`VIOLATION ${kind}: ${text}`)
+    this.violations.push({ kind, text, at })
+  }
+
+  exists(key: string) {
+    return this.cluster.partitions.some(partition => partition.key === key)
+  }
+  live() {
+    return this.members.filter(member => !member.gone && !member.stopping)
+  }
+  /** The members that should be consuming: the live ones that have not crashed without a restart. */
+  working() {
+    return this.live().filter(({ crashed }) => !crashed || crashed.restart)
+  }
+  readers(topic: string) {
+    return this.working().filter(({ topics }) => topics.includes(topic))
+  }
+  /** The coordinator's entry for a member, with its member id and assignment. */
+  inGroup({ instance, name }: MemberFacts) {
+    return this.group.all.find(({ id }) => id.startsWith(`${instance ?? name}-`))
+  }
+  /** Whether the member's assignment at the coordinator contains the partition `key`, a name such as `orders-3`. */
+  owns(member: MemberFacts, key: string) {
+    const entry = this.inGroup(member)
+    return entry !== undefined && partitionsOf(entry.assignment).includes(key)
+  }
+  /** Whether the member may have lost its partitions without noticing. */
+  mayBeZombie(member: MemberFacts) {
+    return member.gone || member.mayBeEvictedUntil >= this.clock.now
+  }
+
+  /** Notes that a member cannot reach the coordinator for `ms`. If it stops meanwhile, it may give up its last commit. */
+  trouble(member: MemberFacts, ms: number) {
+    member.troubledUntil = Math.max(member.troubledUntil, this.clock.now + ms)
+    if (member.stopping && !member.gone) this.records.note('cannotCommit', member)
+  }
+
+  /**
+   * Notes that a member will be unresponsive for `ms`. If that is over half the session or rebalance timeout, the
+   * coordinator may evict it. The member then has one more session timeout to find that out.
+   */
+  silence(member: MemberFacts, ms: number) {
+    const { clock, config } = this
+    this.trouble(member, ms)
+    if (ms <= Math.min(config.sessionTimeout, config.rebalanceTimeout) / 2) return
+    member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, clock.now + ms + config.sessionTimeout)
+    clock.at(member.mayBeEvictedUntil, null, 11, () => {
+      if (clock.now >= member.mayBeEvictedUntil) this.records.note('noticed', member)
+    })
+  }
+
+  /** Notes that the member has lost its session, which only its own silence excuses. */
+  lostSession(member: MemberFacts, reason: string) {
+    this.records.note('expelled', member)
+    if (member.mayBeEvictedUntil < this.clock.now)
+      this.fail('session lost without a cause', `${member.name}: ${reason}`, member)
+  }
+
+  /** Starts a producer for each of the topic's partitions that lacks one. It writes at random intervals. */
+  startProducers(topic: string) {
+    const { clock, config, cluster, random } = this
+    for (const partition of cluster.topics.get(topic) ?? []) {
+      const produce = () => {
+        if (!this.producing || cluster.partition(topic, partition.id) !== partition) return
+        cluster.produce(topic, partition.id, random.chance(0.02) ? random.int(20, 150) : random.int(1, 4))
+        clock.at(clock.now + config.producedEveryMs * random.between(0.1, 2), null, 5, produce)
+      }
+      if (!this.withProducer.has(partition)) produce()
+      this.withProducer.add(partition)
+    }
+  }
+}
