@@ -20,6 +20,11 @@ test('is silent up to the limit, warns once above it, and again in the next wind
   expect(watch.observe(report(), 1300)?.rebalances).toBe(7)
 })
 
+test('by default, a deploy in which 20 members leave and 20 join is no storm', () => {
+  const watch = new StormWatch()
+  expect(Array.from({ length: 40 }, (_, i) => watch.observe(report(), i * 1000)).filter(Boolean)).toEqual([])
+})
+
 test('does not count rebalances that are older than the window', () => {
   const watch = new StormWatch({ rebalances: 3, windowMs: 1000 })
   for (let i = 0; i < 20; i++) expect(watch.observe(report(), i * 400)).toBeNull()

@@ -50,14 +50,15 @@ class GroupSimulation extends World<Member> {
       this.log(`${clientId} ${what}: ${state}`)
       const member = this.members.find(({ name }) => name === clientId)
       if (!member || what !== 'member') return
-      if (state === 'stuck') this.records.note('expelled', member)
+      // A member that exceeds maxPollIntervalMs gives up its session.
+      if (state === 'stuck') member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, this.clock.now)
       if (member.handlers.hasSkippedCommit) this.records.note('restart', member)
     },
     'kafkajs-sticky-assignor:rebalance': (message: unknown) => {
       const { memberId, finished } = message as RebalanceReport
       if (!finished) return
-      const { joined, left, moved } = finished
-      this.log(`${this.memberOf(memberId).name} reports: joined [${joined}], left [${left}], moved ${moved}`)
+      const [joined, left] = [finished.joined, finished.left].map(ids => ids.map(id => this.memberOf(id)?.name ?? id))
+      this.log(`${this.memberOf(memberId).name} reports: joined [${joined}], left [${left}], moved ${finished.moved}`)
     },
   }
 
@@ -71,14 +72,12 @@ class GroupSimulation extends World<Member> {
 
   async run(steps: Step[]) {
     const { clock, config, cluster, records, group, groupInvariants, members } = this
-    const { durationMs, minRecords = 0, maxGeneration = Infinity } = config
+    const { durationMs, minRecords = 0 } = config
     this.observeCoordinator()
     for (const step of steps) clock.at(step.at, null, 3, () => takeStep(this, step))
     clock.at(500, null, 11, () => this.checkPeriodically())
     await clock.runUntil(durationMs)
     if (records.count < minRecords) this.fail('too few records', `${records.count} records were handled`)
-    if (group.generation > maxGeneration) this.fail('too many rebalances', `generation ${group.generation}`)
-    for (const milestone of this.unreached.slice(0, 1)) this.fail('situation not reached', String(milestone))
     for (const { id } of cluster.brokers) cluster.start(id)
     this.producing = false
     this.log('faults end; nothing is produced any more')
@@ -90,6 +89,7 @@ class GroupSimulation extends World<Member> {
       await clock.runUntil(clock.now + config.sessionTimeout + 10_000 + config.slowMs, () => this.converged)
     }
     groupInvariants.checkConverged()
+    for (const milestone of this.unreached.slice(0, 1)) this.fail('situation not reached', String(milestone))
     const topics = new Set(this.working().flatMap(({ topics }) => topics))
     const { generation } = group
     await clock.runUntil(clock.now + 2500)

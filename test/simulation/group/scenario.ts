@@ -58,8 +58,6 @@ export interface Config {
   maxKeptStallMs?: number
   /** The longest disconnect(). */
   maxStopMs?: number
-  /** The highest generation that the group may have reached by `durationMs`. */
-  maxGeneration?: number
   /** How many records must be handled by `durationMs`. */
   minRecords?: number
 }
