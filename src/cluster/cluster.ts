@@ -53,7 +53,11 @@ export class Cluster {
   /** `sendToAny` rotates through the brokers by this counter, so that a broker with stale metadata does not get every request. */
   private nextBroker = Math.floor(Math.random() * 1000)
   private failuresInARow = 0
+  /** The topics that the next Metadata request has to include. */
+  private readonly stale = new Set<string>()
+  /** When the metadata of all subscribed topics last arrived, and when those of any. */
   private updatedAt = 0
+  private refreshedAt = 0
   private refreshesInARow = 0
   private isRefreshing = false
   private readonly backoff = new Backoff()
@@ -153,20 +157,29 @@ export class Cluster {
   }
 
   /**
-   * Requests the metadata of the subscribed topics, then backs off. Does nothing while an earlier refresh or its back-off
-   * is still running. Never rejects: an error that is not retried goes to the listener.
+   * Requests the metadata of these partitions' topics, or else of all subscribed topics, then backs off. During an earlier
+   * refresh or its back-off it only notes the topics, for the next call. Never rejects: an error that is not retried goes
+   * to the listener.
    */
-  async refresh(): Promise<void> {
-    const { subscribed } = this
+  async refresh(partitions?: readonly { readonly topic: string }[]): Promise<void> {
+    const { subscribed, stale } = this
     // Without subscribed topics nothing is sent, because a Metadata request with an empty list would return all topics.
-    if (this.isRefreshing || !subscribed?.length) return
+    if (!subscribed?.length) return
+    for (const topic of partitions?.map(({ topic }) => topic) ?? subscribed) stale.add(topic)
+    if (this.isRefreshing) return
     this.isRefreshing = true
+    // The other partitions that have failed in the same response add their topics first.
+    await null
+    const failed = subscribed.filter(topic => stale.has(topic))
+    const topics = failed.length > 0 ? failed : [...subscribed]
+    stale.clear()
     try {
-      const delayMs = await this.sendToAny(broker => broker.metadata([...subscribed])).then(
+      const delayMs = await this.sendToAny(broker => broker.metadata(topics)).then(
         response => {
-          this.refreshesInARow = now() - this.updatedAt < sameFailureMs ? this.refreshesInARow + 1 : 1
+          this.refreshesInARow = now() - this.refreshedAt < sameFailureMs ? this.refreshesInARow + 1 : 1
+          this.refreshedAt = now()
           this.backoff.succeeded()
-          this.update(response)
+          this.update(response, topics.length === subscribed.length)
           return backoffMs(this.refreshesInARow)
         },
         error => this.backoff.failed(error),
@@ -179,8 +192,8 @@ export class Cluster {
     this.listener?.refreshed()
   }
 
-  update({ brokers, topicMetadata }: MetadataResponse): void {
-    this.updatedAt = now()
+  update({ brokers, topicMetadata }: MetadataResponse, hasAllTopics = true): void {
+    if (hasAllTopics) this.updatedAt = now()
     // A broker that has just started may respond with an empty broker list. The known brokers are kept in that case.
     if (brokers.length > 0) this.brokers = new Map(brokers.map(broker => [broker.nodeId, broker]))
     for (const { topic, topicErrorCode, partitionMetadata } of topicMetadata) {

@@ -124,7 +124,7 @@ export class CommitQueue {
     try {
       if (typeOf(error) === 'UNKNOWN_TOPIC_OR_PARTITION') {
         if (!cluster.partitions(pending.topic)[Number(pending.entry.partition)]) throw error
-        void cluster.refresh()
+        void cluster.refresh([pending])
       }
       // `stop()` waits for the last commits, and must not wait for ever. So after `stop()` a commit is retried for at most one
       // session timeout, and only while the session is alive and brokers respond. Until `stop()`, `stoppingMs` is negative.

@@ -59,7 +59,7 @@ export class Fetcher {
       brokers.delete(nodeId)
     }
     const byBroker = groupBy(run.partitions.values(), state => run.brokerOf(state))
-    if (byBroker.has(undefined)) void cluster.refresh()
+    if (byBroker.has(undefined)) void cluster.refresh(byBroker.get(undefined))
     for (const [nodeId, address] of cluster.brokers) {
       if (!brokers.has(nodeId)) brokers.set(nodeId, new BrokerFetcher(address, run, this.retries))
       const fetcher = brokers.get(nodeId)!
@@ -259,7 +259,7 @@ class BrokerFetcher {
         broker.fetch({ ...service.fetch, maxWaitTime, minBytes, maxBytes, topics }),
       )
       const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
-      const results = byName(await whileOverdue(response, timing, () => cluster.refresh()))
+      const results = byName(await whileOverdue(response, timing, () => cluster.refresh(states)))
       const hasRecords = [...results.values()].some(({ records }) => records.length > 0)
       if (hasRecords) this.retries.receivedAt.set(this.address.nodeId, now())
       if (hasRecords) this.shortWaitMs = shortWait.minMs

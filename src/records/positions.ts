@@ -43,7 +43,7 @@ export class Positions {
     const lookups: Promise<void>[] = []
     for (const [target, all] of groupBy(due, targetOf)) {
       const states = all.filter(state => this.inFlight.get(state) !== target)
-      if (target === undefined) void cluster.refresh()
+      if (target === undefined) void cluster.refresh(all)
       else if (states.length > 0) lookups.push(this.lookUp(target, states))
     }
     await Promise.all(lookups)
@@ -128,7 +128,7 @@ export class Positions {
     const { cluster } = this.run
     const topics = byTopic(states, ({ partition }) => ({ partition: partition.id, timestamp }))
     const response = cluster.send<OffsetsResponse>(leader, broker => broker.listOffsets({ isolationLevel, topics }))
-    return byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh()))
+    return byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh(states)))
   }
 
   private begin(state: PartitionState, offset: bigint): void {

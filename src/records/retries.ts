@@ -29,6 +29,8 @@ export class Retries {
   readonly receivedAt = new Map<number, number>()
   /** The earliest `receivedAt` among the brokers without a failing partition. */
   private othersReceivedAt = 0
+  /** When the latest back-off after a failed request ends. */
+  private retryAt = 0
   private isGivingUp = false
 
   constructor(private readonly run: RunState) {}
@@ -39,12 +41,18 @@ export class Retries {
     this.othersReceivedAt = Math.min(...others.map(nodeId => this.receivedAt.get(nodeId) ?? 0))
   }
 
-  /** Backs the partition off after its offset lookup or Fetch has failed. */
+  /**
+   * Backs the partition off after its offset lookup or Fetch has failed. It joins the back-off that is running, unless
+   * that is much longer than its own, so that each broker gets the retries in one request.
+   */
   requestFailed(state: PartitionState, error: unknown): void {
     if (!this.run.isRunning || state.partition.phase === 'gone') return
     try {
-      state.retryAt = now() + state.backoff.failed(error)
-      void this.run.cluster.refresh()
+      const delayMs = state.backoff.failed(error)
+      const remainingMs = this.retryAt - now()
+      if (remainingMs <= 0 || remainingMs > 2 * delayMs) this.retryAt = now() + delayMs
+      state.retryAt = this.retryAt
+      void this.run.cluster.refresh([state])
     } catch {
       // `backoff.failed()` throws for a fatal error, or if the broker has denied access for too long. A denial crashes the
       // consumer. A fatal error is treated like an error of the handler.
