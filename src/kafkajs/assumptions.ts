@@ -10,7 +10,16 @@
  * - Properties that `internals.ts` marks as optional, such as `metadataMaxAge`, are not checked either.
  */
 export const assumptions = {
-  modules: { function: ['Runner', 'Batch', 'Decoder', 'decodeMessages', 'protocolErrors.createErrorFromCode'] },
+  modules: {
+    function: [
+      'Runner',
+      'Batch',
+      'Decoder',
+      'decodeMessageSet',
+      'compression.lookupCodecByAttributes',
+      'protocolErrors.createErrorFromCode',
+    ],
+  },
   batch: { function: ['firstOffset', 'lastOffset'], object: ['messages', 'messagesWithinOffset', 'rawMessages'] },
   cluster: {
     function: [

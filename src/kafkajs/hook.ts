@@ -43,7 +43,8 @@ function peerModules(cluster: KafkaJSCluster): Modules | undefined {
       Runner: require('kafkajs/src/consumer/runner.js'),
       Batch: require('kafkajs/src/consumer/batch.js'),
       Decoder: require('kafkajs/src/protocol/decoder.js'),
-      decodeMessages: require('kafkajs/src/protocol/requests/fetch/v4/decodeMessages.js'),
+      decodeMessageSet: require('kafkajs/src/protocol/messageSet/decoder.js'),
+      compression: require('kafkajs/src/protocol/message/compression/index.js'),
       protocolErrors: require('kafkajs/src/protocol/error.js'),
     }
   } catch {
@@ -65,7 +66,8 @@ function loadedModules(cluster: KafkaJSCluster): Modules | undefined {
     Runner: load('../consumer/runner'),
     Batch: load('../consumer/batch'),
     Decoder: load('../protocol/decoder'),
-    decodeMessages: load('../protocol/requests/fetch/v4/decodeMessages'),
+    decodeMessageSet: load('../protocol/messageSet/decoder'),
+    compression: load('../protocol/message/compression'),
     protocolErrors: load('../protocol/error'),
   }
 }

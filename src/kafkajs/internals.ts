@@ -77,7 +77,8 @@ export interface Modules {
   Runner: new (options: object) => Runner
   Batch: new (topic: string, fetchOffset: string, partitionData: object) => KafkaJSBatch
   Decoder: new (bytes: Buffer) => object
-  decodeMessages(decoder: object): Promise<DecodedMessage[]>
+  decodeMessageSet(decoder: object, size: number): Promise<DecodedMessage[]>
+  compression: { lookupCodecByAttributes(attributes: number): { decompress(bytes: Buffer): Promise<Buffer> } | null }
   protocolErrors: { createErrorFromCode(code: number): Error }
 }
 

@@ -1,6 +1,7 @@
 import type { Batch, RecordEvents, Service } from '../records/service'
 import { abortedAmong } from './aborted'
 import type { KafkaJSBatch, Modules, Runner } from './internals'
+import { decodeRecords } from './record-batches'
 import type { Settings } from './settings'
 
 const rebalanceInProgress = 27
@@ -31,10 +32,7 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
     },
     retry: attempt => runner.retrier(attempt),
     async decode(topic, fetchOffset, { partition, highWatermark, abortedTransactions, records }) {
-      // `decodeMessages` first reads a 4-byte length, which `records` lacks. Prepending one would copy all the bytes, so
-      // `readInt32` is replaced with a function that returns the length.
-      const decoder = Object.assign(new modules.Decoder(records), { readInt32: () => records.length })
-      const messages = await modules.decodeMessages(decoder)
+      const messages = await decodeRecords(records, modules)
       const batch = new modules.Batch(topic, String(fetchOffset), {
         partition,
         highWatermark: String(highWatermark),

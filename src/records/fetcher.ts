@@ -20,10 +20,11 @@ const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
 const overdueMs = 500
 /**
- * `Fetcher.update()` looks at all partitions, so it cannot follow every turn. Instead each turn pays for looking at
- * `perChange` partitions, and for one more with each `bytesPerPartition` of its batch, which take as long to decode.
+ * `Fetcher.update()` looks at all partitions, so it follows every turn only if there are at most `free`. Otherwise it
+ * waits until the turns have paid for it: each change of a partition pays for looking at `perChange` partitions, and
+ * its batch for one more with each `bytesPerPartition`, which take about as long to decode.
  */
-const credit = { perChange: 16, bytesPerPartition: 100 }
+const credit = { free: 16, perChange: 2, bytesPerPartition: 100 }
 
 /** Fetches records into the partitions' buffers while the handlers run. Keeps one `BrokerFetcher` for each broker. */
 export class Fetcher {
@@ -50,7 +51,7 @@ export class Fetcher {
   update(): void {
     const { run, brokers } = this
     const { cluster } = run
-    this.credit = 0
+    this.credit = credit.free
     this.hasStarvedPartition = false
     for (const [nodeId, fetcher] of brokers) {
       const address = cluster.brokers.get(nodeId)
