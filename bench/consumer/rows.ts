@@ -1,91 +1,78 @@
-/** The scenarios ("rows") of `npm run bench:consumer`, with goals relative to stock kafkajs. See docs/bench-consumer.md. */
+/** The scenarios ("rows") of `npm run bench:consumer`. */
+import type { ConsumerConfig, ConsumerRunConfig } from 'kafkajs'
 import type { Backlog } from '../live/broker'
-import type { Goal } from '../live/page'
 
 export const units = {
+  ms: 'ms from `run()` to the last record',
   cpuPerRecord: 'CPU µs a record',
   recordsPerSecond: 'records a second',
   p99Wait: 'p99 wait, ms',
   peakMemory: 'peak memory, MB',
   requestsPerMinute: 'requests a minute',
 }
-export type Metric = keyof typeof units
+export type Figures = Partial<Record<keyof typeof units, number>>
 
-/** The measured consumer's options and handler. `{}` means default options and an `eachMessage` that returns at once. */
-interface Service {
-  eachBatch?: boolean
-  workers?: number
-  fetch?: { maxBytes?: number; maxBytesPerPartition?: number }
+/** Unless a row says otherwise, the consumer has default options and an `eachMessage` that returns at once. */
+export interface Row {
+  load: Backlog | 'steady' | 'idle'
+  shows: (keyof Figures)[]
+  roundTripMs?: number
+  consumer?: Partial<ConsumerConfig>
+  run?: ConsumerRunConfig
+  eachBatch?: true
+  /** Adds a GROUP_JOIN listener that does nothing. */
+  hasListener?: true
   /** Makes the handler sleep for `ms` once in `everyCalls` calls. If `partition` is set, only calls for it sleep. */
   delay?: { ms: number; everyCalls: number; partition?: number }
 }
 
-export interface Row {
-  load: Backlog | 'steady' | 'idle'
-  roundTripMs?: number
-  service: Service
-  goals: Partial<Record<Metric, Goal>>
-}
-
-export const steady = { partitions: 12, perSecond: 300, warmUpSeconds: 3, seconds: 8 }
+export const steady = { partitions: 12, perSecond: 300, warmUpSeconds: 2, seconds: 4 }
 /** `seconds` is a multiple of a fetch's default wait (5 s), so an idle consumer's request count does not depend on timing. */
-export const idle = { warmUpSeconds: 2, seconds: 10 }
+export const idle = { warmUpSeconds: 4, seconds: 5 }
 
 const deep: Backlog = { topic: 'deep', partitions: 12, records: 900_000, recordsPerBatch: 500, recordBytes: 100 }
-const wide: Backlog = { topic: 'wide', partitions: 1000, records: 200_000, recordsPerBatch: 200, recordBytes: 1000 }
 
-/**
- * Returns a scenario with a broker that is 20 ms away. Each fetch returns 500 records of each partition, and handling them
- * also takes 20 ms. So a client that fetches while its handler runs can be up to twice as fast as one that alternates.
- */
-const distant = (partitions: number): Row => ({
-  load: { ...deep, topic: `distant-${partitions}`, partitions, records: 40_000 },
-  roundTripMs: 20,
-  service: { fetch: { maxBytesPerPartition: 2 ** 16 }, delay: { ms: 20 / partitions, everyCalls: 500 } },
-  goals: { recordsPerSecond: ['≥', 1.5] },
+/** The same records, spread over more or fewer partitions. Commits are off, as stock kafkajs waits for one per batch. */
+const spread = (partitions: number): Row => ({
+  load: { ...deep, topic: `spread-${partitions}`, partitions, records: 60_000, recordsPerBatch: 4 },
+  run: { autoCommit: false },
+  shows: ['ms'],
 })
 
-const memory: Row = {
-  load: wide,
-  service: { delay: { ms: 15, everyCalls: 1000 } },
-  goals: { peakMemory: ['≤', 1.5] },
-}
-
 export const rows: Record<string, Row> = {
-  'each-message': {
-    load: deep,
-    service: {},
-    goals: { cpuPerRecord: ['≤', 0.6] },
-  },
-  'each-batch': {
-    load: deep,
-    service: { eachBatch: true },
-    goals: { recordsPerSecond: ['≥', 1] },
-  },
+  'each-message': { load: deep, shows: ['cpuPerRecord'] },
+  listener: { load: deep, run: { autoCommit: false }, hasListener: true, shows: ['cpuPerRecord'] },
+  'each-batch': { load: deep, eachBatch: true, shows: ['recordsPerSecond'] },
   sink: {
-    load: deep,
-    service: { eachBatch: true, delay: { ms: 50, everyCalls: 1 } },
-    goals: { recordsPerSecond: ['≥', 1] },
+    load: { ...deep, topic: 'sink', records: 360_000 },
+    eachBatch: true,
+    delay: { ms: 50, everyCalls: 1 },
+    shows: ['recordsPerSecond'],
   },
-  'distant-1': distant(1),
-  'distant-4': distant(4),
+  // Each fetch takes 20 ms and returns 500 records, and handling them also takes 20 ms. So a client that fetches while its
+  // handler runs is faster than one that alternates.
+  distant: {
+    load: { ...deep, topic: 'distant', partitions: 1, records: 20_000 },
+    roundTripMs: 20,
+    consumer: { maxBytesPerPartition: 2 ** 16 },
+    delay: { ms: 20, everyCalls: 500 },
+    shows: ['recordsPerSecond'],
+  },
   'slow-partition': {
     load: 'steady',
-    service: { workers: 4, delay: { ms: 1000, everyCalls: 50, partition: 0 } },
-    goals: { p99Wait: ['≤', 0.1] },
+    run: { partitionsConsumedConcurrently: 4 },
+    delay: { ms: 1000, everyCalls: 50, partition: 0 },
+    shows: ['p99Wait'],
   },
-  steady: {
-    load: 'steady',
-    service: {},
-    goals: { p99Wait: ['≤', 1], cpuPerRecord: ['≤', 1.1] },
+  steady: { load: 'steady', shows: ['p99Wait', 'cpuPerRecord'] },
+  idle: { load: 'idle', shows: ['requestsPerMinute'] },
+  // The rows with many partitions run last, because creating those keeps the broker busy and would disturb the others.
+  memory: {
+    load: { topic: 'wide', partitions: 200, records: 160_000, recordsPerBatch: 200, recordBytes: 1000 },
+    delay: { ms: 15, everyCalls: 1000 },
+    shows: ['peakMemory'],
   },
-  idle: {
-    load: 'idle',
-    service: {},
-    goals: { requestsPerMinute: ['≤', 3.5] },
-  },
-  // The memory scenarios run last, because creating their 1,000 partitions keeps the broker busy and would disturb the others.
-  memory,
-  'memory-max-bytes': { ...memory, service: { ...memory.service, fetch: { maxBytes: 2 ** 20 } } },
-  'memory-gzip': { ...memory, load: { ...wide, topic: 'wide-gzip', gzip: true } },
+  'partitions-12': spread(12),
+  'partitions-500': spread(500),
+  'partitions-5000': spread(5000),
 }

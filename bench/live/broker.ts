@@ -1,9 +1,8 @@
 /** Starts the broker for a benchmark, and produces the records that the measured consumers read. */
-import { randomBytes } from 'node:crypto'
-import { type Admin, CompressionTypes, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs'
+import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs'
 import { startKafka } from '../../test/support/kafka'
 import { createTopics } from '../../test/support/topics'
-import { now, sleep } from '../../test/support/wait'
+import { now, sleep, until } from '../../test/support/wait'
 
 export interface Broker {
   address: string
@@ -30,27 +29,28 @@ export async function withBroker<T>(measure: (broker: Broker) => Promise<T>): Pr
 export interface Backlog {
   topic: string
   partitions: number
-  /** The number of records in all partitions together. It must be a multiple of `recordsPerBatch`. */
+  /** The number of records in all partitions together. It must be a multiple of `partitions * recordsPerBatch`. */
   records: number
   recordsPerBatch: number
   recordBytes: number
-  gzip?: boolean
 }
 
 /** Creates the backlog's topic and fills it with records. Does nothing if an earlier measurement has created the topic. */
 export async function ensureBacklog({ admin, producer }: Broker, backlog: Backlog): Promise<void> {
-  const { topic, partitions, records, recordsPerBatch, recordBytes, gzip } = backlog
+  const { topic, partitions, records, recordsPerBatch, recordBytes } = backlog
   if ((await admin.listTopics()).includes(topic)) return
   await createTopics(admin, { [topic]: partitions })
-  // Each record's value repeats one random byte sequence five times, so that gzip compresses it to about a fifth of its size.
-  const values = Array.from({ length: recordsPerBatch }, () => Buffer.alloc(recordBytes, randomBytes(recordBytes / 5)))
-  const compression = gzip ? CompressionTypes.GZIP : CompressionTypes.None
-  for (let batch = 0; batch < records / recordsPerBatch; batch++)
-    await producer.send({
-      topic,
-      compression,
-      messages: values.map(value => ({ value, partition: batch % partitions })),
-    })
+  // A broker creates the logs of new partitions long after it has listed them in its metadata.
+  await until(`that ${topic} can be read`, () => admin.fetchTopicOffsets(topic))
+  const value = Buffer.alloc(recordBytes)
+  // One request has one batch for each partition.
+  for (let sent = 0; sent < records; sent += partitions * recordsPerBatch) {
+    const messages = Array.from({ length: partitions * recordsPerBatch }, (_, i) => ({
+      value,
+      partition: i % partitions,
+    }))
+    await producer.send({ topic, messages })
+  }
 }
 
 export interface Traffic {

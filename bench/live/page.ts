@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
@@ -16,23 +17,12 @@ export const whole = (value: number | undefined): string =>
 /** Formats a value with three significant digits, because measurements on a real broker are not more precise than that. */
 export const figure = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
 
-/** A target for the ratio of this package's figure to stock kafkajs' figure. `['≤', 0.6]` means at most 60% of stock's figure. */
-export type Goal = ['<' | '≤' | '≥', number]
-
-export const comparisonHeads = ['stock kafkajs', 'this package', 'ratio', 'goal', 'result']
-
-/** Returns one table cell for each of the columns `comparisonHeads`. */
-export function comparison(stock: number, ours: number, [relation, bound]: Goal): Cell[] {
-  const ratio = ours / stock
-  const met = { '<': ratio < bound, '≤': ratio <= bound, '≥': ratio >= bound }[relation]
-  return [figure(stock), figure(ours), figure(ratio), `${relation} ${bound.toFixed(1)}`, met ? 'met' : '**missed**']
-}
-
-/** Returns the first paragraph of a result page, which names the command, date, machine and versions of the measurement. */
+/** Returns the first paragraph of a result page, which names the command, commit, date, machine and versions of the measurement. */
 export function origin(script: string, argv: string[]): string {
   const { version } = require('kafkajs/package.json') as { version: string }
   const kafka = /<kafka\.version>(.+?)</.exec(readFileSync(join(root, 'scripts/kafka/pom.xml'), 'utf8'))![1]
-  return `Written by \`npm run ${script} -- ${argv.join(' ')}\` on ${new Date().toISOString().slice(0, 10)}.
+  const commit = execFileSync('git', ['describe', '--always', '--dirty'], { cwd: root, encoding: 'utf8' }).trim()
+  return `Measured by \`${['npm run', script, ...(argv.length > 0 ? ['--'] : []), ...argv].join(' ')}\` at commit ${commit} on ${new Date().toISOString().slice(0, 10)}.
 Broker, producer and consumers share ${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GB. Kafka ${kafka}, kafkajs ${version} on Node ${process.versions.node}.`
 }
 

@@ -1,7 +1,10 @@
-import { fewestMoves, movedBetween, type Owners } from '../../test/support/broker-view'
-import { now, say, sleep, until } from '../../test/support/wait'
+import { randomUUID } from 'node:crypto'
+import { movedBetween, type Owners } from '../../test/support/broker-view'
+import { now, sleep, until } from '../../test/support/wait'
 import type { Broker } from '../live/broker'
 import { Child } from '../live/child'
+import type { Contender } from '../live/measured'
+import type { Join, MembersCommands } from './members'
 
 export interface Size {
   members: number
@@ -9,68 +12,63 @@ export interface Size {
   topics: string[]
   /** The partition count of all topics together. */
   partitions: number
-  /** The minimum time between group changes. It makes all runs equally long, so that their CPU times can be compared. */
+  /** The minimum length of a step, and half that of the start. Equal lengths make the CPU times comparable. */
   stepSeconds: number
 }
 
-/** A member's latest GROUP_JOIN event. */
-interface Join {
-  name: string
-  at: number
-  partitions: string[]
-}
+/** `megabytes` and `stallMs` are the highest of any process since its start. The others cover one step of the group. */
+export type Step = Record<'seconds' | 'moved' | 'cpuSeconds' | 'crashes' | 'megabytes' | 'stallMs', number>
 
-export type Usage = Record<'stallMs' | 'megabytes' | 'cpuSeconds' | 'records' | 'crashes', number>
-type Change = Record<'seconds' | 'moved' | 'fewest', number>
-
-export interface Result {
-  leave: Change
-  back: Change
-  /** One entry for each consumer process, covering the whole run. */
-  usage: Usage[]
-}
-
-/** Starts a group, lets the members of one process leave, and starts them again. */
-export async function measure(broker: Broker, contender: 'stock' | 'ours', size: Size): Promise<Result> {
-  const children = Array.from({ length: size.processes }, () => new Child('bench/scale/members.cjs'))
+/**
+ * Starts a group, lets the members of one process leave, and starts them again. Returns those of the three steps that
+ * are in `wanted`. If `creating` is, the group starts as if the broker were still creating the partitions.
+ */
+export async function measure(broker: Broker, contender: Contender, size: Size, wanted: string[]) {
+  const groupId = randomUUID()
+  const children = Array.from({ length: size.processes }, () => new Child<MembersCommands>('bench/scale/members.ts'))
   const names = Array.from({ length: size.members }, (_, i) => `member-${i}`)
   const namesIn = (process: number) => names.filter((_, i) => i % size.processes === process)
-  const start = (process: number) =>
-    children[process]!.call('start', {
-      contender,
-      brokers: [broker.address],
-      topics: size.topics,
-      names: namesIn(process),
-    })
-  const askAll = <T>(command: string) => Promise.all(children.map(child => child.call<T>(command)))
+  const group = { contender, broker: broker.address, groupId, topics: size.topics }
+  const start = (process: number) => children[process]!.call('start', { ...group, names: namesIn(process) })
+  const usage = () => Promise.all(children.map(child => child.call('usage')))
   let owners: Owners = new Map()
 
-  async function step(what: string, members: string[], change: () => Promise<unknown>): Promise<Change> {
-    say(`${contender}: ${what}`)
-    const before = owners
-    const from = now()
-    await Promise.all([change(), sleep(size.stepSeconds * 1000)])
-    const stableJoins = async () => {
-      const joins = (await askAll<Join[]>('joins')).flat().filter(({ at }) => at > from)
-      if (joins.length < members.length || !isComplete(joins, size.partitions)) return false
-      const { groups } = await broker.admin.describeGroups([contender])
-      return groups[0]!.state === 'Stable' && joins
-    }
-    const joins = await until('that the group is stable', stableJoins, { everyMs: 1000 })
+  async function stableJoins(members: number) {
+    const joins = (await Promise.all(children.map(child => child.call('joins')))).flat()
+    if (joins.length < members || !isComplete(joins, size.partitions)) return false
+    const { groups } = await broker.admin.describeGroups([groupId])
+    return groups[0]!.state === 'Stable' && joins
+  }
+
+  async function step(members: number, seconds: number, change: () => Promise<unknown>): Promise<Step> {
+    const [ownersBefore, before, from] = [owners, await usage(), now()]
+    await Promise.all([change(), sleep(seconds * 1000)])
+    const joins = await until('that the group is stable', () => stableJoins(members), { everyMs: 500 })
     owners = new Map(joins.flatMap(({ name, partitions }) => partitions.map(partition => [partition, name])))
+    const after = await usage()
+    const added = (key: 'cpuSeconds' | 'crashes') =>
+      after.reduce((sum, each, i) => sum + each[key] - before[i]![key], 0)
     return {
       seconds: (Math.max(...joins.map(({ at }) => at)) - from) / 1000,
-      moved: movedBetween(before, owners).length,
-      fewest: fewestMoves(before, members),
+      moved: movedBetween(ownersBefore, owners).length,
+      cpuSeconds: added('cpuSeconds'),
+      crashes: added('crashes'),
+      megabytes: Math.max(...after.map(each => each.megabytes)),
+      stallMs: Math.max(...after.map(each => each.stallMs)),
     }
   }
 
   try {
-    await step('all start', names, () => Promise.all(children.map((_, process) => start(process))))
-    const staying = names.filter(name => !namesIn(0).includes(name))
-    const leave = await step('a process leaves', staying, () => children[0]!.call('leave'))
-    const back = await step('it returns', names, () => start(0))
-    return { leave, back, usage: await askAll<Usage>('usage') }
+    const steps: Record<string, Step> = {}
+    steps.creating = await step(size.members, 2 * size.stepSeconds, async () => {
+      const failsUntil = wanted.includes('creating') ? now() + 2000 * size.stepSeconds : 0
+      await Promise.all(children.map(child => child.call('failLookupsUntil', failsUntil)))
+      await Promise.all(children.map((_, process) => start(process)))
+    })
+    if (wanted.every(name => name === 'creating')) return steps
+    steps.leave = await step(size.members - namesIn(0).length, size.stepSeconds, () => children[0]!.call('leave'))
+    steps.return = await step(size.members, size.stepSeconds, () => start(0))
+    return steps
   } finally {
     await Promise.all(children.map(child => child.kill()))
   }

@@ -1,0 +1,35 @@
+/** Helpers for the child processes whose CPU and memory the benchmarks measure. */
+import { type ConsumerConfig, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
+
+/** `ours` is kafkajs with this package's cooperative assignor, and `stock` is kafkajs without it. */
+export type Contender = 'stock' | 'ours'
+
+/** Returns the CPU seconds that this process has used so far: user and system time of all its threads. */
+export function cpuSeconds(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1e6
+}
+
+// The peak memory is found by sampling the resident set size every 50 ms. The operating system's own peak (maxRSS) would be
+// wrong, because on Linux a child process inherits that value from its parent.
+let peakBytes = 0
+setInterval(() => (peakBytes = Math.max(peakBytes, process.memoryUsage.rss())), 50)
+export const peakMegabytes = () => peakBytes / 2 ** 20
+
+export function consumerOf(contender: Contender, client: KafkaConfig, options: ConsumerConfig) {
+  // Only `ours` loads the package, so that its code does not count as stock's memory.
+  const sticky: typeof import('../../src') | false = contender === 'ours' && require('kafkajs-sticky-assignor')
+  // kafkajs' default connection timeout of one second is too short when hundreds of consumers connect at once.
+  const kafka = new Kafka({ ...client, connectionTimeout: 10_000, logLevel: logLevel.NOTHING })
+  return kafka.consumer(sticky ? { ...options, partitionAssigners: [sticky.cooperativeStickyAssignor()] } : options)
+}
+
+export type Commands = Record<string, (argument: never) => unknown>
+
+/** Runs the commands that the parent process sends through `Child`, and exits when the parent does. */
+export function serve(commands: Commands): void {
+  process.on('message', async ({ command, argument }: { command: string; argument: never }) =>
+    process.send!({ result: await commands[command]!(argument) }),
+  )
+  process.on('disconnect', () => process.exit())
+}

@@ -1,0 +1,70 @@
+/** A child process that `npm run bench:scale` measures. It runs several consumers, all members of the same large group. */
+import { monitorEventLoopDelay } from 'node:perf_hooks'
+import type { Consumer } from 'kafkajs'
+import { now } from '../../test/support/wait'
+import { type Contender, consumerOf, cpuSeconds, peakMegabytes, serve } from '../live/measured'
+
+interface Group {
+  contender: Contender
+  broker: string
+  groupId: string
+  topics: string[]
+}
+
+/** A member's latest GROUP_JOIN event. */
+export interface Join {
+  name: string
+  at: number
+  partitions: string[]
+}
+
+const loopDelay = monitorEventLoopDelay({ resolution: 20 })
+const consumers: Consumer[] = []
+const lastJoins = new Map<string, Join>()
+let crashes = 0
+
+async function startMember(name: string, { contender, broker, groupId, topics }: Group): Promise<void> {
+  const consumer = consumerOf(contender, { brokers: [broker], clientId: name }, { groupId })
+  consumers.push(consumer)
+  consumer.on(consumer.events.CRASH, () => crashes++)
+  consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
+    const assignment = Object.entries(payload.memberAssignment)
+    const partitions = assignment.flatMap(([topic, ids]) => ids.map(id => `${topic}-${id}`))
+    lastJoins.set(name, { name, at: now(), partitions })
+  })
+  await consumer.connect()
+  await consumer.subscribe({ topics })
+  await consumer.run({ eachMessage: async () => {} })
+}
+
+const commands = {
+  /**
+   * Until `time`, every offset lookup fails with NOT_LEADER_OR_FOLLOWER, as it does while a broker creates the logs of new
+   * partitions. The error is put into the decoded responses, because a real creation never takes equally long twice.
+   */
+  failLookupsUntil(time: number) {
+    type Response = { responses: { partitions: { errorCode: number }[] }[] }
+    const format: { decode(bytes: Buffer): Promise<Response> } =
+      require('kafkajs/src/protocol/requests/listOffsets/v3/response')
+    const { decode } = format
+    format.decode = async bytes => {
+      const response = await decode(bytes)
+      if (now() < time) for (const each of response.responses.flatMap(topic => topic.partitions)) each.errorCode = 6
+      return response
+    }
+  },
+  async start({ names, ...group }: Group & { names: string[] }) {
+    const started = names.map(name => startMember(name, group))
+    // Event loop delays are measured only from here on, so that loading the package does not count as a delay.
+    loopDelay.enable()
+    await Promise.all(started)
+  },
+  async leave() {
+    await Promise.all(consumers.splice(0).map(consumer => consumer.disconnect()))
+    lastJoins.clear()
+  },
+  joins: () => [...lastJoins.values()],
+  usage: () => ({ stallMs: loopDelay.max / 1e6, megabytes: peakMegabytes(), cpuSeconds: cpuSeconds(), crashes }),
+}
+export type MembersCommands = typeof commands
+serve(commands)
