@@ -133,9 +133,15 @@ export class Cluster {
     try {
       const [address, otherAddress] = this.pickTwoBrokers()
       const first = this.send(address, request)
-      const response =
-        (this.brokers.size > 1 ? await within(first, hedgeMs) : await first) ??
-        (await Promise.any([first, this.send(otherAddress, request)]).catch(() => first))
+      const wasAlone = this.brokers.size <= 1
+      let response = await within(first, hedgeMs)
+      while (!response) {
+        // If no second broker was known, new metadata may name one while the request waits.
+        const isOther = (each: Address) => address && keyOf(each) !== keyOf(address)
+        const second = wasAlone ? [...this.brokers.values()].find(isOther) : otherAddress
+        if (second === undefined) response = await within(first, hedgeMs)
+        else response = await Promise.any([first, this.send(second, request)]).catch(() => first)
+      }
       this.failuresInARow = 0
       return response
     } catch (error) {

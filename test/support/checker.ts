@@ -173,15 +173,19 @@ function* checkOwners(partition: Partition): Iterable<Violation> {
 
 /**
  * Each commit needs a cause: the owner has finished the record before that offset, or has sought the offset. A commit
- * may go back only if its cause is newer than that of the previous commit.
+ * may go back only if its cause is newer than that of the previous commit, and no work of an expelled member.
  */
 function* checkCommits(partition: Partition): Iterable<Violation> {
   const { name, calls, entries, ownerships, toleranceMs } = partition
   const rank = (offset: number) => rankIn(partition, offset)
   const causes = groupBy(
     [
-      ...calls.filter(isFinished).map(call => ({ ...call, offset: call.offset + 1, end: endOf(call) })),
-      ...entries.filter(entry => entry.type === 'seek').map(seek => ({ ...seek, start: seek.at, end: seek.at })),
+      ...calls
+        .filter(isFinished)
+        .map(call => ({ ...call, offset: call.offset + 1, end: endOf(call), isLate: isZombie(call, partition) })),
+      ...entries
+        .filter(entry => entry.type === 'seek')
+        .map(seek => ({ ...seek, start: seek.at, end: seek.at, isLate: false })),
     ].sort((a, b) => a.start - b.start),
     ({ offset }) => String(rank(offset)),
   )
@@ -194,7 +198,7 @@ function* checkCommits(partition: Partition): Iterable<Violation> {
     // __consumer_offsets does not say who has sent a commit. It is then taken for the owner's.
     const owner = entry.member ?? ownerships[countWhile(ownerships, ({ from }) => from <= at) - 1]?.member
     const own = causes.get(String(rank(offset)))?.filter(each => each.member === owner && each.end <= at + toleranceMs)
-    const cause = own?.find(({ start }) => start >= previousCause.start)
+    const cause = own?.find(({ start, isLate }) => start >= previousCause.start && !isLate)
     const members = [owner ?? [], previousCause.member ?? []].flat()
     const violation = { at, partition: name, members, detail: `${name} from ${previous} to ${offset}, by ${owner}` }
     if (rank(offset) < rank(previous) && !cause) yield { rule: 'commitWentBack', ...violation }

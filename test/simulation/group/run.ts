@@ -40,6 +40,9 @@ class GroupSimulation extends World<Member> {
         const latestId = [...group.clientIds].findLast(([, name]) => name === member.name)?.[0]
         if (!member.gone && id === latestId) this.lostSession(member, 'the coordinator has removed it')
       },
+      generationLost: () => {
+        for (const member of this.members) this.silence(member, this.config.sessionTimeout)
+      },
       commitLost: key => records.commitLost(key, group.offsets.get(key)),
     }
   }

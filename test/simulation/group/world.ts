@@ -153,7 +153,7 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
     })
   }
 
-  /** Notes that the member has lost its session, which only its own silence excuses. */
+  /** Notes that the member has lost its session, which needs a cause: see `silence()`. */
   lostSession(member: MemberFacts, reason: string) {
     this.records.note('expelled', member)
     if (member.mayBeEvictedUntil < this.clock.now)

@@ -49,6 +49,7 @@ export class Coordinator extends Membership {
     for (const key of this.offsets.lose(loseMs)) this.observer?.commitLost(key)
     this.deadlines.set('phase', ms, () => {
       const { members, ...group } = this.saved
+      if (group.generation < this.generation) this.observer?.generationLost()
       Object.assign(this, group)
       this.loading = false
       this.state = members.length > 0 ? 'stable' : 'empty'

@@ -32,6 +32,8 @@ export interface Observer {
   /** A member is removed that has not asked to leave. */
   expelled(memberId: string): void
   commitLost(key: string): void
+  /** A new coordinator has loaded an older generation than the members know. */
+  generationLost(): void
 }
 export type MemberRequest = MemberIds & { generation: number }
 
