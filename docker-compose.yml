@@ -68,11 +68,13 @@ services:
     image: localhost/kafkajs-sticky-assignor-orders
     command: examples/orders/consumer.js
     init: true
-    # How long a consumer has after SIGTERM to finish its handlers, commit and leave the group, before Docker kills it.
+    # How long a consumer has after SIGTERM to hand its partitions over and leave the group, before Docker kills it.
     stop_grace_period: 10s
     environment:
       <<: *environment
       METRICS_PORT: "9400"
+      # How long handOver() waits for a successor. `docker compose down` starts none, and takes this long.
+      HAND_OVER_TIMEOUT_MS: "5000"
     depends_on:
       topics:
         condition: service_completed_successfully

@@ -4,8 +4,9 @@
 const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
+const assignor = cooperativeStickyAssignor()
 const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
-const consumer = kafka.consumer({ groupId: 'minimal', partitionAssigners: [cooperativeStickyAssignor()] })
+const consumer = kafka.consumer({ groupId: 'minimal', partitionAssigners: [assignor] })
 
 async function main() {
   await consumer.connect()
@@ -15,8 +16,12 @@ async function main() {
   })
 }
 
-// Disconnecting leaves the group, so the other members take the partitions over at once instead of after the session timeout.
-for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => consumer.disconnect())
+// In a deploy, handOver() goes on consuming until the new process has taken the partitions. Ctrl-C does not wait for one.
+process.once('SIGTERM', async () => {
+  await assignor.handOver()
+  await consumer.disconnect()
+})
+process.once('SIGINT', () => consumer.disconnect())
 
 main().catch(error => {
   console.error(error)

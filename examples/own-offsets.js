@@ -51,7 +51,12 @@ async function main() {
   })
 }
 
-for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => consumer.disconnect())
+process.once('SIGTERM', async () => {
+  await assignor.handOver()
+  await consumer.disconnect()
+})
+process.once('SIGINT', () => consumer.disconnect())
+
 main().catch(error => {
   console.error(error)
   process.exit(1)

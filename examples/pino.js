@@ -15,10 +15,8 @@ const kafka = new Kafka({
     ({ namespace, label, log: { message, timestamp, ...fields } }) =>
       kafkajsLogger[label.toLowerCase()]({ namespace, ...fields }, message),
 })
-const consumer = kafka.consumer({
-  groupId: 'with-pino',
-  partitionAssigners: [cooperativeStickyAssignor({ logger: logger.child({ from: 'assignor' }) })],
-})
+const assignor = cooperativeStickyAssignor({ logger: logger.child({ from: 'assignor' }) })
+const consumer = kafka.consumer({ groupId: 'with-pino', partitionAssigners: [assignor] })
 
 async function main() {
   await consumer.connect()
@@ -30,7 +28,11 @@ async function main() {
   })
 }
 
-for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => consumer.disconnect())
+process.once('SIGTERM', async () => {
+  await assignor.handOver()
+  await consumer.disconnect()
+})
+process.once('SIGINT', () => consumer.disconnect())
 
 main().catch(error => {
   logger.fatal(error)

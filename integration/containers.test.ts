@@ -1,13 +1,14 @@
-/** Builds the project's Dockerfile, runs consumers as containers of that image, and kills, adds and stops some of them. */
+/** Builds the project's Dockerfile, runs consumers as containers of that image, and kills, adds and replaces them. */
 import { expect, test } from '@jest/globals'
 import { GenericContainer } from 'testcontainers'
 import { movedBetween, type Owners, stableOwners } from '../test/support/broker-view'
+import { countMoves } from '../test/support/figures'
 import { docker } from '../test/support/kafka/container'
-import type { Ledger } from '../test/support/ledger'
+import { type Ledger, partitionKey } from '../test/support/ledger'
 import { parseRecord, positionOf } from '../test/support/program'
 import { root } from '../test/support/root'
 import { sharedKafka, startGroup } from '../test/support/shared-kafka'
-import { now, until } from '../test/support/wait'
+import { until } from '../test/support/wait'
 import { removeOnExit } from '../test/support/watchdog'
 
 const { network } = sharedKafka
@@ -15,19 +16,22 @@ const { NODE_IMAGE = '' } = process.env
 const image = `localhost/kafkajs-sticky-assignor-orders:test-${process.pid}`
 const topic = 'containers'
 
-async function startConsumer(name: string, ledger: Ledger) {
+async function startConsumer(name: string, VERSION: string, ledger: Ledger) {
   let partialLine = ''
   function readLog(chunk: string): void {
     const lines = (partialLine + chunk).split('\n')
     partialLine = lines.pop()!
     for (const record of lines.map(parseRecord))
-      if (record?.event === 'handled') ledger.ended(ledger.started(name, positionOf(record), now()), now())
+      if (record?.event === 'handled')
+        ledger.ended(ledger.started(name, positionOf(record), record.time!), record.time!)
   }
   const BROKERS = network!.brokers.join(',')
   const container = await new GenericContainer(image)
     .withNetworkMode(network!.name)
     .withLabels(network!.labels)
     .withEnvironment({ NAME: name, BROKERS, TOPIC: topic, GROUP: topic, LOG_LEVEL: 'debug' })
+    // The timeout is so long that a slow machine cannot run into it.
+    .withEnvironment({ VERSION, HAND_OVER_TIMEOUT_MS: '120000' })
     .withLogConsumer(stream => stream.on('data', readLog))
     .start()
   return (await docker()).getContainer(container.getId())
@@ -35,26 +39,50 @@ async function startConsumer(name: string, ledger: Ledger) {
 
 const testWithEngine = network && NODE_IMAGE ? test : test.skip
 
-testWithEngine('each change moves 4 of 12 partitions (needs a container engine with Kafka and Node)', async () => {
-  removeOnExit({ image })
-  await GenericContainer.fromDockerfile(root).withBuildArgs({ NODE_IMAGE }).build(image, { deleteOnExit: false })
-  const group = await startGroup({ topics: { [topic]: 12 } })
-  let owners: Owners = new Map()
-  async function movedAtSize(size: number): Promise<number> {
-    const before = owners
-    owners = await until(`a stable group of ${size}`, () => stableOwners(group.admin, topic, size, [topic]))
-    return movedBetween(before, owners).length
-  }
+testWithEngine(
+  'a kill and an added container move 4 of 12 partitions, and a deploy moves each once (needs a container engine)',
+  async () => {
+    removeOnExit({ image })
+    await GenericContainer.fromDockerfile(root).withBuildArgs({ NODE_IMAGE }).build(image, { deleteOnExit: false })
+    const group = await startGroup({ topics: { [topic]: 12 } })
+    const { ledger } = group
+    let owners: Owners = new Map()
+    async function movedAtSize(size: number): Promise<number> {
+      const before = owners
+      owners = await until(`a stable group of ${size}`, () => stableOwners(group.admin, topic, size, [topic]))
+      return movedBetween(before, owners).length
+    }
 
-  const consumers = await Promise.all(['a', 'b', 'c'].map(name => startConsumer(name, group.ledger)))
-  await movedAtSize(3)
-  await consumers[0]!.kill({ signal: 'SIGKILL' })
-  expect(await movedAtSize(2)).toBe(4)
-  consumers.push(await startConsumer('d', group.ledger))
-  expect(await movedAtSize(3)).toBe(4)
-  await consumers[1]!.stop({ t: 20 })
-  expect(await movedAtSize(2)).toBe(4)
-  await group.nothingLost()
-  expect(group.ledger.produced).toBeGreaterThan(0)
-  await Promise.all(consumers.map(consumer => consumer.remove({ force: true, v: true })))
-})
+    const [a, b, c] = await Promise.all(['a', 'b', 'c'].map(name => startConsumer(name, '1', ledger)))
+    await movedAtSize(3)
+    await a!.kill({ signal: 'SIGKILL' })
+    expect(await movedAtSize(2)).toBe(4)
+    const d = await startConsumer('d', '1', ledger)
+    expect(await movedAtSize(3)).toBe(4)
+
+    await group.caughtUp(500)
+    const deployedAt = Date.now()
+    // `e` has joined before any old container gets SIGTERM. `f` and `g` start while their predecessors wait for them.
+    const e = await startConsumer('e', '2', ledger)
+    expect(await movedAtSize(4)).toBe(0)
+    await b!.stop({ t: 180 })
+    const stopped = Promise.all([c!, d].map(old => old.stop({ t: 180 })))
+    const [f, g] = [await startConsumer('f', '2', ledger), await startConsumer('g', '2', ledger)]
+    await stopped
+    await movedAtSize(3)
+    await group.caughtUp(500)
+    await group.producer.stop()
+    await ledger.nothingLost()
+
+    const reads = ledger.handlings.map(call => ({
+      at: call.start,
+      member: call.member,
+      partitions: [partitionKey(call)],
+    }))
+    expect(countMoves(reads, deployedAt)).toBe(12)
+    expect([...owners.values()].sort().join('')).toBe('eeeeffffgggg')
+    expect(ledger.duplicates().filter(calls => calls.at(-1)!.start > deployedAt)).toEqual([])
+    for (const old of [b!, c!, d]) expect((await old.inspect()).State.ExitCode).toBe(0)
+    await Promise.all([a!, b!, c!, d, e, f, g].map(consumer => consumer.remove({ force: true, v: true })))
+  },
+)

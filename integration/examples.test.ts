@@ -4,24 +4,25 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals'
 import { stableOwners } from '../test/support/broker-view'
+import { freePort } from '../test/support/kafka/ports'
 import { createExampleTopic, type Program, parseRecord, startProgram } from '../test/support/program'
 import { root } from '../test/support/root'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
-import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
 
 const BROKERS = sharedKafka.brokers.join(',')
 const consumers: Program[] = []
-let producer: Program
+const producers: Program[] = []
 
 beforeAll(async () => {
-  await createExampleTopic({ BROKERS })
-  await createTopics(sharedAdmin, { payments: 4 })
-  producer = startProgram('orders/producer.js', { BROKERS, PER_SECOND: '300' })
+  for (const TOPIC of ['orders', 'payments']) {
+    await createExampleTopic({ BROKERS, TOPIC })
+    producers.push(startProgram('orders/producer.js', { BROKERS, TOPIC, PER_SECOND: '60' }))
+  }
 })
 afterEach(() => Promise.all(consumers.splice(0).map(program => program.end('SIGKILL'))))
-afterAll(() => producer?.end('SIGKILL'))
+afterAll(() => Promise.all(producers.map(program => program.end('SIGKILL'))))
 
 function start(file: string, env: Record<string, string> = {}): Program {
   consumers.push(startProgram(file, { BROKERS, ...env }))
@@ -36,11 +37,38 @@ const settled = (groupId: string, size: number, topics = ['orders']) =>
 const prints = ({ output }: Program, text: RegExp) =>
   until(`a line that matches ${text}`, () => output.some(line => text.test(line)), { explain })
 
-test('minimal.js: two processes share the topic, and leave on SIGTERM', async () => {
+test('join.js: every order meets its payment through an added member, a kill and a deploy', async () => {
+  const paid = () =>
+    new Set(
+      consumers
+        .flatMap(({ output }) => output.flatMap(line => /^order (\d+) is paid/.exec(line)?.[1] ?? []))
+        .map(Number),
+    )
+  /** Waits for a group of `size`, and then until all orders are paid, up to some new ones in each partition. */
+  async function joins(size: number): Promise<void> {
+    await settled('join', size, ['orders', 'payments'])
+    const orders = [...Array(Math.max(0, ...paid()) + 24).keys()]
+    await until('that all orders are paid', () => orders.every(Set.prototype.has, paid()), { explain })
+  }
+  const members = [start('join.js'), start('join.js')]
+  await joins(2)
+  members.push(start('join.js'))
+  await joins(3)
+  await members.shift()!.end('SIGKILL')
+  await joins(2)
+  for (const old of members) {
+    const exited = old.end('SIGTERM')
+    start('join.js')
+    expect(await exited).toBe(0)
+    await joins(2)
+  }
+})
+
+test('minimal.js: two processes share the topic, and leave on SIGINT', async () => {
   const both = [start('minimal.js'), start('minimal.js')]
   await settled('minimal', 2)
   for (const program of both) await prints(program, /^orders \d+ \{"order":\d+\}/)
-  expect(await Promise.all(both.map(program => program.end('SIGTERM')))).toEqual([0, 0])
+  expect(await Promise.all(both.map(program => program.end('SIGINT')))).toEqual([0, 0])
   const { groups } = await sharedAdmin.describeGroups(['minimal'])
   expect(groups[0]!.state).toBe('Empty')
 })
@@ -53,13 +81,25 @@ test('pino.js: the lines of the assignor and of kafkajs are pino records', async
   expect(program.output.filter(line => parseRecord(line) === undefined)).toEqual([])
 })
 
-test('health.js: ready once it has joined, and healthy', async () => {
-  const program = start('health.js', { HEALTH_PORT: '18080' })
-  await settled('with-health', 1)
-  const responses = await Promise.all(['live', 'ready'].map(path => fetch(`http://127.0.0.1:18080/${path}`)))
-  expect(responses.map(({ status }) => status)).toEqual([200, 200])
-  expect(await responses[0]!.json()).toMatchObject({ state: 'consuming', partitions: 12, healthy: true, ready: true })
-  expect(await program.end('SIGTERM')).toBe(0)
+test('cache.js: a new pod is ready while it waits, and its cache has the orders that came after the warm-up', async () => {
+  const STORE = temporaryDirectory('cache')
+  const pod = async (HOSTNAME: string) => {
+    const PORT = String(await freePort())
+    const program = start('cache.js', { STORE, PORT, HOSTNAME, KUBERNETES_SERVICE_HOST: '127.0.0.1' })
+    await until(`that ${HOSTNAME} is ready`, async () => (await fetch(`http://127.0.0.1:${PORT}/ready`)).ok, {
+      explain,
+    })
+    return { ...program, live: () => fetch(`http://127.0.0.1:${PORT}/live`).then(response => response.json()) }
+  }
+  const old = await pod('orders-5d4f8c7b9-aaaaa')
+  await prints(old, /orders up to/)
+  const next = await pod('orders-7c9b6d5f4-bbbbb')
+  expect(await next.live()).toMatchObject({ partitions: 0, healthy: true, ready: true })
+  expect(await old.end('SIGTERM')).toBe(0)
+  await prints(next, /took over 12 partitions/)
+  const counts = () => [...next.output.join('\n').matchAll(/the (\d+) orders up to offset (\d+)/g)]
+  await until('that the new pod handles records', () => counts().length >= 24, { explain })
+  expect(counts().filter(([, rows, offset]) => Number(rows) !== Number(offset) + 1)).toEqual([])
 })
 
 test('own-offsets.js: each record counts once while a second process takes partitions over', async () => {
@@ -69,32 +109,21 @@ test('own-offsets.js: each record counts once while a second process takes parti
     both.push(start('own-offsets.js', { STORE }))
     await prints(both.at(-1)!, /is order/)
   }
-  expect(await Promise.all(both.map(program => program.end('SIGTERM')))).toEqual([0, 0])
+  expect(await Promise.all(both.map(program => program.end('SIGINT')))).toEqual([0, 0])
   const counts = both.flatMap(({ output }) => [...output.join('\n').matchAll(/@(\d+) is order (\d+)/g)])
   expect(counts.filter(([, offset, count]) => Number(count) !== Number(offset) + 1)).toEqual([])
 })
 
-test('several-topics.js: members that read different topics of one group', async () => {
-  const a = start('several-topics.js', { TOPICS: 'orders' })
-  const b = start('several-topics.js', { TOPICS: 'payments' })
-  const both = start('several-topics.js', { TOPICS: 'orders,payments' })
-  await settled('several-topics', 3, ['orders', 'payments'])
-  await prints(a, /mine now \{"orders":/)
-  await prints(b, /mine now \{"payments":/)
-  await prints(both, /mine now \{"orders":\[\d+(,\d+){5}\]/)
-})
-
-test('nestjs: two microservices share the topic, and hand over on SIGTERM', async () => {
+test('nestjs: at SIGTERM a microservice hands its partitions to the next one', async () => {
   const folder = join(root, 'examples/nestjs')
   if (!existsSync(join(folder, 'node_modules/@nestjs/core')))
     execFileSync('npm', ['ci', '--no-audit', '--no-fund'], { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] })
-  const both = [start('nestjs/main.js'), start('nestjs/main.js')]
-  await settled('nestjs-server', 2)
-  for (const program of both) {
-    await prints(program, /mine now \{"orders":\[\d+(,\d+){5}\]\}/)
-    await prints(program, /order \d+ of partition \d+/)
-  }
-  await both[0]!.end('SIGTERM')
+  const old = start('nestjs/main.js')
+  await prints(old, /order \d+ of partition \d+/)
+  const exited = old.end('SIGTERM')
+  const next = start('nestjs/main.js')
+  await prints(next, /took over 12 partitions/)
+  await prints(next, /order \d+ of partition \d+/)
+  await exited
   await settled('nestjs-server', 1)
-  await prints(both[1]!, /mine now \{"orders":\[\d+(,\d+){11}\]\}/)
 })

@@ -11,8 +11,11 @@ import { until } from '../test/support/wait'
 
 type Kind = 'ours' | 'java'
 
+/** Each of our members has another version and a timeout of an hour, so a test hangs if one waits for a hand-over. */
+const optionsOf = (version: string) => ({ version, handOverTimeoutMs: 3_600_000 })
+
 const add = async (group: GroupDriver, name: string, kind: Kind, changes: Partial<MemberConfig> = {}) =>
-  group.addWith(name, changes, kind === 'java' ? await javaMember() : undefined)
+  group.addWith(name, { options: optionsOf(name), ...changes }, kind === 'java' ? await javaMember() : undefined)
 
 const eager: [AssignerName, Kind, Kind][] = [
   ['sticky', 'ours', 'java'],
@@ -36,6 +39,10 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     expect(await group.settled()).toMatchObject({ leader: { name }, moved: 6 })
     const third = await add(group, 'third', following)
     expect(await group.settled()).toMatchObject({ leader: { name }, moved: 4 })
+    if (following === 'ours') {
+      const outcome = strategy === 'sticky' ? 'eager' : 'unsupported-leader'
+      expect(await second.handOver()).toMatchObject({ outcome, handedOver: {} })
+    }
     await second.stop()
     expect(await group.settled()).toMatchObject({ leader: { name }, moved: 4 })
     await third.kill()

@@ -22,7 +22,7 @@ const steps: [title: string, change: (group: GroupDriver) => Promise<unknown>][]
 /** As Kubernetes does with `maxUnavailable: 0`: a new consumer joins, and only then an old one gets SIGTERM. */
 async function deploy(group: GroupDriver): Promise<void> {
   for (const [i, old] of group.running.entries()) {
-    await group.addWith('EFG'[i]!, { options: {} })
+    await group.addWith('EFG'[i]!, { options: { version: '2' } })
     await group.settled({ quiet: true })
     await old.terminate()
     await group.settled({ quiet: true })
@@ -37,7 +37,7 @@ export async function main(): Promise<number> {
     topics: { orders: partitions },
     groupId: 'this package',
     handOver: true,
-    options: {},
+    options: { version: '1' },
   })
   const groups = [await ours.beside({ groupId: "kafkajs' default", assigner: 'stock' }), ours]
   try {

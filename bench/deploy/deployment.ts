@@ -57,7 +57,7 @@ export class Deployment {
     if (withoutProbe) delete spec.containers[0].readinessProbe
     this.watch = await kubernetes.send(
       'GET',
-      `${pods}?watch=true&timeoutSeconds=86400&labelSelector=app%3D${labels.app}`,
+      `${pods}?watch=true&resourceVersion=0&timeoutSeconds=86400&labelSelector=app%3D${labels.app}`,
     )
     createInterface({ input: this.watch })
       .on('error', () => {})
@@ -110,6 +110,7 @@ export class Deployment {
   }
 
   private async onChange({ type, object: pod }: { type: string; object: Pod }): Promise<void> {
+    if (type === 'ERROR') throw new Error(`the watch of the pods has failed: ${JSON.stringify(pod)}`)
     const { name, deletionTimestamp } = pod.metadata
     if (type === 'DELETED') this.pods.delete(name)
     else if (type === 'ADDED') await this.startPod(pod)

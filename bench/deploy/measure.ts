@@ -90,6 +90,7 @@ async function measureChange(deployment: Deployment, { change }: Scenario) {
     ),
     mostOnPod: Math.max(...assignments.filter(({ at }) => at >= start).map(({ partitions }) => partitions.length)),
     longestWaitMs: Math.round(percentile(waits, 1)),
+    records: records.length,
     late: waits.filter(ms => ms > 1000).length,
     repeated: records.filter(({ isRepeated }) => isRepeated).length,
     durationMs: Math.round(end - start),

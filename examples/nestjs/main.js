@@ -17,7 +17,17 @@ EventPattern('orders')(Orders.prototype, 'handle', Object.getOwnPropertyDescript
 Payload()(Orders.prototype, 'handle', 0)
 Ctx()(Orders.prototype, 'handle', 1)
 
-class App {}
+const assignor = cooperativeStickyAssignor({
+  onRebalance: ({ assigned }) => console.log('mine now', JSON.stringify(assigned)),
+})
+
+class App {
+  // At a shutdown, Nest calls the root module's hook before those of the modules that it imports, so the handlers can
+  // still use them. It disconnects the consumer afterwards.
+  async onModuleDestroy() {
+    await assignor.handOver()
+  }
+}
 Module({ controllers: [Orders] })(App)
 
 const app = await NestFactory.createMicroservice(App, {
@@ -28,12 +38,9 @@ const app = await NestFactory.createMicroservice(App, {
       // Nest appends "-server" to this id, so the broker sees the group `nestjs-server`.
       groupId: 'nestjs',
       maxWaitTimeInMs: 500,
-      partitionAssigners: [
-        cooperativeStickyAssignor({ onRebalance: ({ assigned }) => console.log('mine now', JSON.stringify(assigned)) }),
-      ],
+      partitionAssigners: [assignor],
     },
   },
 })
-// With shutdown hooks, Nest disconnects the consumer on SIGTERM, so the other members take its partitions over at once.
-app.enableShutdownHooks()
+app.enableShutdownHooks(['SIGTERM'])
 await app.listen()

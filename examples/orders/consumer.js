@@ -1,8 +1,6 @@
 'use strict'
 // One instance of a service that handles orders. The environment variable ASSIGNOR chooses the partition assignor. The log
 // lines with "event":"rebalance" and "event":"assignment" say what each rebalance did.
-const { setTimeout: sleep } = require('node:timers/promises')
-const { PartitionAssigners } = require('kafkajs')
 const assignors = require('kafkajs-sticky-assignor')
 const { serveMetrics } = require('./metrics')
 const { groupId, kafka, logger, topic, runUntilSignal } = require('./settings')
@@ -13,18 +11,19 @@ const choices = {
   range: assignors.rangeAssignor,
   roundrobin: assignors.roundRobinAssignor,
 }
-const { ASSIGNOR = 'cooperative-sticky', INSTANCE_ID, HANDLER_MS = '5' } = process.env
+const { ASSIGNOR = 'cooperative-sticky', VERSION, HAND_OVER_TIMEOUT_MS = '20000', METRICS_PORT } = process.env
 
-function assigner() {
-  if (ASSIGNOR === 'kafkajs') return PartitionAssigners.roundRobin
+function createAssignor() {
   if (!choices[ASSIGNOR]) throw new Error(`ASSIGNOR must be one of ${Object.keys(choices).join(', ')}, kafkajs`)
-  return choices[ASSIGNOR]({ logger, groupInstanceId: INSTANCE_ID, metrics: serveMetrics(process.env.METRICS_PORT) })
+  const handOverTimeoutMs = Number(HAND_OVER_TIMEOUT_MS)
+  return choices[ASSIGNOR]({ logger, version: VERSION, handOverTimeoutMs, metrics: serveMetrics(METRICS_PORT) })
 }
 
+const assignor = ASSIGNOR === 'kafkajs' ? undefined : createAssignor()
 const consumer = kafka.consumer({
   groupId,
-  partitionAssigners: [assigner()],
-  sessionTimeout: Number(process.env.SESSION_MS ?? 6000),
+  partitionAssigners: assignor && [assignor],
+  sessionTimeout: 6000,
   heartbeatInterval: 500,
   // Less than the default of 5 s, because an idle stock kafkajs consumer notices a rebalance or stop() only when a fetch returns.
   maxWaitTimeInMs: 500,
@@ -36,10 +35,12 @@ runUntilSignal(
     await consumer.subscribe({ topics: [topic], fromBeginning: true })
     await consumer.run({
       eachMessage: async ({ topic, partition, message }) => {
-        await sleep(Number(HANDLER_MS))
         logger.debug({ event: 'handled', topic, partition, offset: Number(message.offset) }, 'handled')
       },
     })
   },
-  () => consumer.disconnect(),
+  async signal => {
+    if (signal === 'SIGTERM') await assignor?.handOver()
+    await consumer.disconnect()
+  },
 )

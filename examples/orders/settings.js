@@ -28,8 +28,8 @@ exports.kafka = new Kafka({
 
 /** Runs `start`. On SIGTERM or SIGINT, or if `start` fails, runs `stop` and exits. */
 exports.runUntilSignal = async (start, stop) => {
-  const end = async () => {
-    await stop()
+  const end = async signal => {
+    await stop(signal)
     process.exit()
   }
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, end)

@@ -90,6 +90,10 @@ export class MemberProcess {
     return this.call('stop')
   }
 
+  async handOver() {
+    return await this.call('handOver')
+  }
+
   setHandlerDelay(ms: number): Promise<void> {
     return this.call('delay', ms)
   }

@@ -26,11 +26,12 @@ const malformedAssigner: PartitionAssigner = () => ({
   assign: async () => [],
 })
 
-function createAssignor({ assigner, options, observe = [] }: MemberConfig) {
+function createAssignor({ assigner, options, observe = [] }: MemberConfig, state?: State) {
   if (assigner === 'stock' || assigner === 'malformed') return undefined
   // The package is required inside this function, so that a member that runs stock kafkajs never loads it.
   const assignors: typeof import('../../../src') = require('kafkajs-sticky-assignor')
   const all = { ...options }
+  if (state) all.onWarmUp = ({ partitions }) => state.load(partitions)
   for (const callback of observe) all[callback] = ({ partitions }) => void report('callback', { callback, partitions })
   return assignors[factories[assigner]](all)
 }
@@ -74,7 +75,7 @@ serve(config => {
   const { clientId, brokers, groupId, topics, routes, mode = 'eachMessage' } = config
   const timeouts = config.defaultTimeouts ? undefined : shortTimeouts
   const state = config.loadMs ? new State(config.loadMs) : undefined
-  const assignor = createAssignor(config)
+  const assignor = createAssignor(config, state)
   const assigner = config.assigner === 'malformed' ? malformedAssigner : assignor
   const consumer = new Kafka({
     clientId,
@@ -99,6 +100,10 @@ serve(config => {
       await consumer.run({ [mode]: handlersOf(consumer, config, state)[mode], ...config.run })
     },
     stop: () => consumer.stop(),
-    shutDown: () => consumer.disconnect(),
+    handOver: () => assignor!.handOver(),
+    async shutDown() {
+      if (config.handOver) await assignor?.handOver()
+      await consumer.disconnect()
+    },
   }
 })

@@ -1,6 +1,6 @@
 /** What a `MemberProcess` and its child send to each other, as JSON lines: commands on stdin, reports on stdout. */
 import type { ConsumerConfig, ConsumerRunConfig, KafkaConfig } from 'kafkajs'
-import type { AssignorOptions } from '../../../src'
+import type { AssignorOptions, HandOverResult } from '../../../src'
 import type { Assignment, CommitEvent, RecordAt } from '../ledger'
 
 /** A strategy of this package, `stock` for kafkajs' own round robin, or `malformed` for an undecodable subscription. */
@@ -18,7 +18,7 @@ export interface MemberConfig {
   observe?: ('onPartitionsRevoked' | 'onPartitionsLost')[]
   mode?: 'eachMessage' | 'eachBatch'
   handlerDelayMs?: number
-  /** How long the member needs to load a partition's state, for which `eachMessage` waits. */
+  /** How long the member needs to load a partition's state, for which `eachMessage` waits. `onWarmUp` loads it ahead. */
   loadMs?: number
   /** Whether the member calls `handOver()` at SIGTERM, before it disconnects. */
   handOver?: boolean
@@ -41,6 +41,7 @@ export interface Commands {
   create(config: MemberConfig): void
   run(): void
   stop(): void
+  handOver(): HandOverResult | Promise<HandOverResult>
   delay(handlerDelayMs: number): void
   /** Blocks the event loop, as a long computation would, but without using CPU time. */
   block(ms: number): void

@@ -6,6 +6,7 @@ import type { Commands, MemberConfig, Reports } from './protocol'
 export interface Client {
   run(): Promise<void>
   stop?(): Promise<void>
+  handOver?: Commands['handOver']
   /** What the service does at SIGTERM, before it exits. */
   shutDown(): Promise<void>
 }
@@ -37,6 +38,7 @@ export function serve(createClient: (config: MemberConfig) => Client): void {
     },
     run: () => client!.run(),
     stop: () => client!.stop!(),
+    handOver: () => client!.handOver!(),
     delay: ms => (delayMs = ms),
     block: ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
     resources() {

@@ -1,0 +1,100 @@
+'use strict'
+// A service that caches each customer's number of orders. In a deploy, the new process fills its cache while the old one
+// still consumes. It serves the probes of deployment.yaml.
+// Run it with: BROKERS=host:port PORT=8080 node examples/cache.js
+const { appendFile, readFile } = require('node:fs/promises')
+const { createServer } = require('node:http')
+const { tmpdir } = require('node:os')
+const { join } = require('node:path')
+const { Kafka } = require('kafkajs')
+const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
+
+// Stands for a database that all members share: a file for each partition, with a row for each order.
+const fileOf = partition => join(process.env.STORE ?? tmpdir(), `orders-${partition}.rows`)
+const database = {
+  insert: (partition, customer) => appendFile(fileOf(partition), `${customer}\n`),
+  async rowsFrom(partition, first, signal) {
+    const text = await readFile(fileOf(partition), { encoding: 'utf8', flag: 'a+', signal })
+    return text.split('\n').slice(first, -1)
+  },
+}
+
+/** The cached part of one partition. */
+class Orders {
+  rows = 0
+  byCustomer = new Map()
+
+  add(customer) {
+    this.rows++
+    this.byCustomer.set(customer, (this.byCustomer.get(customer) ?? 0) + 1)
+  }
+
+  async catchUp(partition, signal) {
+    for (const customer of await database.rowsFrom(partition, this.rows, signal)) this.add(customer)
+    return this
+  }
+}
+
+const owned = new Map()
+const warmed = new Map()
+
+function drop(from, partitions) {
+  for (const partition of partitions.orders ?? []) from.delete(partition)
+}
+
+const assignor = cooperativeStickyAssignor({
+  // The slow part: the partitions' owner goes on consuming until this has resolved.
+  async onWarmUp({ partitions, signal }) {
+    signal.addEventListener('abort', () => drop(warmed, partitions))
+    for (const partition of partitions.orders) {
+      const orders = await new Orders().catchUp(partition, signal)
+      signal.throwIfAborted()
+      warmed.set(partition, orders)
+    }
+  },
+  // The owner has added rows since the warm-up, so read those. After a crash there was no warm-up, and this reads all.
+  async onPartitionsAssigned({ partitions }) {
+    for (const partition of partitions.orders ?? [])
+      owned.set(partition, await (warmed.get(partition) ?? new Orders()).catchUp(partition))
+    drop(warmed, partitions)
+  },
+  onPartitionsRevoked: ({ partitions }) => drop(owned, partitions),
+})
+
+const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
+const consumer = kafka.consumer({ groupId: 'with-cache', partitionAssigners: [assignor] })
+
+const probes = { '/live': 'healthy', '/ready': 'ready' }
+const server = createServer(({ url }, response) => {
+  const status = assignor.status()
+  response.writeHead(probes[url] ? (status[probes[url]] ? 200 : 503) : 404, { 'content-type': 'application/json' })
+  response.end(JSON.stringify(status))
+})
+
+async function main() {
+  server.listen(Number(process.env.PORT ?? 8080)).unref()
+  await consumer.connect()
+  await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
+  await consumer.run({
+    async eachMessage({ partition, message }) {
+      const customer = String(message.key)
+      const orders = owned.get(partition)
+      await database.insert(partition, customer)
+      orders.add(customer)
+      console.log(
+        `${customer} has ${orders.byCustomer.get(customer)} of the ${orders.rows} orders up to offset ${message.offset}`,
+      )
+    },
+  })
+}
+
+process.once('SIGTERM', async () => {
+  await assignor.handOver()
+  await consumer.disconnect()
+})
+process.once('SIGINT', () => consumer.disconnect())
+
+main().catch(error => {
+  console.error(error)
+  process.exit(1)
+})

@@ -1,0 +1,49 @@
+'use strict'
+// Joins each order with its payment in memory. Both have the same key, so they are in the same partition of their
+// topics, and `coPartitioned` keeps those two partitions in one process.
+// Run it with: BROKERS=host:port node examples/join.js
+const { Kafka } = require('kafkajs')
+const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
+
+const topics = ['orders', 'payments']
+/** For each partition number, the offsets of the records that wait for their other half. */
+const unmatched = new Map()
+
+const assignor = cooperativeStickyAssignor({
+  coPartitioned: [topics],
+  onPartitionsAssigned({ partitions }) {
+    for (const partition of partitions.orders ?? []) unmatched.set(partition, new Map())
+  },
+})
+const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
+const consumer = kafka.consumer({ groupId: 'join', partitionAssigners: [assignor], sessionTimeout: 10_000 })
+
+async function eachMessage({ topic, partition, message }) {
+  const { order } = JSON.parse(message.value)
+  const waiting = unmatched.get(partition)
+  const offsets = { ...waiting.get(order), [topic]: BigInt(message.offset) }
+  waiting.set(order, offsets)
+  if (!topics.every(each => each in offsets)) return
+  console.log(`order ${order} is paid`)
+  waiting.delete(order)
+  // Only whole pairs are committed, so the next owner reads the unmatched records again. This relies on payments that
+  // come in the sequence of their orders.
+  await consumer.commitOffsets(topics.map(each => ({ topic: each, partition, offset: String(offsets[each] + 1n) })))
+}
+
+async function main() {
+  await consumer.connect()
+  await consumer.subscribe({ topics, fromBeginning: true })
+  await consumer.run({ autoCommit: false, eachMessage })
+}
+
+process.once('SIGTERM', async () => {
+  await assignor.handOver()
+  await consumer.disconnect()
+})
+process.once('SIGINT', () => consumer.disconnect())
+
+main().catch(error => {
+  console.error(error)
+  process.exit(1)
+})
