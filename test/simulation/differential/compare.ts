@@ -1,117 +1,180 @@
-// @ts-nocheck
 // Compares two runs of one randomly generated service (`spec`, from generate.ts): with stock kafkajs, and with the package.
 import { isDeepStrictEqual as same } from 'node:util'
-import { durations } from './durations'
+import { rules } from '../../support/checker'
+import { partitionKey, recordKey } from '../../support/history'
+import {
+  type Allowance,
+  allowanceFor,
+  delays,
+  type Measured,
+  otherBatchCounts,
+  otherCommits,
+  otherRebalanceEvents,
+  withNoise,
+} from './allowed'
+import type { Event, Payloads } from './events'
+import type { Finding } from './finding'
+import type { Observed } from './phases'
+import type { Service } from './service'
 
-/**
- * Returns the differences between two results of `runPhases`, each as `{ kind, text, row? }`. `row` is set if the table in
- * docs/differences.md allows the difference, and names the entry of that table. Any other difference fails the test.
- */
-export function compare(spec, stock, ours) {
-  const checks = [records, contents, batches]
-  if (!stock.isStuck && !ours.isStuck) checks.push(commits, lifecycle, payloads, logLines, durations)
-  return checks.flatMap(check => [...check({ spec, stock, ours })])
+type Runs = Measured<Observed>
+
+export function compare(runs: Runs): Finding[] {
+  const checks = [records, contents, batchCount, batchEvents]
+  if (runs.stock.commits && runs.ours.commits) checks.push(commits, lifecycle, payloads, logLines, durations)
+  return checks.flatMap(check => [...check(runs)])
 }
 
-const emitted = ({ services }, type) => services.flatMap(service => service.emitted(type))
-const both = (what, stock, ours) => `${what}: stock ${JSON.stringify(stock)}, ours ${JSON.stringify(ours)}`
-const mistakes = ({ ledger }) => ledger.mistakes
-const seeks = ({ rewind, incidents }) => rewind || incidents.some(({ action }) => action === 'seek')
+const both = (what: string, stock: unknown, ours: unknown) =>
+  `${what}: stock ${JSON.stringify(stock)}, ours ${JSON.stringify(ours)}`
 
-/** Checks for skipped and repeated records. They are allowed only in the stock run, and only as docs/differences.md lists. */
-function* records({ spec, stock, ours }) {
-  for (const { kind, text } of mistakes(ours)) yield { kind: `records ${kind}`, text }
+/** Reports a difference, which is allowed if one of `allowances` covers it. */
+function differs<Difference extends Measured<Record<string, number>>>(
+  kind: string,
+  what: string,
+  difference: Difference,
+  allowances: Allowance<Difference>[],
+): Finding {
+  return {
+    kind,
+    text: both(what, difference.stock, difference.ours),
+    allowedAs: allowanceFor(difference, allowances)?.name,
+  }
+}
+
+/** The records that a run has skipped or repeated. If stock has any, the two runs have not done the same work. */
+const mistakes = ({ violations }: Observed) =>
+  violations.filter(({ rule }) => rule !== 'commitWentBack' && rule !== 'foreignCommit')
+
+/** The package may break no rule of the checker. A mistake of stock kafkajs must be a known one, or the simulation is wrong. */
+function* records({ spec, stock, ours }: Runs): Iterable<Finding> {
+  for (const { rule, detail } of ours.violations) yield { kind: rules[rule], text: detail }
   const [first] = mistakes(stock)
-  if (first) {
-    const { start, committed, keepsEmpty } = spec.partitions.find(p => `${p.topic}-${p.id}` === first.key)
-    const isOvertaken = committed >= 0 && committed < start
-    let row
-    if (first.kind === 'from an aborted transaction') row = 'aborted transactions'
-    else if (first.kind !== 'repeated' && (isOvertaken || keepsEmpty)) row = 'no skipped records'
-    else if (first.kind === 'repeated' && spec.second) row = 'rebalance'
-    else if (seeks(spec)) row = 'seek'
-    yield { kind: `records ${first.kind} by stock only`, text: first.text, row }
+  if (!first) return
+  const { start, committed, keepsEmpty } = spec.partitions.find(p => `${p.topic}-${p.id}` === first.partition)!
+  const isRepeat = first.rule.startsWith('repeated') || first.rule === 'twoOwners'
+  let allowedAs: string | undefined
+  if (mistakes(stock).some(({ rule, partition }) => rule === 'aborted' && partition === first.partition))
+    allowedAs = 'stock handles aborted records'
+  else if (!isRepeat && ((committed >= 0 && committed < start) || keepsEmpty))
+    allowedAs = 'stock skips or stalls at a gap'
+  else if (isRepeat && spec.second) allowedAs = 'stock repeats records in a rebalance'
+  else if (spec.rewind || spec.incidents.some(({ action }) => action === 'seek')) allowedAs = 'stock misses a seek'
+  yield { kind: `${rules[first.rule]}, by stock only`, text: first.detail, allowedAs }
+}
+
+function* contents({ stock, ours }: Runs): Iterable<Finding> {
+  const known = new Map(stock.sim.emitted('record').map(record => [recordKey(record), record.content]))
+  for (const { content, ...record } of ours.sim.emitted('record')) {
+    const expected = known.get(recordKey(record)) ?? content
+    if (content !== expected) yield { kind: 'content of a record', text: both(recordKey(record), expected, content) }
   }
 }
 
-function* contents({ stock, ours }) {
-  const known = new Map(emitted(stock, 'record').map(({ key, offset, content }) => [`${key}@${offset}`, content]))
-  for (const { key, offset, content } of emitted(ours, 'record')) {
-    const expected = known.get(`${key}@${offset}`) ?? content
-    if (content !== expected) yield { kind: 'content of a record', text: both(key, expected, content) }
-  }
-}
-
-function* commits({ spec, stock, ours }) {
-  const { logs, handled, readUncommitted } = ours.ledger
-  for (const [i, log] of [...logs.values()].entries())
-    for (const when of ['committedBeforeStop', 'committed']) {
-      const [theirs, mine] = [stock[when][i], ours[when][i]]
-      if (theirs === mine || !same(stock.ledger.handled[log.key], handled[log.key])) continue
-      const isAtEnd = offset =>
-        offset >= 0 && offset <= log.end && log.nextRecord(offset, readUncommitted) === undefined
-      let row
-      if (isAtEnd(mine) && theirs < 0 && spec.run.autoCommit && !spec.consumer.fromBeginning) row = 'no skipped records'
-      // If retention has deleted the record at the committed offset, stock kafkajs overwrites the commit with -1 or -2 (latest or
-      // earliest), even without autoCommit. The package leaves the commit unchanged, which is a documented difference.
-      else if (theirs < 0 && mine >= 0 && mine === spec.partitions[i].committed && mine < log.start)
-        row = 'no skipped records'
-      else if (isAtEnd(mine) && theirs < 0 && spec.run.autoCommit && spec.partitions[i].committed >= 0)
-        row = 'no skipped records'
-      // Both runs have committed all records, and differ only in whether the commit also covers a trailing transaction marker.
-      // That depends on where a fetched batch ends, which prefetching is allowed to change.
-      else if (isAtEnd(mine) && isAtEnd(theirs)) row = 'prefetch'
-      yield { kind: 'commits', text: both(`${log.key} ${when}`, theirs, mine), row }
+function* commits({ spec, stock, ours }: Runs): Iterable<Finding> {
+  for (const [i, log] of ours.sim.cluster.partitions.entries()) {
+    if (mistakes(stock).some(({ partition }) => partition === log.key)) continue
+    const partition = spec.partitions[i]!
+    const figures = (offset = -1) => {
+      const isAtEnd =
+        offset >= 0 && offset <= log.end && log.nextRecord(offset, spec.consumer.readUncommitted) === undefined
+      return { offset, toEnd: isAtEnd ? 0 : Math.abs(log.end - offset), moved: Math.abs(offset - partition.committed) }
     }
+    for (const when of ['before', 'after'] as const) {
+      const difference = {
+        spec,
+        partition,
+        stock: figures(stock.commits?.[when][i]),
+        ours: figures(ours.commits?.[when][i]),
+      }
+      if (difference.stock.offset !== difference.ours.offset)
+        yield differs('commits', `${log.key} ${when} the stop`, difference, otherCommits)
+    }
+  }
 }
 
-function* lifecycle({ spec, stock, ours }) {
+function* lifecycle({ spec, stock, ours }: Runs): Iterable<Finding> {
   const always = ['CONNECT', 'CRASH', 'STOP', 'DISCONNECT', 'RECEIVED_UNSUBSCRIBED_TOPICS']
-  const order = types =>
-    [stock, ours].map(side => side.services.map(s => s.events.map(e => e.type).filter(type => types.includes(type))))
-  const all = order([...always, 'REBALANCING', 'GROUP_JOIN'])
-  if (same(...all)) return
-  const row = spec.second && same(...order(always)) ? 'rebalance' : undefined
-  yield { kind: 'order of events', text: both('events', ...all), row }
+  const ofRebalance = ['REBALANCING', 'GROUP_JOIN']
+  for (const [i, { name }] of ours.sim.services.entries()) {
+    const order = (types: string[]) => {
+      const of = ({ sim }: Observed) =>
+        sim.services[i]!.events.map(({ type }) => type).filter(type => types.includes(type))
+      return [of(stock), of(ours)] as const
+    }
+    const all = order([...always, ...ofRebalance])
+    if (same(...all)) continue
+    const [theirs, mine] = order(ofRebalance)
+    const difference = { spec, stock: { events: theirs.length }, ours: { events: mine.length } }
+    const allowance = same(...order(always)) ? allowanceFor(difference, otherRebalanceEvents) : undefined
+    yield { kind: 'order of events', text: both(name, ...all), allowedAs: allowance?.name }
+  }
+}
+
+function* durations({ spec, stock, ours }: Runs): Iterable<Finding> {
+  if (mistakes(stock).length > 0) return
+  const assignments = ({ sim }: Observed) => sim.services.map(({ assigned }) => assigned)
+  const hasOtherAssignment = !same(assignments(stock), assignments(ours))
+  for (const [phase, mine] of ours.phases) {
+    const theirs = stock.phases.get(phase)!
+    if (mine.ms <= withNoise(spec, theirs.ms)) continue
+    // A 'bulk' handler takes the same time for a batch of any size, so smaller batches slow it down. If the package needed more
+    // calls for the backlog than stock (one more is tolerated), nothing excuses the delay.
+    const hasSmallerBatches = phase === 'backlog' && spec.handler === 'bulk' && mine.calls > theirs.calls + 1
+    const delay = { spec, phase, hasOtherAssignment, stock: theirs, ours: mine }
+    yield differs(`slower: ${phase}`, phase, delay, hasSmallerBatches ? [] : delays)
+  }
 }
 
 /** Checks that event payloads and handler arguments have the same fields and field types with the package as with stock kafkajs. */
-function* payloads({ spec, stock, ours }) {
-  const shapes = ({ services }) => {
-    const last = new Map(services.flatMap(({ events }) => events.map(({ type, payload }) => [type, payload])))
+function* payloads({ spec, stock, ours }: Runs): Iterable<Finding> {
+  const shapes = ({ sim }: Observed) => {
+    const last = new Map(
+      sim.services.flatMap(({ events }) => events.map(({ type, payload }) => [type, payload] as const)),
+    )
     return new Map([...last].map(([type, payload]) => [type, shapeOf(payload)]))
   }
   const mine = shapes(ours)
   // A service that stops within one heartbeat interval (plus a margin of 1.5 s) may never emit HEARTBEAT. So that event is
   // required from the package only if one of its services ran for longer.
-  const ranLongEnough = ({ events }) =>
-    (events.find(({ type }) => type === 'STOP') ?? events.at(-1)).at - events[0].at >
+  const ranLongEnough = ({ events }: Service) =>
+    (events.find(({ type }) => type === 'STOP') ?? events.at(-1)!).at - events[0]!.at >
     (spec.consumer.heartbeatInterval ?? 3000) + 1500
   const hasSameWork = mistakes(stock).length === 0
-  const isDue = type =>
-    mine.has(type) || (type === 'HEARTBEAT' ? ours.services.some(ranLongEnough) : hasSameWork && type !== 'throw')
+  const isDue = (type: Event['type']) =>
+    mine.has(type) || (type === 'HEARTBEAT' ? ours.sim.services.some(ranLongEnough) : hasSameWork && type !== 'throw')
   for (const [type, shape] of shapes(stock))
     if (isDue(type) && !same(shape, mine.get(type)))
       yield { kind: `payload of ${type}`, text: both('types', shape, mine.get(type)) }
 }
 
 /** An offset is a string, but may be unset in one of the runs. So null and undefined count as 'string' too. */
-const typeOf = (key, value) => (key === 'batch' ? shapeOf(value) : typeof (value ?? ''))
-const shapeOf = payload => Object.fromEntries(Object.entries(payload ?? {}).map(([k, v]) => [k, typeOf(k, v)]))
+const typeOf = (key: string, value: unknown): unknown => (key === 'batch' ? shapeOf(value) : typeof (value ?? ''))
+const shapeOf = (payload: unknown) =>
+  Object.fromEntries(Object.entries(payload ?? {}).map(([k, v]) => [k, typeOf(k, v)]))
+
+function* batchCount({ spec, stock, ours }: Runs): Iterable<Finding> {
+  const figures = ({ sim }: Observed) => ({
+    batches: sim.emitted('START_BATCH_PROCESS').length,
+    records: sim.emitted('record').length,
+  })
+  const difference = { spec, stock: figures(stock), ours: figures(ours) }
+  if (mistakes(stock).length === 0 && difference.stock.batches !== difference.ours.batches)
+    yield differs('number of batches', 'in all', difference, otherBatchCounts)
+}
 
 /**
  * Checks the package's START_BATCH_PROCESS and END_BATCH_PROCESS events. Batch boundaries may differ from those of stock
  * kafkajs, but the events must come in pairs and describe the records that were really handled.
  */
-function* batches({ spec, stock, ours }) {
-  const counts = [stock, ours].map(side => emitted(side, 'START_BATCH_PROCESS').length)
-  const row = spec.handler === 'message' && counts[1] > counts[0] ? 'turns' : 'prefetch'
-  if (!same(...counts)) yield { kind: 'number of batches', text: both('batches', ...counts), row }
-  for (const { events } of ours.services) {
-    const [open, paused] = [new Map(), new Set()]
+function* batchEvents({ spec, ours }: Runs): Iterable<Finding> {
+  for (const { events } of ours.sim.services) {
+    const open = new Map<string, Payloads['START_BATCH_PROCESS'] & { handled: number }>()
+    const paused = new Set<string>()
     for (const { type, payload, at } of events) {
-      const key = payload?.key ?? `${payload?.topic}-${payload?.partition}`
-      const wrong = kind => ({ kind, text: `${key} at ${Math.round(at)} ms` })
+      if (!payload || !('partition' in payload)) continue
+      const key = partitionKey(payload)
+      const wrong = (kind: string) => ({ kind, text: `${key} at ${Math.round(at)} ms` })
       const batch = open.get(key)
       if (type === 'pause') paused.add(key)
       if (type === 'resume') paused.delete(key)
@@ -123,7 +186,8 @@ function* batches({ spec, stock, ours }) {
         if (working.length > spec.run.partitionsConsumedConcurrently) yield wrong('too many batches at once')
       }
       if (type === 'record') {
-        if (batch && payload.offset >= batch.firstOffset && payload.offset <= batch.lastOffset) batch.handled++
+        if (batch && payload.offset >= Number(batch.firstOffset) && payload.offset <= Number(batch.lastOffset))
+          batch.handled++
         else yield wrong('record outside its START_BATCH_PROCESS')
       }
       if (
@@ -139,9 +203,9 @@ function* batches({ spec, stock, ours }) {
 /** Matches the log messages of kafkajs that operators search for. If the stock run logs one, the package's run must log it too. */
 const searched = /^(Starting|Stopped|Consumer has joined|Error when calling|Pausing|Resuming|Crash|The group is rebal)/
 
-function* logLines({ stock, ours }) {
-  const lines = ({ services }) => services.flatMap(service => service.lines)
-  const texts = list => new Set(list.map(({ label, message }) => `${label} ${message}`))
+function* logLines({ stock, ours }: Runs): Iterable<Finding> {
+  const lines = ({ sim }: Observed) => sim.services.flatMap(service => service.lines)
+  const texts = (list: Service['lines']) => new Set(list.map(({ label, message }) => `${label} ${message}`))
   const [theirs, mine] = [texts(lines(stock)), texts(lines(ours))]
   if (mistakes(stock).length > 0) return
   for (const text of texts(lines(stock).filter(({ message }) => searched.test(message))))

@@ -1,6 +1,17 @@
-// @ts-nocheck
 // Generates the `spec` of a differential test from a seed: plain data that describes a consumer service and its topics' records.
-import { createRandom, mix } from '../runtime/random'
+import { createRandom, mix, type Random } from '../runtime/random'
+
+export type Spec = ReturnType<typeof generate>
+export type PartitionSpec = Spec['partitions'][number]
+
+const eager = ['stickyAssignor', 'rangeAssignor', 'roundRobinAssignor'] as const
+
+interface Batch {
+  count: number
+  producer: number
+  size?: number
+  marker?: 'commit' | 'abort'
+}
 
 /**
  * Returns the spec of a random service. Its field `handler` is one of:
@@ -10,12 +21,22 @@ import { createRandom, mix } from '../runtime/random'
  * - 'partial': like 'resolving', but the handler returns after four records.
  * The field `commits` says how the service commits: see `commit` in handler.ts.
  */
-export function generate(seed) {
+export function generate(seed: number) {
   const random = createRandom(mix(seed, 20))
-  const sometimes = (chance, values) => (random.chance(chance) ? random.pick(values) : undefined)
-  const handler = random.pick(['message', 'message', 'message', 'bulk', 'bulk', 'resolving', 'resolving', 'partial'])
-  const byPayload = handler === 'message' ? [] : ['uncommitted']
-  const commits = random.chance(0.55) ? 'auto' : random.pick(['manual', 'manual', 'transaction', 'never', ...byPayload])
+  const handler = random.pick([
+    'message',
+    'message',
+    'message',
+    'bulk',
+    'bulk',
+    'resolving',
+    'resolving',
+    'partial',
+  ] as const)
+  const byPayload = handler === 'message' ? [] : (['uncommitted'] as const)
+  const commits = random.chance(0.55)
+    ? ('auto' as const)
+    : random.pick(['manual', 'manual', 'transaction', 'never', ...byPayload] as const)
   const topics = { orders: random.int(1, 5), ...(random.chance(0.25) && { payments: random.int(1, 2) }) }
   const kinds = { transactions: random.chance(0.3), compaction: random.chance(0.25), retention: random.chance(0.1) }
   const partitions = Object.entries(topics).flatMap(([topic, length]) =>
@@ -27,7 +48,7 @@ export function generate(seed) {
   // undo an uncommitted seek, so the expected records would depend on timing.
   const actions = ['throw', 'pause', 'pause and throw', 'slow', ...(second ? [] : ['seek', 'seek'])]
   return {
-    assigner: sometimes(0.25, ['stickyAssignor', 'rangeAssignor', 'roundRobinAssignor']),
+    assigner: random.chance(0.25) ? random.pick(eager) : ('cooperativeStickyAssignor' as const),
     cluster: { brokers: random.pick([1, 1, 2, 3]), latency: random.pick([0.3, 1, 10]), partitions: topics.orders },
     ...{ topics, partitions, handler, commits, second },
     handlerMs: random.pick([0, 1, 5, 30, 120]),
@@ -35,18 +56,18 @@ export function generate(seed) {
       fromBeginning: random.chance(0.6),
       readUncommitted: random.chance(0.15),
       maxWaitTimeInMs: random.pick([300, 1000, 5000]),
-      minBytes: sometimes(0.15, [500, 100_000]),
-      maxBytes: sometimes(0.25, [300, 2000, 10_000]),
-      maxBytesPerPartition: sometimes(0.4, [200, 1000, 3000]),
-      heartbeatInterval: sometimes(0.4, [500, 1000]),
-      maxInFlightRequests: sometimes(0.1, [1]),
+      ...(random.chance(0.15) && { minBytes: random.pick([500, 100_000]) }),
+      ...(random.chance(0.25) && { maxBytes: random.pick([300, 2000, 10_000]) }),
+      ...(random.chance(0.4) && { maxBytesPerPartition: random.pick([200, 1000, 3000]) }),
+      ...(random.chance(0.4) && { heartbeatInterval: random.pick([500, 1000]) }),
+      ...(random.chance(0.1) && { maxInFlightRequests: random.pick([1]) }),
       // `factor: 0` turns off the jitter of kafkajs' retries, so that stock and the package get the same delays.
       retry: { factor: 0, initialRetryTime: random.pick([50, 300]) },
     },
     run: {
       autoCommit: commits === 'auto',
-      autoCommitInterval: sometimes(0.2, [50, 5000]),
-      autoCommitThreshold: sometimes(0.2, [1, 7]),
+      ...(random.chance(0.2) && { autoCommitInterval: random.pick([50, 5000]) }),
+      ...(random.chance(0.2) && { autoCommitThreshold: random.pick([1, 7]) }),
       partitionsConsumedConcurrently: random.pick([1, 1, 2, 3, 8]),
       eachBatchAutoResolve: handler === 'bulk' || (handler === 'resolving' && !second && random.chance(0.5)),
     },
@@ -79,14 +100,17 @@ export function generate(seed) {
  * that are produced after it has read the backlog. `obsolete` lists the offsets that compaction removes, `start` is the first
  * offset that retention has left, and `committed` is the group's initial offset, or -1.
  */
-function contents(random, { transactions, compaction, retention }) {
-  const batches = length => {
-    const open = new Set()
-    const end = producer => {
+function contents(
+  random: Random,
+  { transactions, compaction, retention }: Record<'transactions' | 'compaction' | 'retention', boolean>,
+) {
+  const batches = (length: number) => {
+    const open = new Set<number>()
+    const end = (producer: number): Batch => {
       open.delete(producer)
-      return { count: 1, producer, marker: random.pick(['commit', 'abort']) }
+      return { count: 1, producer, marker: random.pick(['commit', 'abort'] as const) }
     }
-    const list = Array.from({ length }, () => {
+    const list = Array.from({ length }, (): Batch => {
       const producer = transactions ? random.int(-1, 1) : -1
       if (open.has(producer) && random.chance(0.5)) return end(producer)
       if (producer >= 0) open.add(producer)

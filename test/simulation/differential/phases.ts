@@ -1,83 +1,111 @@
-// @ts-nocheck
 // Runs a generated service through these phases, and measures each: starting, reading a backlog, reading live traffic, reading
 // again after a seek (`rewind`), receiving single records (`wait`), and stopping.
-import { sleep } from '../runtime/clock'
+import { check, type Violation } from '../../support/checker'
+import type { BatchOptions } from '../kafka/log'
+import type { PartitionSpec, Spec } from './generate'
 import { Handler } from './handler'
-import { Ledger } from './ledger'
+import { sleep } from './helpers'
+import type { Service } from './service'
+import type { Testbed } from './testbed'
+import { Workload } from './workload'
+
+export type Phase = 'start' | 'backlog' | 'traffic' | 'rewind' | 'wait' | 'stop'
+/** `idleMs` is the part of `ms` in which records waited although a worker was free. `calls` counts the handler's calls. */
+export type Duration = { ms: number; idleMs: number; calls: number }
+
+export interface Observed {
+  sim: Testbed
+  phases: Map<Phase, Duration>
+  violations: Violation[]
+  /** The committed offsets before and after `disconnect()`. Missing if the service got stuck in its backlog. */
+  commits?: Record<'before' | 'after', number[]>
+}
+
+const lasting = (ms: number): Duration => ({ ms, idleMs: ms, calls: 0 })
 
 /** Runs the service that `spec` describes in the simulation `sim`. Returns the observations that compare.ts compares. */
-export async function runPhases(sim, spec) {
+export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   prepare(sim, spec)
-  const ledger = new Ledger(sim, spec)
+  const workload = new Workload(sim, spec)
   const start = () => {
     const service = sim.service(spec.consumer)
-    return service.start(new Handler(service, spec, ledger).options)
+    return service.start(new Handler(service, spec, workload).options)
   }
-  const send = ({ topic, id }, batch) => ledger.update(() => sim.cluster.produce(topic, id, batch.count, batch))
-  const measure = begin => measureReading(sim, ledger, begin)
+  const send = ({ topic, id }: PartitionSpec, batch: BatchOptions & { count: number }) =>
+    workload.update(() => sim.cluster.produce(topic, id, batch.count, batch))
+  const measure = (begin?: () => unknown) => measureReading(sim, workload, begin)
+  const phases = new Map<Phase, Duration>()
+  const observed = () => {
+    // Each of these services commits before its handler returns, so no hand-over may repeat a record.
+    const history = sim.recorder.history({ readsAll: true, readUncommitted: spec.consumer.readUncommitted })
+    return { sim, phases, violations: check({ ...history, mayLeaveUncommitted: () => false }) }
+  }
 
-  const phases = { start: { ms: await sim.time(start()) } }
-  const rebalanced = spec.second && addMember(sim, spec, start)
-  phases.backlog = await measure()
-  if (ledger.unread.length > 0) return { ledger, phases, services: sim.services, isStuck: true }
+  phases.set('start', lasting(await sim.time(start())))
+  const rebalanced = spec.second && addMember(sim, spec.second, start)
+  phases.set('backlog', await measure())
+  if (workload.unread.length > 0) return observed()
   await rebalanced
   // Wait until the handler has resumed its paused partitions, so that no pause counts towards the next phase.
-  await sim.until(() => ledger.paused.size === 0)
+  await sim.until(() => workload.paused.size === 0)
   // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the partition's end
   // offset. Give it 500 ms for that lookup before the live traffic starts.
   await sleep(500)
 
-  const sendTraffic = async partition => {
+  const sendTraffic = async (partition: PartitionSpec) => {
     for (const batch of partition.traffic) await sleep(batch.afterMs).then(() => send(partition, batch))
   }
-  phases.traffic = await measure(() => Promise.all(spec.partitions.map(sendTraffic)))
+  phases.set('traffic', await measure(() => Promise.all(spec.partitions.map(sendTraffic))))
   spec.incidents = []
-  await sim.until(() => ledger.paused.size === 0)
+  await sim.until(() => workload.paused.size === 0)
+  // A resumed partition joins the next Fetch, which the package sends within 200 ms. That wait belongs to the pause too.
+  if (sim.services.some(service => service.emitted('resume', sim.now - 200).length > 0)) await sleep(200)
 
   if (spec.rewind) {
-    const { key, end } = sim.cluster.partitions[spec.rewind.partition]
-    phases.rewind = await measure(() => ledger.seek(sim.services[0].consumer, key, end - spec.rewind.back))
+    const { key, end } = sim.cluster.partitions[spec.rewind.partition]!
+    const offset = end - spec.rewind.back
+    phases.set('rewind', await measure(() => workload.seek(sim.services[0]!.consumer, key, offset)))
   }
 
-  phases.wait = { ms: 0 }
+  const waits: Duration[] = []
   for (const { partition, afterMs } of spec.probes) {
     // Let the previous record's handler return first, because a handler that is still committing would delay the next record.
-    await sim.until(() => ledger.working.size === 0)
+    await sim.until(() => workload.working.size === 0)
     await sleep(afterMs)
-    const { ms } = await measure(() => send(spec.partitions[partition], { count: 1 }))
-    phases.wait.ms = Math.max(phases.wait.ms, ms)
+    waits.push(await measure(() => send(spec.partitions[partition]!, { count: 1 })))
   }
+  phases.set('wait', lasting(Math.max(...waits.map(({ ms }) => ms))))
 
   await sleep(500)
-  const committedBeforeStop = sim.committed
-  phases.stop = { ms: await sim.time(Promise.all(sim.services.map(({ consumer }) => consumer.disconnect()))) }
-  return { ledger, phases, services: sim.services, committedBeforeStop, committed: sim.committed }
+  const before = sim.committed
+  phases.set('stop', lasting(await sim.time(Promise.all(sim.services.map(({ consumer }) => consumer.disconnect())))))
+  return { ...observed(), commits: { before, after: sim.committed } }
 }
 
-/**
- * Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. Returns the duration `ms`, the
- * part of it in which records waited for no reason (`idleMs`, see ledger.ts), and the number of handler `calls`.
- */
-async function measureReading(sim, ledger, begin) {
-  ledger.update()
-  const [since, idleMs, calls] = [sim.now, ledger.idleMs, ledger.calls]
+/** Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. */
+async function measureReading(sim: Testbed, workload: Workload, begin?: () => unknown): Promise<Duration> {
+  workload.update()
+  const [since, idleMs, calls] = [sim.now, workload.idleMs, workload.calls]
   sim.log('a phase begins')
   await begin?.()
-  for (let before; ledger.unread.length > 0 && before !== JSON.stringify(ledger.positions); ) {
-    before = JSON.stringify(ledger.positions)
+  for (let before = ''; workload.unread.length > 0 && before !== String([...workload.positions]); ) {
+    before = String([...workload.positions])
     // Check every 2000 simulated events that some partition still advances. Stock kafkajs repeats the same Fetch forever at a
     // batch that compaction has emptied, and waiting for a timeout would be slow to simulate.
     const busyAt = sim.clock.events + 2000
-    await sim.until(() => ledger.unread.length === 0 || sim.clock.events > busyAt)
+    await sim.until(() => workload.unread.length === 0 || sim.clock.events > busyAt)
   }
-  for (const key of ledger.unread) ledger.mistakes.push({ key, kind: 'unread', text: key })
-  return { ms: Math.round(sim.now - since), idleMs: Math.round(ledger.idleMs - idleMs), calls: ledger.calls - calls }
+  return {
+    ms: Math.round(sim.now - since),
+    idleMs: Math.round(workload.idleMs - idleMs),
+    calls: workload.calls - calls,
+  }
 }
 
-function prepare(sim, { topics, partitions }) {
+function prepare(sim: Testbed, { topics, partitions }: Spec) {
   for (const [topic, count] of Object.entries(topics)) sim.createTopic(topic, count)
   for (const { topic, id, backlog, obsolete, keepsEmpty, start, committed } of partitions) {
-    const log = sim.cluster.partition(topic, id)
+    const log = sim.cluster.partition(topic, id)!
     for (const batch of backlog) sim.cluster.produce(topic, id, batch.count, batch)
     log.compact(offset => obsolete.includes(offset), { keepsEmpty })
     log.start = start
@@ -86,8 +114,9 @@ function prepare(sim, { topics, partitions }) {
 }
 
 /** Starts a second member and, if `second.replaces`, later stops the first one. Resolves when all partitions are assigned again. */
-async function addMember(sim, { second, partitions }, start) {
-  const [first] = sim.services
+async function addMember(sim: Testbed, second: Exclude<Spec['second'], false>, start: () => Promise<Service>) {
+  const first = sim.services[0]!
+  const { partitions } = sim.cluster
   await sleep(second.afterMs)
   const added = await start()
   await sim.until(() => first.assigned.length + added.assigned.length === partitions.length)

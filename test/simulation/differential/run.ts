@@ -1,69 +1,81 @@
-// @ts-nocheck
 // A differential test: runs one service with stock kafkajs and with the package, and compares the results.
-import { readFileSync } from 'node:fs'
-import { inspect, isDeepStrictEqual as same } from 'node:util'
+import { check } from '../../support/checker'
+import type { Modules, Trace } from '../kafka/simulation'
+import type { DifferentialTask, Result } from '../runner/tasks'
 import { mix } from '../runtime/random'
 import { compare } from './compare'
+import { type Finding, show } from './finding'
 import { generate } from './generate'
 import { sum } from './helpers'
-import { runPhases } from './phases'
+import { type Observed, runPhases } from './phases'
+import { type Figures, judge, type Script } from './script'
 import { scripts } from './scripts/index'
 import { Testbed } from './testbed'
 
-const table = readFileSync(`${__dirname}/../../../docs/differences.md`, 'utf8')
+interface Test<Outcome> extends Pick<Script, 'cluster' | 'assigner'> {
+  name: string
+  run(sim: Testbed): Promise<Outcome>
+  /** `sim` is the testbed of the package's run. */
+  findings(stock: Outcome, ours: Outcome, sim: Testbed): Iterable<Finding>
+  figures(outcome: Outcome): unknown
+}
 
-/**
- * Runs the test named `script` (see scripts/). Without `script`, it runs a random service generated from `seed`. The result lists
- * the differences from stock kafkajs: `rows` names those that docs/differences.md documents, and `violations` has the others.
- */
-export async function runDifferential({ seed, script }, modules, trace) {
-  const {
-    cluster,
-    assigner: ours = 'cooperativeStickyAssignor',
-    run,
-    differences,
-  } = script ? scripted(script) : generated(seed, trace)
-  const [sims, results, found] = [[], [], []]
-  for (const assigner of ['stock', ours]) {
+/** Runs the test named `script` (see scripts/). Without `script`, it runs a random service generated from `seed`. */
+export function runDifferential({ seed, script }: DifferentialTask, modules: Modules, trace?: Trace): Promise<Result> {
+  return script
+    ? runTwice(scripted(script), seed, modules, trace)
+    : runTwice(generated(seed, trace), seed, modules, trace)
+}
+
+async function runTwice<Outcome extends object>(
+  test: Test<Outcome>,
+  seed: number,
+  modules: Modules,
+  trace?: Trace,
+): Promise<Result> {
+  const sims: Testbed[] = []
+  const outcomes: Outcome[] = []
+  const findings: Finding[] = []
+  for (const assigner of ['stock', test.assigner ?? 'cooperativeStickyAssignor'] as const) {
     trace?.(`---- ${assigner}`)
-    sims.push(new Testbed({ ...cluster, seed, assigner, modules, trace }))
-    const fail = error => found.push({ kind: `${script ?? 'the service'} fails with ${assigner}`, text: error.stack })
-    results.push(await sims.at(-1).run(run).catch(fail))
+    const sim = new Testbed({ ...test.cluster, seed, assigner, modules, trace })
+    sims.push(sim)
+    await sim.run(test.run).then(
+      outcome => outcomes.push(outcome),
+      error => findings.push({ kind: `${test.name} fails with ${assigner}`, text: error.stack }),
+    )
   }
-  if (found.length === 0) found.push(...differences(...results))
-  const [theirs, mine] = results.map(result => show(script ? result : result?.phases))
+  const [stock, ours] = outcomes
+  if (stock && ours) findings.push(...test.findings(stock, ours, sims[1]!))
   return {
-    figures: `stock ${theirs}, ours ${mine}`,
-    violations: found.filter(({ row }) => !table.includes(`\n| ${row} |`)),
-    rows: [...new Set(found.flatMap(({ row }) => row ?? []))],
-    hash: mix(...sims.map(sim => sim.clock.hash)),
+    figures: stock && ours ? `stock ${show(test.figures(stock))}, ours ${show(test.figures(ours))}` : 'no figures',
+    violations: findings.filter(({ allowedAs }) => !allowedAs),
+    allowed: [...new Set(findings.flatMap(({ allowedAs }) => allowedAs ?? []))],
+    hash: mix(sims[0]!.clock.hash, sims[1]!.clock.hash),
     hours: sum(sims.map(sim => sim.now)) / 3.6e6,
     events: sum(sims.map(sim => sim.clock.events)),
     records: sum(sims.flatMap(sim => sim.emitted('END_BATCH_PROCESS').map(({ batchSize }) => batchSize))),
   }
 }
 
-const show = value => inspect(value, { breakLength: Number.POSITIVE_INFINITY, compact: true, depth: 4 })
-
-function generated(seed, trace) {
+function generated(seed: number, trace?: Trace): Test<Observed> {
   const spec = generate(seed)
   trace?.(JSON.stringify(spec))
   return {
     ...spec,
+    name: 'the service',
     run: sim => runPhases(sim, structuredClone(spec)),
-    differences: (...results) => compare(spec, ...results),
+    findings: (stock, ours) => compare({ spec, stock, ours }),
+    figures: ({ phases }) => phases,
   }
 }
 
-function scripted(name) {
-  const { expect = {}, row, stockFails, ...script } = scripts[name]
-  function* differences(stock, ours) {
-    for (const [figure, expected] of Object.entries({ ...stock, ...expect })) {
-      const difference = { kind: name, text: `${figure}: stock ${show(stock[figure])}, ours ${show(ours[figure])}` }
-      const isPredicate = typeof expected === 'function'
-      if (!(isPredicate ? expected(ours[figure], stock[figure]) : same(ours[figure], expected))) yield difference
-      else if (!isPredicate && !stockFails && !same(stock[figure], expected)) yield { ...difference, row }
-    }
+function scripted(name: string): Test<Figures> {
+  const script = scripts[name]!
+  return {
+    ...script,
+    name,
+    findings: (stock, ours, sim) => judge(name, script, { stock, ours, violations: check(sim.recorder.history({})) }),
+    figures: figures => figures,
   }
-  return { ...script, differences }
 }

@@ -1,93 +1,193 @@
-// @ts-nocheck
 // A simulated process with one kafkajs consumer. It records the consumer's events, log lines and requests for tests to inspect.
+import type * as kafkajs from 'kafkajs'
+import type { AssignorOptions, ConsumerStatus, PartitionAssigner } from '../../../src'
+import type { Simulation } from '../kafka/simulation'
 import { Process } from '../runtime/clock'
+import type { Client, Link } from '../runtime/network'
+import { type ConsumerEvent, type Event, isRecorded, type Payloads } from './events'
+import type { Recorder } from './recorder'
 
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 
-export class Service {
-  events = []
-  lines = []
-  requests = []
+export type Factory = 'cooperativeStickyAssignor' | 'stickyAssignor' | 'rangeAssignor' | 'roundRobinAssignor'
 
-  /**
-   * `client` holds options for `new Kafka()`, `assignor` options for the package's assignor factory, and
-   * `fromBeginning` goes to `subscribe()`. `plansOnly` sets KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY for this consumer.
-   * All other options go to `kafka.consumer()`.
-   */
-  constructor(sim, { client, assignor, fromBeginning = true, plansOnly = false, ...options } = {}) {
+export interface Handled {
+  partition: number
+  offset: number
+  /** The time from producing the record to the start of its handler. */
+  waitMs?: number
+}
+
+/** What the services of one run share. */
+export interface Host extends Simulation {
+  assigner: Factory | 'stock'
+  readonly handled: Handled[]
+  readonly recorder: Recorder
+}
+
+/** The options of `kafka.consumer()`, and those of the calls around it. */
+export interface ServiceOptions extends Partial<kafkajs.ConsumerConfig> {
+  /** Options for `new Kafka()`. */
+  client?: Partial<kafkajs.KafkaConfig>
+  /** Options for the package's assignor factory. */
+  assignor?: AssignorOptions | undefined
+  fromBeginning?: boolean
+  /** Sets KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY for this consumer. */
+  plansOnly?: boolean
+}
+
+/** The options of `consumer.run()`, with handlers that may return anything. */
+export interface RunOptions extends Omit<kafkajs.ConsumerRunConfig, 'eachMessage' | 'eachBatch'> {
+  eachMessage?: EachMessage
+  eachBatch?: EachBatch
+}
+export type EachMessage = (payload: kafkajs.EachMessagePayload) => unknown
+export type EachBatch = (payload: kafkajs.EachBatchPayload) => unknown
+
+export class Service {
+  readonly events: Event[] = []
+  readonly lines: { label: string; message: string; [field: string]: unknown }[] = []
+  readonly requests: { api: string; link: Link }[] = []
+  /** Called when a request of this service has reached a broker, before the broker handles it. */
+  onRequest: ((api: string, link: Link) => unknown) | null = null
+  readonly name: string
+  readonly process: Client
+  readonly kafka: kafkajs.Kafka
+  readonly consumer: kafkajs.Consumer
+  private readonly assignor: PartitionAssigner | undefined
+  private readonly fromBeginning: boolean
+  private autoCommit = true
+  private readonly producers = new Map<string, kafkajs.Producer>()
+
+  constructor(
+    readonly sim: Host,
+    index: number,
+    { client, assignor, fromBeginning = true, plansOnly = false, ...options }: ServiceOptions = {},
+  ) {
     const { kafkajs, plugin } = sim.modules
-    const name = `m${sim.services.length}`
-    Object.assign(this, { sim, name, fromBeginning, process: new Process(sim.services.length + 1, name) })
+    this.name = `m${index}`
+    this.fromBeginning = fromBeginning
+    this.process = new Process(index + 1, this.name)
     this.process.onRequest = (api, link) => {
       this.requests.push({ api, link })
       this.onRequest?.(api, link)
     }
     this.kafka = sim.createClient(this.process, { logCreator: () => entry => this.onLog(entry), ...client })
     if (plansOnly) process.env[plansOnlyVariable] = '1'
-    this.assignor = sim.assigner === 'stock' ? kafkajs.PartitionAssigners.roundRobin : plugin[sim.assigner](assignor)
-    this.consumer = this.kafka.consumer({ groupId: 'group', partitionAssigners: [this.assignor], ...options })
+    this.assignor = sim.assigner === 'stock' ? undefined : plugin[sim.assigner](assignor)
+    const partitionAssigners = [this.assignor ?? kafkajs.PartitionAssigners.roundRobin]
+    this.consumer = this.kafka.consumer({ groupId: 'group', partitionAssigners, ...options })
     delete process.env[plansOnlyVariable]
-    for (const type of Object.keys(this.consumer.events).filter(type => !type.startsWith('REQUEST')))
-      this.on(type, payload => this.record(type, payload))
+    for (const type of Object.keys(this.consumer.events).filter(isRecorded))
+      this.consumer.on(this.consumer.events[type], ({ payload }) => this.record(type, payload))
+    if (sim.assigner === 'stock' || plansOnly) sim.recorder.mayLeaveUncommitted.add(this.name)
+    if (typeof assignor?.groupInstanceId === 'string') sim.recorder.instances.set(assignor.groupInstanceId, this.name)
+    this.watch()
   }
 
-  on(type, listener) {
+  /** Tells the recorder of the calls and events that change where the consumer reads. */
+  private watch(): void {
+    const { name: member, consumer, sim } = this
+    const { seek, commitOffsets } = consumer
+    consumer.seek = target => {
+      seek(target)
+      sim.recorder.add({ type: 'seek', member, ...target, offset: Number(target.offset) })
+    }
+    consumer.commitOffsets = offsets => {
+      sim.recorder.commits(member, { topics: offsets.map(each => ({ topic: each.topic, partitions: [each] })) })
+      return commitOffsets(offsets)
+    }
+    this.on('CRASH', () => sim.recorder.add({ type: 'restart', member }))
+    this.on('GROUP_JOIN', () => this.autoCommit || sim.recorder.add({ type: 'restart', member }))
+  }
+
+  on<T extends ConsumerEvent>(type: T, listener: (payload: Payloads[T]) => unknown): this {
     this.consumer.on(this.consumer.events[type], ({ payload }) => listener(payload))
     return this
   }
-  record(type, payload) {
-    this.events.push({ type, payload, at: this.sim.now })
+  record<T extends keyof Payloads>(type: T, payload: Payloads[T]): void {
+    // TypeScript does not see that a generic `type` and its `payload` make one member of the union.
+    this.events.push({ type, payload, at: this.sim.clock.now } as Event)
     if (this.sim.trace) this.sim.log(`${this.name} ${type} ${JSON.stringify(payload ?? {}).slice(0, 200)}`)
   }
-  onLog({ label, log: { timestamp, logger, ...line } }) {
+  private onLog({ label, log: { timestamp, logger, ...line } }: kafkajs.LogEntry): void {
     this.lines.push({ label, ...line })
     if (this.sim.trace) this.sim.log(`${this.name} ${label} ${JSON.stringify(line).slice(0, 400)}`)
   }
 
-  emitted(type, since = 0) {
-    return this.events.filter(event => event.type === type && event.at >= since).map(({ payload }) => payload)
+  emitted<T extends keyof Payloads>(type: T, since = 0): Payloads[T][] {
+    const events: { type: string; at: number }[] = this.events
+    const isWanted = (event: (typeof events)[number]): event is Event<T> => event.type === type && event.at >= since
+    return events.filter(isWanted).map(({ payload }) => payload)
   }
-  hasLogged(pattern) {
+  hasLogged(pattern: RegExp): boolean {
     return this.lines.some(line => pattern.test(JSON.stringify(line)))
   }
-  sent(api) {
+  sent(api: string) {
     return this.requests.filter(request => request.api === api)
   }
-  get assigned() {
+  get assigned(): number[] {
     return Object.values(this.emitted('GROUP_JOIN').at(-1)?.memberAssignment ?? {}).flat()
   }
+  /** What the package's `status()` reports. Stock kafkajs has none. */
+  get status(): ConsumerStatus | undefined {
+    return this.assignor?.status()
+  }
 
-  async subscribe() {
+  async subscribe(): Promise<void> {
     await this.consumer.connect()
     await this.consumer.subscribe({ topics: [...this.sim.cluster.topics.keys()], fromBeginning: this.fromBeginning })
   }
 
-  /**
-   * Connects, subscribes to all topics, and calls `consumer.run(run)`. Unless `run` has an `eachBatch`, each record is passed to
-   * the optional `run.eachMessage` and then added to `sim.handled`.
-   */
-  async start(run = {}) {
-    const eachMessage = async payload => {
-      const { partition, message } = payload
-      const waitMs = Date.now() - Number(message.timestamp)
-      await run.eachMessage?.(payload)
-      this.sim.handled.push({ partition, offset: Number(message.offset), waitMs })
-    }
+  /** Connects, subscribes to all topics, and calls `run`. */
+  async start(options?: RunOptions): Promise<this> {
     await this.subscribe()
-    await this.consumer.run(Object.freeze(run.eachBatch ? run : { ...run, eachMessage }))
+    await this.run(options)
     return this
   }
 
+  /**
+   * Calls `consumer.run()`. Unless there is an `eachBatch`, each record is passed to the optional `eachMessage` and then
+   * added to `sim.handled`.
+   */
+  run({ eachMessage, eachBatch, ...options }: RunOptions = {}): Promise<void> {
+    const { name, sim } = this
+    const { autoCommit = true, eachBatchAutoResolve = true } = options
+    this.autoCommit = autoCommit
+    if (!autoCommit) sim.recorder.mayLeaveUncommitted.add(name)
+    // Without fromBeginning, a new group starts at the present end of each partition. So does each member that never commits.
+    const startsAtEnd = !this.fromBeginning && (!autoCommit || sim.group.generation === 0)
+    for (const { key, topic, id, end } of startsAtEnd ? sim.cluster.partitions : [])
+      if (sim.group.offsets.get(key) < 0) sim.recorder.add({ type: 'reset', topic, partition: id, offset: end })
+    const handler: kafkajs.ConsumerRunConfig = {}
+    if (eachBatch) handler.eachBatch = payload => sim.recorder.eachBatch(name, payload, eachBatchAutoResolve, eachBatch)
+    else
+      handler.eachMessage = async payload => {
+        const { partition, message } = payload
+        const waitMs = Date.now() - Number(message.timestamp)
+        await sim.recorder.eachMessage(name, payload, () => eachMessage?.(payload))
+        sim.handled.push({ partition, offset: Number(message.offset), waitMs })
+      }
+    return this.consumer.run(Object.freeze({ ...options, ...handler }))
+  }
+
   /** Commits offsets in a transaction. A producer runs one transaction at a time, so each `id` gets its own producer. */
-  async transact({ topics }, { id = 0, outcome = 'commit' } = {}) {
+  async transact({ topics }: kafkajs.Offsets, { id = '0', outcome = 'commit' }: Transaction = {}): Promise<void> {
     const createPartitioner = this.sim.modules.kafkajs.Partitioners.DefaultPartitioner
-    this.producers ??= {}
-    if (!this.producers[id]) {
-      this.producers[id] = this.kafka.producer({ transactionalId: `${this.name}-${id}`, createPartitioner })
-      await this.producers[id].connect()
+    this.sim.recorder.commits(this.name, { topics })
+    let producer = this.producers.get(id)
+    if (!producer) {
+      producer = this.kafka.producer({ transactionalId: `${this.name}-${id}`, createPartitioner })
+      this.producers.set(id, producer)
+      await producer.connect()
     }
-    const transaction = await this.producers[id].transaction()
+    const transaction = await producer.transaction()
     await transaction.sendOffsets({ consumerGroupId: 'group', topics })
     await transaction[outcome]()
   }
+}
+
+interface Transaction {
+  id?: string
+  outcome?: 'commit' | 'abort'
 }

@@ -1,24 +1,48 @@
-// @ts-nocheck
 // The environment for one of the two runs of a differential test: a simulated cluster with the topic `orders`, and consumer
 // services that use stock kafkajs in one run and the package in the other. Scripts receive it as `sim`.
-import { Simulation } from '../kafka/simulation'
+import type { BatchOptions } from '../kafka/log'
+import type { Commit } from '../kafka/offsets'
+import { Simulation, type SimulationOptions } from '../kafka/simulation'
 import { sleep } from '../runtime/clock'
+import type { Payloads } from './events'
 import { range, sum, topic } from './helpers'
-import { Service } from './service'
+import { Recorder } from './recorder'
+import { type Handled, type Host, type RunOptions, Service, type ServiceOptions } from './service'
 
-export class Testbed extends Simulation {
-  services = []
-  /** One `{ partition, offset, waitMs }` per completed eachMessage. `waitMs` runs from producing to the handler's start. */
-  handled = []
+const outsider = 'outsider'
 
-  /** `assigner` is 'stock' or the name of one of the package's factories, such as 'stickyAssignor'. `latency` is one-way, in ms. */
-  constructor({ assigner, brokers = 1, partitions = 1, latency = 1, ...options }) {
+export interface ClusterOptions {
+  brokers?: number
+  racks?: number
+  /** The number of partitions of the topic `orders`. */
+  partitions?: number
+  /** The one-way latency of the network, in ms. */
+  latency?: number
+}
+type Options = ClusterOptions & Pick<SimulationOptions, 'seed' | 'modules' | 'trace'> & Pick<Host, 'assigner'>
+
+export class Testbed extends Simulation implements Host {
+  /** What the services that are created from now on use: stock kafkajs, or one of the package's factories. */
+  assigner: Host['assigner']
+  readonly services: Service[] = []
+  /** One entry for each completed eachMessage. */
+  readonly handled: Handled[] = []
+  readonly recorder = new Recorder(this)
+
+  constructor({ assigner, brokers = 1, partitions = 1, latency = 1, ...options }: Options) {
     super({ ...options, brokers, latency: [latency * 0.9, latency * 1.1] })
     this.assigner = assigner
     // Turn off the network's random latency spikes. They would hit only one of the two runs whose durations the test compares.
     this.network.spikeProbability = 0
     if (this.trace) this.cluster.onFetch = fetch => fetch.log(fetch.describe())
     this.createTopic(topic, partitions)
+  }
+
+  override onCommit({ key, offset, memberId }: Commit) {
+    const { topic, id: partition } = this.cluster.partitions.find(log => log.key === key)!
+    const record = { topic, partition, offset }
+    if (memberId === outsider) this.recorder.add({ type: 'reset', ...record })
+    else this.recorder.add({ type: 'commit', ...record, ...(memberId && { member: this.recorder.memberOf(memberId) }) })
   }
 
   get now() {
@@ -34,28 +58,29 @@ export class Testbed extends Simulation {
   get duplicates() {
     return this.handled.length - new Set(this.handled.map(r => `${r.partition}@${r.offset}`)).size
   }
-  emitted(type) {
+  emitted<T extends keyof Payloads>(type: T) {
     return this.services.flatMap(service => service.emitted(type))
   }
 
-  createTopic(name, partitions) {
+  createTopic(name: string, partitions: number) {
     this.cluster.grow(name, partitions)
     this.cluster.publish(0)
   }
   /** Stores a committed offset directly at the coordinator, as if an earlier consumer of the group had committed it. */
-  commit(partition, offset, name = topic) {
-    this.group.offsets.commit('', [{ topic: name, partitions: [{ partition, offset }] }])
+  commit(partition: number, offset: number, name = topic) {
+    this.group.offsets.commit(outsider, [{ topic: name, partitions: [{ partition, offset }] }])
   }
-  send(partition = 0, count = 1, batch = {}) {
+  send(partition = 0, count = 1, batch?: BatchOptions) {
     this.cluster.produce(topic, partition, count, batch)
   }
   /** Produces `batches` batches of `count` records each to every partition. `size` is the size of a record's value in bytes. */
-  fill(count, { batches = 1, size } = {}) {
+  fill(count: number, { batches = 1, size = 1 } = {}) {
     for (const { id } of this.cluster.partitions) for (const _ of range(batches)) this.send(id, count, { size })
   }
   /** Every `ms`, produces a batch of `count` records to the next partition in turn. Returns a function that stops the producing. */
-  stream(ms, count = 1, size = 1) {
-    let [turn, timer] = [0, null]
+  stream(ms: number, count = 1, size = 1) {
+    let turn = 0
+    let timer: NodeJS.Timeout
     const next = () => {
       this.send(turn++ % this.cluster.partitions.length, count, { size })
       timer = setTimeout(next, ms)
@@ -63,21 +88,26 @@ export class Testbed extends Simulation {
     next()
     return () => clearTimeout(timer)
   }
+  /** The log of a partition of `orders`. */
+  partition(id = 0) {
+    return this.cluster.partition(topic, id)!
+  }
   get sent() {
     return sum(this.cluster.partitions.map(({ end }) => end))
   }
 
-  service(options) {
-    this.services.push(new Service(this, options))
-    return this.services.at(-1)
+  service(options?: ServiceOptions): Service {
+    const service = new Service(this, this.services.length, options)
+    this.services.push(service)
+    return service
   }
   /** Creates and starts a consumer service. `run` is passed to `consumer.run()`, and `options` to `new Service()`. */
-  start(run, options) {
+  start(run?: RunOptions, options?: ServiceOptions) {
     return this.service(options).start(run)
   }
 
   /** Waits until `holds()` returns true. Resolves to the virtual ms that this took, or to Infinity after `limitMs`. */
-  until(holds, limitMs = 60_000) {
+  until(holds: () => boolean, limitMs = 60_000): Promise<number> {
     const since = this.now
     return new Promise(resolve => {
       const check = () => {
@@ -90,19 +120,20 @@ export class Testbed extends Simulation {
     })
   }
   /** Waits for `promise`. Resolves to the virtual ms that this took, or to Infinity after `limitMs`. */
-  time(promise, limitMs = 60_000) {
+  time(promise: Promise<unknown>, limitMs = 60_000): Promise<number> {
     const since = this.now
     const never = sleep(limitMs).then(() => Number.POSITIVE_INFINITY)
     return Promise.race([promise.then(() => Math.round(this.now - since)), never])
   }
 
   /** Runs `script(this)` in virtual time and returns its result. Rejects on any unhandled rejection. */
-  async run(script) {
-    let [result, failure] = []
-    const fail = error => (failure ??= error ?? new Error('a rejection without a reason'))
+  async run<Result extends object>(script: (sim: this) => Promise<Result>): Promise<Result> {
+    let result: Result | undefined
+    let failure: unknown
+    const fail = (error: unknown) => (failure ??= error ?? new Error('a rejection without a reason'))
     process.on('unhandledRejection', fail)
     this.clock.at(0, null, 3, () => script(this).then(value => (result = value), fail))
-    await this.clock.runUntil(2 * 3_600_000, () => result || failure).catch(fail)
+    await this.clock.runUntil(2 * 3_600_000, () => Boolean(result ?? failure)).catch(fail)
     process.off('unhandledRejection', fail)
     if (failure || !result) throw failure ?? new Error('the script has not finished after two virtual hours')
     return result

@@ -1,7 +1,8 @@
-// @ts-nocheck
 // Tests with unusual brokers: ones that respond differently from Apache Kafka, that freeze, or that fail to store the group.
+import type { Cluster } from '../../kafka/cluster'
 import { errors } from '../../kafka/protocol'
 import { below, longestWait, quick, range, sleep } from '../helpers'
+import type { Script, Scripts } from '../script'
 
 const invalidRequest = 42
 
@@ -10,9 +11,9 @@ const invalidRequest = 42
  * This builds a test with a broker that reacts to that request as `unknownJoin` says (undefined: as Apache Kafka does). No record
  * may be lost or repeated. If the broker differs from Apache Kafka, the member `first` must warn once that it is not cooperative.
  */
-const treatsProbe = unknownJoin => ({
+const treatsProbe = (unknownJoin: Cluster['unknownJoin']): Script => ({
   cluster: { partitions: 6 },
-  row: 'rebalance',
+  ...(unknownJoin && { difference: 'rebalance' }),
   async run(sim) {
     sim.cluster.unknownJoin = unknownJoin
     const end = sim.stream(50)
@@ -41,9 +42,9 @@ const treatsProbe = unknownJoin => ({
  * Builds a test that freezes the broker with the id `broker`; broker 1 is also the group coordinator. Other brokers take over
  * after 9 s, and records that are produced from then on must be handled within 3 s.
  */
-const freezes = broker => ({
+const freezes = (broker: number): Script => ({
   cluster: { brokers: 3, partitions: 36 },
-  row: 'broker failures',
+  difference: 'broker failures',
   async run(sim) {
     // Whether a member sends its Metadata request to the frozen broker depends on timing. The twelve members get different values
     // of maxWaitTimeInMs, so that one run covers many timings.
@@ -59,7 +60,7 @@ const freezes = broker => ({
     end()
     sim.cluster.start(broker)
     await sim.until(() => sim.handled.length >= sim.sent)
-    const sinceFailover = sim.handled.filter(({ partition, offset }) => offset >= endsAtFailover[partition])
+    const sinceFailover = sim.handled.filter(({ partition, offset }) => offset >= endsAtFailover[partition]!)
     return { waitMs: longestWait(sinceFailover), missing: sim.sent - sim.handled.length }
   },
   expect: { waitMs: below(3000), missing: 0 },
@@ -80,7 +81,7 @@ export default {
   'a partition is read from its new leader soon after the broker of the coordinator has frozen': freezes(1),
 
   'if the coordinator cannot store the group, a log line names max.message.bytes': {
-    row: 'broker failures',
+    difference: 'broker failures',
     async run(sim) {
       sim.group.sync = (_, reply) => reply({ error: -1, assignment: Buffer.alloc(0) })
       const service = sim.service()
@@ -90,4 +91,4 @@ export default {
     },
     expect: { isLogged: true },
   },
-}
+} satisfies Scripts

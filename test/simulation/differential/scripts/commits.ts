@@ -1,14 +1,17 @@
-// @ts-nocheck
 // Tests of offset commits: automatic ones, manual ones, and those in a producer's transaction.
 import { errors } from '../../kafka/protocol'
 import { at, atLeast, atMost, below, forever, outcome, quick, sleep, topic } from '../helpers'
+import type { Script, Scripts } from '../script'
+import type { EachBatch, EachMessage, Service } from '../service'
+import type { Testbed } from '../testbed'
 
-const commitsWith = argument => ({
+/** Builds a test of a handler that passes `commitOffsetsIfNecessary()` an `argument` that its type does not allow. */
+const commitsWith = (argument: unknown): Script => ({
   async run(sim) {
     sim.fill(3)
-    const eachBatch = async ({ resolveOffset, commitOffsetsIfNecessary }) => {
+    const eachBatch: EachBatch = async ({ resolveOffset, commitOffsetsIfNecessary }) => {
       resolveOffset('1')
-      await commitOffsetsIfNecessary(argument)
+      await Reflect.apply(commitOffsetsIfNecessary, undefined, [argument])
     }
     await sim.start({ eachBatch, autoCommit: false })
     await sleep(1000)
@@ -22,7 +25,7 @@ const commitsWith = argument => ({
  * waits behind it. If the member sent its next commit on a new connection, the older commit would be applied last and lower the
  * offset. The optional `meanwhile(sim, service)` adds a further disturbance before the delay.
  */
-const commitsInOrder = meanwhile => ({
+const commitsInOrder = (meanwhile?: (sim: Testbed, service: Service) => unknown): Script => ({
   async run(sim) {
     const service = await sim.start({}, { ...quick, sessionTimeout: 10_000 })
     await sleep(3000)
@@ -44,11 +47,11 @@ const commitsInOrder = meanwhile => ({
  * later gets the partition back. In between, the test commits offset 8, as another owner would. The handler then commits
  * offset 1. The optional `meanwhile(sim)` runs shortly before that late commit.
  */
-const commitsLate = meanwhile => ({
+const commitsLate = (meanwhile?: (sim: Testbed) => unknown): Script => ({
   cluster: { partitions: 2 },
   async run(sim) {
     sim.send(1, 10)
-    const eachMessage = () => sim.now < 1000 && sleep(20_000).then(() => consumer.commitOffsets([at(1, 1)]))
+    const eachMessage = (): unknown => sim.now < 1000 && sleep(20_000).then(() => consumer.commitOffsets([at(1, 1)]))
     const { consumer, name } = await sim.start({ eachMessage, autoCommit: false }, quick)
     await sleep(1000)
     sim.network.cuts.set(name, 10_000)
@@ -65,11 +68,11 @@ const commitsLate = meanwhile => ({
  * Builds a test in which eachBatch resolves its offsets first, and then hangs as if in a database write. `disturb(service, sim)`
  * runs during that write, and then the process is killed. The write never finished, so nothing should be committed.
  */
-const isKilledInWrite = disturb => ({
+const isKilledInWrite = (disturb: (service: Service, sim: Testbed) => unknown): Script => ({
   cluster: { partitions: 2 },
   async run(sim) {
     sim.send(0, 100)
-    const eachBatch = async ({ batch, resolveOffset }) => {
+    const eachBatch: EachBatch = async ({ batch, resolveOffset }) => {
       resolveOffset(batch.lastOffset())
       await forever()
     }
@@ -98,11 +101,11 @@ export default {
     sim.network.cuts.set(second.name, sim.now + 10_000)
     sim.service().start()
     await sleep(1000)
-    setTimeout(() => service.sent('JoinGroup').at(-1).link.reset(true), 2500)
+    setTimeout(() => service.sent('JoinGroup').at(-1)!.link.reset(true), 2500)
   }),
 
   'a service that has no offset to go back to, and may discard its buffer, is warned': {
-    row: 'rebalance',
+    difference: 'rebalance',
     cluster: { partitions: 4 },
     async run(sim) {
       const services = await Promise.all(
@@ -127,7 +130,7 @@ export default {
       sim.send()
       await sim.start({ eachMessage: () => sleep(4000) }, { ...quick, sessionTimeout: 20_000 })
       await sleep(1000)
-      sim.cluster.kill(sim.cluster.brokers[0])
+      sim.cluster.kill(sim.cluster.brokers[0]!)
       await sleep(10_000)
       sim.cluster.start(1)
       await sleep(30_000)
@@ -175,7 +178,7 @@ export default {
 
   'a stop does not wait for a commit whose generation the coordinator has lost in a failover': {
     async run(sim) {
-      const eachMessage = () => consumer.commitOffsets([at(1)]).catch(() => {})
+      const eachMessage = (): unknown => consumer.commitOffsets([at(1)]).catch(() => {})
       const { consumer } = await sim.start({ eachMessage, autoCommit: false }, { maxWaitTimeInMs: 500 })
       sim.cluster.refusals.commit = errors.illegalGeneration
       sim.send()
@@ -186,10 +189,10 @@ export default {
   },
 
   'a handler can still commit during a stop': {
-    row: 'commits',
+    difference: 'commits',
     async run(sim) {
       sim.fill(2)
-      const eachMessage = () => sleep(2000).then(() => consumer.commitOffsets([at(1)]))
+      const eachMessage = (): unknown => sleep(2000).then(() => consumer.commitOffsets([at(1)]))
       const { consumer } = await sim.start({ eachMessage, autoCommit: false })
       await sleep(1000)
       await consumer.disconnect()
@@ -201,11 +204,11 @@ export default {
   'uncommittedOffsets() follows transactions': {
     async run(sim) {
       sim.fill(2)
-      const seen = []
-      const eachBatch = async ({ batch, resolveOffset, uncommittedOffsets }) => {
+      const seen: unknown[] = []
+      const eachBatch: EachBatch = async ({ batch, resolveOffset, uncommittedOffsets }) => {
         resolveOffset(batch.lastOffset())
         const offsets = uncommittedOffsets()
-        for (const outcome of ['abort', 'commit']) {
+        for (const outcome of ['abort', 'commit'] as const) {
           await service.transact(offsets, { outcome })
           seen.push([sim.committed, JSON.stringify(uncommittedOffsets())])
         }
@@ -218,10 +221,10 @@ export default {
   },
 
   'a batch that the handler leaves early during a stop is committed only as far as it was resolved': {
-    row: 'early return',
+    difference: 'early return',
     async run(sim) {
       sim.fill(10)
-      const eachBatch = async ({ batch, resolveOffset, isRunning }) => {
+      const eachBatch: EachBatch = async ({ batch, resolveOffset, isRunning }) => {
         for (const { offset } of batch.messages) if (isRunning()) await sleep(1000).then(() => resolveOffset(offset))
       }
       const { consumer } = await sim.start({ eachBatch })
@@ -244,7 +247,7 @@ export default {
       sim.cluster.moveCoordinator(2, 8000)
       await sleep(2000)
       await consumer.disconnect()
-      return { uncommitted: sim.handled.length - sim.committed[0] }
+      return { uncommitted: sim.handled.length - sim.committed[0]! }
     },
     expect: { uncommitted: below(1) },
   },
@@ -254,7 +257,7 @@ export default {
     async run(sim) {
       sim.send(0, 600)
       setInterval(() => sim.send(1), 500)
-      const eachBatch = async ({ batch, resolveOffset, commitOffsetsIfNecessary, heartbeat }) => {
+      const eachBatch: EachBatch = async ({ batch, resolveOffset, commitOffsetsIfNecessary, heartbeat }) => {
         for (const { offset } of batch.messages) {
           await sleep(100)
           resolveOffset(offset)
@@ -271,10 +274,11 @@ export default {
   'a stop whose handler awaits a commit ends within seconds while the broker is down': {
     async run(sim) {
       sim.stream(100)
-      const eachMessage = ({ message }) => sleep(90).then(() => consumer.commitOffsets([at(message.offset)]))
+      const eachMessage: EachMessage = ({ message }) =>
+        sleep(90).then(() => consumer.commitOffsets([at(message.offset)]))
       const { consumer } = await sim.start({ autoCommit: false, eachMessage })
       await sleep(3050)
-      sim.cluster.kill(sim.cluster.brokers[0])
+      sim.cluster.kill(sim.cluster.brokers[0]!)
       await sleep(500)
       return { ms: await sim.time(consumer.disconnect()) }
     },
@@ -286,7 +290,7 @@ export default {
     async run(sim) {
       const [{ consumer }] = await Promise.all([sim.start(), sim.start()])
       await sleep(7300)
-      sim.cluster.kill(sim.cluster.brokers[0])
+      sim.cluster.kill(sim.cluster.brokers[0]!)
       setTimeout(() => sim.cluster.start(1), 6000)
       await sleep(5500)
       await consumer.disconnect()
@@ -321,8 +325,8 @@ export default {
       sim.fill(7)
       await sim.start({ autoCommitThreshold: 3 })
       await sleep(1000)
-      return { commits: sim.emitted('COMMIT_OFFSETS').map(({ topics }) => topics[0].partitions[0].offset) }
+      return { commits: sim.emitted('COMMIT_OFFSETS').map(({ topics }) => topics[0]?.partitions[0]?.offset) }
     },
     expect: { commits: ['3', '6', '7'] },
   },
-}
+} satisfies Scripts

@@ -1,32 +1,35 @@
-// @ts-nocheck
 // Tests of connections that break or time out, and of authentication and authorization errors.
 import { errors } from '../../kafka/protocol'
+import type { Link } from '../../runtime/network'
 import { atLeast, below, outcome, quick, range, sleep } from '../helpers'
+import type { Script, Scripts } from '../script'
+import type { ServiceOptions } from '../service'
+import type { Testbed } from '../testbed'
 
-const openSockets = sim => [...sim.network.links].filter(({ socket }) => !socket.ended).length
+const openSockets = (sim: Testbed) => [...sim.network.links].filter(({ socket }) => !socket.ended).length
 
-const withPassword = () => ({
+const withPassword = (): ServiceOptions => ({
   ...quick,
   client: { sasl: { mechanism: 'plain', username: 'alice', password: 'secret' } },
 })
 
-function resetConnections({ network }) {
+function resetConnections({ network }: Testbed) {
   for (const link of [...network.links]) link.reset(true)
 }
 
 /** Produces one record, and resolves to the ms until the consumer has committed it (Infinity if it does not within a minute). */
-function timeToCommit(sim) {
+function timeToCommit(sim: Testbed) {
   sim.send()
   return sim.until(() => sim.committed[0] === sim.sent)
 }
 
-const blackholes = api => ({
-  row: 'broker failures',
+const blackholes = (api: string): Script => ({
+  difference: 'broker failures',
   async run(sim) {
     const service = await sim.start({}, { maxWaitTimeInMs: 1000, client: { requestTimeout: 3000 } })
     await timeToCommit(sim)
     await sleep(5000)
-    service.sent(api).at(-1).link.isBlackholed = true
+    service.sent(api).at(-1)!.link.isBlackholed = true
     await sleep(1000)
     const ms = await timeToCommit(sim)
     await sleep(40_000)
@@ -35,7 +38,9 @@ const blackholes = api => ({
   expect: { ms: below(15_000), offsets: [0, 1], crashes: 0, members: 1 },
 })
 
-async function startAndRefuse(sim, what, error) {
+type Refused = keyof Testbed['cluster']['refusals']
+
+async function startAndRefuse(sim: Testbed, what: Refused, error: number) {
   await sim.start({}, withPassword())
   await timeToCommit(sim)
   sim.cluster.refusals[what] = error
@@ -47,18 +52,23 @@ async function startAndRefuse(sim, what, error) {
  * Builds two tests in which the brokers reject requests of the kind `what` with the code `error`. If they never stop, the
  * consumer must emit CRASH with a message that matches `reason`. If they stop after 3 s, the consumer must recover.
  */
-const refuses = (subject, what, error, reason) => ({
+const refuses = (subject: string, what: Refused, error: number, reason: RegExp): Scripts => ({
   [`${subject} that stays refused ends in a CRASH with the reason`]: {
     async run(sim) {
       await startAndRefuse(sim, what, error)
       const ms = await sim.until(() => sim.emitted('CRASH').length > 0)
       const [crash] = sim.emitted('CRASH')
-      return { ms, name: crash?.error.name, restart: crash?.restart, hasReason: reason.test(crash?.error.message) }
+      return {
+        ms,
+        name: crash?.error.name,
+        restart: crash?.restart,
+        hasReason: reason.test(crash?.error.message ?? ''),
+      }
     },
     expect: { ms: below(30_000), hasReason: true },
   },
   [`${subject} that is refused for 3 s causes no CRASH and no lost record`]: {
-    row: 'broker failures',
+    difference: 'broker failures',
     async run(sim) {
       await startAndRefuse(sim, what, error)
       await sleep(3000)
@@ -73,7 +83,7 @@ const refuses = (subject, what, error, reason) => ({
  * Builds a test in which the broker delays each response by `delayOf()` ms for five minutes, while records keep arriving. The
  * consumer must handle nearly as many records as stock kafkajs, without duplicates and without rejoining.
  */
-const respondsLate = delayOf => ({
+const respondsLate = (delayOf: () => number): Script => ({
   cluster: { partitions: 4 },
   async run(sim) {
     const service = await sim.start()
@@ -101,10 +111,10 @@ export default {
   ),
 
   'a dropped connection is replaced in time although the event loop was blocked a minute ago': {
-    row: 'broker failures',
+    difference: 'broker failures',
     async run(sim) {
       const service = await sim.start()
-      const atNextCommit = action => {
+      const atNextCommit = (action: (link: Link) => unknown) => {
         service.onRequest = (api, link) => {
           if (api !== 'OffsetCommit') return
           service.onRequest = null
@@ -122,7 +132,7 @@ export default {
   },
 
   'a member whose JoinGroup response is lost is back within one session timeout': {
-    row: 'broker failures',
+    difference: 'broker failures',
     cluster: { partitions: 2 },
     async run(sim) {
       const first = await sim.start({}, quick)
@@ -144,7 +154,7 @@ export default {
   ...refuses('a password', 'authentication', errors.saslAuthenticationFailed, /Invalid username or password/),
 
   'a consumer recovers when a connection closes during authentication': {
-    row: 'broker failures',
+    difference: 'broker failures',
     async run(sim) {
       const service = await sim.start({}, withPassword())
       let ms = await timeToCommit(sim)
@@ -179,11 +189,11 @@ export default {
     cluster: { brokers: 2, racks: 2 },
     async run(sim) {
       const [leader, follower] = sim.cluster.brokers
-      sim.cluster.moveLeader(sim.cluster.partitions[0], leader.id)
+      sim.cluster.moveLeader(sim.partition(), leader!.id)
       await sleep(500)
-      await sim.start({}, { ...quick, rackId: follower.rack })
+      await sim.start({}, { ...quick, rackId: follower!.rack! })
       await timeToCommit(sim)
-      sim.cluster.kill(follower)
+      sim.cluster.kill(follower!)
       sim.send()
       return { ms: await sim.until(() => sim.handled.length === 2, 5000) }
     },
@@ -195,9 +205,9 @@ export default {
     async run(sim) {
       const service = sim.service()
       await service.subscribe()
-      sim.cluster.kill(sim.cluster.brokers[0])
+      sim.cluster.kill(sim.cluster.brokers[0]!)
       await sleep(100)
-      service.consumer.run({ eachMessage: async () => {} })
+      service.run()
       await sleep(1000)
       await service.consumer.disconnect()
       await sleep(3000)
@@ -298,15 +308,15 @@ export default {
   },
 
   'a broker that is down for minutes causes no CRASH': {
-    row: 'broker failures',
+    difference: 'broker failures',
     async run(sim) {
       await sim.start()
       await timeToCommit(sim)
-      sim.cluster.kill(sim.cluster.brokers[0])
+      sim.cluster.kill(sim.cluster.brokers[0]!)
       await sleep(180_000)
       sim.cluster.start(1)
       return { ms: await timeToCommit(sim), offsets: sim.offsets, crashes: sim.emitted('CRASH').length }
     },
     expect: { ms: below(15_000), offsets: [0, 1], crashes: 0 },
   },
-}
+} satisfies Scripts

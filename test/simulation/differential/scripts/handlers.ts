@@ -1,19 +1,22 @@
-// @ts-nocheck
 // Tests of what handlers and listeners rely on: retries, crashes, long jobs, the async context, and events for liveness probes.
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { RetryOptions } from 'kafkajs'
 import { at, below, forever, longestWait, quick, range, sleep, topic } from '../helpers'
+import type { Script, Scripts } from '../script'
+import type { EachBatch, EachMessage, Service } from '../service'
+import type { Testbed } from '../testbed'
 
 /**
  * Builds a test of a common way to read a topic to its end: the service disconnects after two FETCH_START events without a batch
  * between them. `prepare(sim)` produces the records, and `handled` is how many the service must have handled by then.
  */
-const readsToEnd = (handled, prepare) => ({
+const readsToEnd = (handled: number, prepare: (sim: Testbed) => void): Script => ({
   cluster: { partitions: 2 },
   async run(sim) {
     prepare(sim)
     let fetches = 0
     const service = sim.service({ maxBytesPerPartition: 200 }).on('END_BATCH_PROCESS', () => (fetches = 0))
-    const end = new Promise(resolve => service.on('FETCH_START', () => ++fetches === 2 && resolve()))
+    const end = new Promise<void>(resolve => service.on('FETCH_START', () => ++fetches === 2 && resolve()))
     await service.start({ eachMessage: () => sleep(40) })
     await end
     await service.consumer.disconnect()
@@ -26,11 +29,12 @@ const readsToEnd = (handled, prepare) => ({
  * Builds a test in which the handler rejects with `error()` the first `times` times that it gets the second of three records.
  * `retry` adds to the consumer's retry options. Retries, CRASH events and error logs must be the same as with stock kafkajs.
  */
-const crashes = (error, times, retry) => ({
+const crashes = (error: () => Error, times: number, retry?: RetryOptions): Script => ({
   async run(sim) {
     sim.fill(3)
     let calls = 0
-    const eachMessage = ({ message }) => message.offset === '1' && calls++ < times && Promise.reject(error())
+    const eachMessage: EachMessage = ({ message }) =>
+      message.offset === '1' && calls++ < times && Promise.reject(error())
     const service = await sim.start({ eachMessage }, { retry: { retries: 3, ...retry } })
     await sleep(40_000)
     return {
@@ -39,7 +43,7 @@ const crashes = (error, times, retry) => ({
       committed: sim.committed,
       crashes: sim
         .emitted('CRASH')
-        .map(({ error: e, restart }) => [e.name, e.message, e.cause?.name, e.retryCount, restart]),
+        .map(({ error: e, restart }) => [e.name, e.message, Object(e.cause).name, Object(e).retryCount, restart]),
       events: service.events.map(({ type }) => type).filter(type => /CONNECT|JOIN|CRASH|STOP/.test(type)),
       errors: service.lines.filter(({ label }) => label === 'ERROR').map(({ message }) => message.replace(/\d+/, '')),
     }
@@ -50,15 +54,15 @@ const crashes = (error, times, retry) => ({
  * Builds a test in which the handler of partition 0 fails for 18 s. The default retries must not run out (CRASH) in that time.
  * With stock kafkajs they last that long, because each retry also waits for the long polls of the other two brokers.
  */
-const outlastsOutage = partitions => ({
+const outlastsOutage = (partitions: number): Script => ({
   cluster: { brokers: 3, partitions },
   async run(sim) {
     sim.stream(4000 / partitions)
-    const eachMessage = ({ partition }) =>
+    const eachMessage: EachMessage = ({ partition }) =>
       partition === 0 && sim.now < 18_000 && Promise.reject(new Error('the database is down'))
     await sim.start({ eachMessage })
     await sleep(35_000)
-    return { hasRecovered: sim.committed[0] > 0, crashes: sim.emitted('CRASH').length }
+    return { hasRecovered: sim.committed[0]! > 0, crashes: sim.emitted('CRASH').length }
   },
   expect: { hasRecovered: true, crashes: 0 },
 })
@@ -88,7 +92,7 @@ export default {
     async run(sim) {
       sim.send()
       let begun = 0
-      const eachMessage = async ({ heartbeat }) => {
+      const eachMessage: EachMessage = async ({ heartbeat }) => {
         begun++
         for (const _ of range(360)) await sleep(10_000).then(heartbeat)
       }
@@ -102,7 +106,7 @@ export default {
   'a batch that outlasts maxPollIntervalMs is not stuck while it resolves and commits offsets': {
     async run(sim) {
       sim.fill(20)
-      const eachBatch = async ({ batch, resolveOffset, commitOffsetsIfNecessary }) => {
+      const eachBatch: EachBatch = async ({ batch, resolveOffset, commitOffsetsIfNecessary }) => {
         for (const { offset } of batch.messages) {
           await sleep(300)
           resolveOffset(offset)
@@ -118,10 +122,11 @@ export default {
 
   'a batch that is left unresolved is delivered again with newer records': {
     async run(sim) {
-      const eachBatch = ({ batch, resolveOffset }) => batch.messages.length >= 10 && resolveOffset(batch.lastOffset())
+      const eachBatch: EachBatch = ({ batch, resolveOffset }) =>
+        batch.messages.length >= 10 && resolveOffset(batch.lastOffset())
       await sim.start({ eachBatch, eachBatchAutoResolve: false })
       sim.stream(50)
-      return { ms: await sim.until(() => sim.committed[0] >= 20, 3000) }
+      return { ms: await sim.until(() => sim.committed[0]! >= 20, 3000) }
     },
     expect: { ms: below(1500) },
   },
@@ -148,7 +153,7 @@ export default {
   },
 
   'occasional errors back off their own partition and never add up to a crash': {
-    row: 'handler errors',
+    difference: 'handler errors',
     cluster: { partitions: 2 },
     async run(sim) {
       let calls = 0
@@ -170,14 +175,14 @@ export default {
       const note = () => seen.add(storage.getStore())
       const service = sim.service(quick).on('START_BATCH_PROCESS', note).on('FETCH_START', note).on('HEARTBEAT', note)
       const { consumer } = await storage.run('run', () => service.start({ eachMessage: note }))
-      for (const [method, argument] of [
-        ['pause', [{ topic }]],
-        ['resume', [{ topic }]],
-        ['seek', at(0)],
-        ['commitOffsets', [at(1)]],
+      for (const call of [
+        () => consumer.pause([{ topic }]),
+        () => consumer.resume([{ topic }]),
+        () => consumer.seek(at(0)),
+        () => consumer.commitOffsets([at(1)]),
       ]) {
         await sleep(1000)
-        storage.run(method, () => consumer[method](argument))
+        storage.run<unknown>('caller', call)
         sim.send()
       }
       await sleep(1000)
@@ -190,8 +195,10 @@ export default {
     async run(sim) {
       for (const _ of range(2)) (await sim.start({}, quick)).consumer.pause([{ topic }])
       await sleep(10_000)
-      const recent = service =>
-        ['FETCH_START', 'FETCH', 'HEARTBEAT'].filter(type => service.emitted(type, sim.now - 2000).length > 0)
+      const recent = (service: Service) =>
+        (['FETCH_START', 'FETCH', 'HEARTBEAT'] as const).filter(
+          type => service.emitted(type, sim.now - 2000).length > 0,
+        )
       return { kinds: sim.services.flatMap(recent).length }
     },
     expect: { kinds: 6 },
@@ -211,12 +218,12 @@ export default {
     async run(sim) {
       const written = new Set()
       // Record each write to an options object. Ignore `authenticationProvider`: kafkajs itself writes that to `sasl`.
-      const defineProperty = (target, key, value) => {
+      const defineProperty = (target: object, key: string | symbol, value: PropertyDescriptor) => {
         if (key !== 'authenticationProvider') written.add(key)
         return Reflect.defineProperty(target, key, value)
       }
-      const watched = object => new Proxy(object, { defineProperty })
-      const sasl = watched({ mechanism: 'oauthbearer', oauthBearerProvider: async () => ({ value: 'token' }) })
+      const watched = <T extends object>(object: T) => new Proxy<T>(object, { defineProperty })
+      const sasl = watched({ mechanism: 'oauthbearer' as const, oauthBearerProvider: async () => ({ value: 'token' }) })
       sim.send()
       const options = { client: { sasl, retry: watched({}) }, retry: watched({}), assignor: watched({}) }
       const { consumer } = await sim.start({}, options)
@@ -229,4 +236,4 @@ export default {
 
   'beside idle brokers, the default retries outlast a database outage of 18 s': outlastsOutage(1),
   'beside light traffic, the default retries outlast a database outage of 18 s': outlastsOutage(3),
-}
+} satisfies Scripts

@@ -1,6 +1,8 @@
-// @ts-nocheck
 // Tests of the offset at which a consumer starts or continues a partition: after retention, compaction, added partitions and seeks.
 import { at, quick, range, sleep, topic } from '../helpers'
+import type { Script, Scripts } from '../script'
+import type { EachBatch, EachMessage } from '../service'
+import type { Testbed } from '../testbed'
 
 const latest = { ...quick, fromBeginning: false }
 
@@ -8,7 +10,7 @@ const latest = { ...quick, fromBeginning: false }
  * Builds a test of `seek()` to `offset` in a partition with three records, of which the first is committed. A fourth record
  * arrives after the seek. The handled records and the committed offset must be the same as with stock kafkajs.
  */
-const seeksTo = (offset, fromBeginning, autoCommit) => ({
+const seeksTo = (offset: number, fromBeginning: boolean, autoCommit: boolean): Script => ({
   async run(sim) {
     sim.fill(3)
     sim.commit(0, 1)
@@ -20,13 +22,13 @@ const seeksTo = (offset, fromBeginning, autoCommit) => ({
     return { offsets: sim.offsets, committed: sim.committed }
   },
   // After a seek beyond the log's end, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The package
-  // must leave the offset 1 that `run` committed above. docs/differences.md lists this difference in the row 'seek'.
-  ...(offset > 0 && !autoCommit && { row: 'seek', expect: { committed: [1] } }),
+  // must leave the offset 1 that `run` committed above.
+  ...(offset > 0 && !autoCommit && { difference: 'seek', expect: { committed: [1] } }),
 })
 
 const specialSeeks = [-1, -2, 99].flatMap(offset =>
   [true, false].flatMap(fromBeginning =>
-    [true, false].map(autoCommit => [
+    [true, false].map((autoCommit): [string, Script] => [
       `seek() to ${offset} with fromBeginning ${fromBeginning} and autoCommit ${autoCommit}`,
       seeksTo(offset, fromBeginning, autoCommit),
     ]),
@@ -37,18 +39,18 @@ const specialSeeks = [-1, -2, 99].flatMap(offset =>
  * Builds a test of a service that stores its offsets in a database. Its GROUP_JOIN listener reads them, which takes `queryMs`,
  * and seeks to them. A second member joins while the first is handling records, and no record may be handled twice.
  */
-const seeksAtJoin = ({ queryMs, handlerMs, records }) => ({
+const seeksAtJoin = ({ queryMs, handlerMs, records }: Record<'queryMs' | 'handlerMs' | 'records', number>): Script => ({
   cluster: { partitions: 4 },
   async run(sim) {
     sim.fill(records)
     const stored = [0, 0, 0, 0]
-    const eachMessage = ({ partition, message }) =>
+    const eachMessage: EachMessage = ({ partition, message }) =>
       sleep(handlerMs).then(() => (stored[partition] = Number(message.offset) + 1))
     for (const _ of range(2)) {
       const service = sim.service(quick).on('GROUP_JOIN', async ({ memberAssignment }) => {
         const offsets = [...stored]
         if (queryMs) await sleep(queryMs)
-        for (const partition of memberAssignment[topic] ?? []) service.consumer.seek(at(offsets[partition], partition))
+        for (const partition of memberAssignment[topic] ?? []) service.consumer.seek(at(offsets[partition]!, partition))
       })
       await service.start({ autoCommit: false, eachMessage, partitionsConsumedConcurrently: 4 })
       await sleep(1000)
@@ -64,8 +66,8 @@ const seeksAtJoin = ({ queryMs, handlerMs, records }) => ({
  * before any member notices the growth. All 12 must be handled, but none of the older records from before the members started.
  * The optional `afterwards(start, sim)` changes the group just after the growth.
  */
-const grows = afterwards => ({
-  row: 'no skipped records',
+const grows = (afterwards?: (start: () => unknown, sim: Testbed) => unknown): Script => ({
+  difference: 'no skipped records',
   cluster: { partitions: 2 },
   async run(sim) {
     const start = () => sim.start({}, { ...latest, metadataMaxAge: 10_000 })
@@ -84,11 +86,11 @@ const grows = afterwards => ({
 
 export default {
   'a consumer whose committed offset retention has deleted continues at the oldest record and logs it': {
-    row: 'no skipped records',
+    difference: 'no skipped records',
     async run(sim) {
       sim.fill(3)
       sim.commit(0, 0)
-      sim.cluster.partitions[0].start = 1
+      sim.partition().start = 1
       const service = await sim.start({}, latest)
       await sleep(3000)
       return { offsets: sim.offsets, isLogged: service.hasLogged(/out of range|retention/i) }
@@ -97,10 +99,10 @@ export default {
   },
 
   'a batch that compaction has emptied is skipped': {
-    row: 'no skipped records',
+    difference: 'no skipped records',
     async run(sim) {
       sim.fill(1, { batches: 3, size: 900 })
-      sim.cluster.partitions[0].compact(offset => offset === 0, { keepsEmpty: true })
+      sim.partition().compact(offset => offset === 0, { keepsEmpty: true })
       await sim.start({}, { maxBytesPerPartition: 1000 })
       await sleep(1000)
       return { offsets: sim.offsets }
@@ -111,11 +113,11 @@ export default {
   'new partitions begin at their first record': grows(),
   'new partitions begin at their first record, also for a member that starts later': grows(start => start()),
   'new partitions begin at their first record, also when the leader leaves': grows((_, sim) =>
-    sim.services[0].consumer.disconnect(),
+    sim.services[0]!.consumer.disconnect(),
   ),
 
   'records that are produced as soon as run() has resolved are not skipped': {
-    row: 'no skipped records',
+    difference: 'no skipped records',
     cluster: { brokers: 3, partitions: 3, latency: 10 },
     async run(sim) {
       sim.fill(5)
@@ -131,7 +133,7 @@ export default {
   'seek() to -1 without autoCommit goes to the end of a log that retention has shortened': {
     async run(sim) {
       sim.fill(5)
-      sim.cluster.partitions[0].start = 1
+      sim.partition().start = 1
       const { consumer } = await sim.start({ autoCommit: false }, latest)
       consumer.seek(at(-1))
       await sleep(3000)
@@ -186,15 +188,15 @@ export default {
       // That commit must not include the record of partition 0.
       sim.send(0, 1)
       sim.send(1, 1)
-      let highestCommit = 0
-      sim.onCommit = ({ key, offset }) => key === 'orders-0' && (highestCommit = Math.max(highestCommit, offset))
-      let write = null
-      const eachMessage = async ({ partition }) => {
+      let write: Promise<void> | null = null
+      const eachMessage: EachMessage = async ({ partition }) => {
         await (write ??= sleep(100).finally(() => (write = null)))
         if (partition === 0) consumer.seek(at(0))
       }
       const { consumer } = await sim.start({ eachMessage, autoCommitThreshold: 1, partitionsConsumedConcurrently: 2 })
       await sleep(1000)
+      const commits = sim.recorder.history({}).log.filter(entry => entry.type === 'commit')
+      const highestCommit = Math.max(0, ...commits.filter(c => c.partition === 0).map(({ offset }) => offset))
       return { highestCommit, other: sim.committed[1] }
     },
     expect: { highestCommit: 0, other: 1 },
@@ -203,8 +205,8 @@ export default {
   'resolveOffset() takes effect after the handler has returned': {
     async run(sim) {
       sim.fill(2, { batches: 3 })
-      const firsts = []
-      const eachBatch = async ({ batch, pause, resolveOffset }) => {
+      const firsts: unknown[] = []
+      const eachBatch: EachBatch = async ({ batch, pause, resolveOffset }) => {
         firsts.push(batch.firstOffset())
         sleep(200)
           .then(() => resolveOffset(batch.lastOffset()))
@@ -216,4 +218,4 @@ export default {
     },
     expect: { firsts: ['0', '2', '4'] },
   },
-}
+} satisfies Scripts

@@ -1,15 +1,18 @@
-// @ts-nocheck
 // Tests that compare throughput, latency and the number of requests with those of stock kafkajs.
+import type { EachBatchPayload } from 'kafkajs'
 import { atLeast, atMost, below, longestWait, range, sleep, sum } from '../helpers'
+import type { Script, Scripts } from '../script'
+import type { EachBatch, EachMessage, RunOptions, ServiceOptions } from '../service'
+import type { Testbed } from '../testbed'
 
 /** Starts a consumer whose eachBatch takes `ms` for a batch of any size. Returns a growing array of the batch sizes. */
-async function startSink(sim, ms, options) {
-  const sizes = []
+async function startSink(sim: Testbed, ms: number, options?: ServiceOptions) {
+  const sizes: number[] = []
   await sim.start({ eachBatch: ({ batch }) => sleep(ms).then(() => sizes.push(batch.messages.length)) }, options)
   return sizes
 }
 
-const commitsOverBacklog = run => ({
+const commitsOverBacklog = (run?: RunOptions): Script => ({
   cluster: { partitions: 12 },
   async run(sim) {
     sim.fill(1000)
@@ -20,11 +23,11 @@ const commitsOverBacklog = run => ({
   expect: { commits: (ours, stock) => ours > 0 && ours <= Math.max(2 * stock, 20) },
 })
 
-const besideSlowPartition = options => ({
+const besideSlowPartition = (options?: ServiceOptions): Script => ({
   cluster: { partitions: 12 },
   async run(sim) {
     sim.cluster.saslLifetime = 14_000
-    const eachMessage = ({ partition }) => sleep(partition === 0 ? 2000 : 1)
+    const eachMessage: EachMessage = ({ partition }) => sleep(partition === 0 ? 2000 : 1)
     await sim.start({ eachMessage, partitionsConsumedConcurrently: 4 }, options)
     await sleep(1000)
     sim.stream(70)
@@ -34,12 +37,12 @@ const besideSlowPartition = options => ({
   expect: { waitMs: below(100) },
 })
 
-/** Tests that the package is no slower than stock if records take varying times. `handler` is 'eachMessage' or 'eachBatch'. */
-const unevenWork = handler => ({
+/** Tests that the package is no slower than stock if records take varying times. */
+const unevenWork = (handler: 'eachMessage' | 'eachBatch'): Script => ({
   cluster: { partitions: 10 },
   async run(sim) {
     let records = 0
-    const work = async ({ batch }) => {
+    const work = async ({ batch }: Partial<EachBatchPayload>) => {
       for (const _ of range(batch?.messages.length ?? 1))
         await sleep(-50 * Math.log(Math.random())).then(() => records++)
     }
@@ -72,7 +75,7 @@ export default {
       const sizes = await startSink(sim, 300)
       sim.stream(20, 4)
       await sleep(25_000)
-      const lags = []
+      const lags: number[] = []
       for (const _ of range(20)) lags.push(await sleep(500).then(() => sim.sent - sum(sizes)))
       return { lag: sum(lags) / 20 }
     },
@@ -84,7 +87,7 @@ export default {
     async run(sim) {
       sim.fill(10, { batches: 300 })
       let records = 0
-      const eachBatch = ({ batch }) => sleep(20).then(() => (records += batch.messages.length))
+      const eachBatch: EachBatch = ({ batch }) => sleep(20).then(() => (records += batch.messages.length))
       await sim.start({ eachBatch, autoCommit: false }, { maxBytesPerPartition: 200 })
       await sleep(4000)
       return { records }
@@ -165,4 +168,4 @@ export default {
     },
     expect: { requests: atMost(3.5) },
   },
-}
+} satisfies Scripts

@@ -1,38 +1,39 @@
-// @ts-nocheck
 // Usage patterns of real services. They work with stock kafkajs, and the package's consume loop could easily break them.
+import type { EachBatchPayload, EachMessagePayload } from 'kafkajs'
 import { errors } from '../../kafka/protocol'
 import { at, atLeast, atMost, below, forever, quick, sleep, topic } from '../helpers'
+import type { Expected, Script, Scripts } from '../script'
+import type { EachBatch, EachMessage, RunOptions, Service, ServiceOptions } from '../service'
 
-const warningCount = ({ lines }) => lines.filter(({ label }) => label !== 'INFO').length
-function countBytes({ consumer }) {
+const warningCount = ({ lines }: Service) => lines.filter(({ label }) => label !== 'INFO').length
+function countBytes({ consumer }: Service) {
   const count = { bytes: 0 }
   consumer.on(consumer.events.REQUEST, ({ payload }) => (count.bytes += payload.apiName === 'Fetch' ? payload.size : 0))
   return count
 }
-function pauseFor({ consumer }, ms) {
+function pauseFor({ consumer }: Service, ms: number) {
   consumer.pause([{ topic }])
   setTimeout(() => consumer.resume([{ topic }]), ms)
 }
 
-const pausesTopic = handler => ({
+const pausesTopic = (handler: 'eachMessage' | 'eachBatch'): Script => ({
   cluster: { partitions: 4 },
   async run(sim) {
     sim.fill(5, { batches: 2000 })
-    const calls = [0, 0, 0, 0]
     const service = sim.service({ ...quick, maxBytesPerPartition: 500 })
-    await service.start({
-      async [handler]({ batch, partition = batch.partition }) {
-        calls[partition]++
-        pauseFor(service, 200)
-      },
-    })
+    const served = new Set<number>()
+    const serve = (payload: EachMessagePayload | EachBatchPayload) => {
+      served.add('batch' in payload ? payload.batch.partition : payload.partition)
+      pauseFor(service, 200)
+    }
+    await service.start({ [handler]: serve })
     await sleep(60_000)
-    return { starved: calls.filter(n => n === 0).length }
+    return { starved: 4 - served.size }
   },
   expect: { starved: 0 },
 })
 
-const silentJob = (brokers, options) => ({
+const silentJob = (brokers: number, options?: ServiceOptions): Script => ({
   cluster: { brokers },
   async run(sim) {
     sim.fill(2)
@@ -43,36 +44,46 @@ const silentJob = (brokers, options) => ({
   expect: { offsets: [0, 1] },
 })
 
+interface Hang extends Pick<ServiceOptions, 'assignor'> {
+  brokers: number
+  partitions?: number
+  concurrency?: number
+  secondJoinsMs?: number
+}
+
 /**
  * Builds a test in which the handler of partition 0 never returns. After 320 s the consumer must report itself unhealthy.
  * `expect.isMember` says whether it must still be in the group. A second member joins after `secondJoinsMs`, if that is set.
  */
-const hangs = ({ brokers, partitions, concurrency = 1, secondJoinsMs, assignor }, expect) => ({
+const hangs = (
+  { brokers, partitions = 1, concurrency = 1, secondJoinsMs, assignor }: Hang,
+  expect: Expected,
+): Script => ({
   cluster: { brokers, partitions },
   async run(sim) {
     sim.stream(1000)
-    const eachMessage = ({ partition }) => partition === 0 && forever()
+    const eachMessage: EachMessage = ({ partition }) => partition === 0 && forever()
     const service = await sim.start({ eachMessage, partitionsConsumedConcurrently: concurrency }, { assignor })
     if (secondJoinsMs) setTimeout(() => sim.start({}), secondJoinsMs)
     await sleep(320_000)
-    const isMember = sim.group.members.has(service.emitted('GROUP_JOIN')[0].memberId)
-    return { isMember, isHealthy: service.assignor.status?.().healthy ?? false }
+    const isMember = sim.group.members.has(service.emitted('GROUP_JOIN')[0]!.memberId)
+    return { isMember, isHealthy: service.status?.healthy ?? false }
   },
   expect: { isHealthy: false, ...expect },
 })
 
-const computes = ms => ({
+const computes = (ms: number): Script => ({
   async run(sim) {
     sim.fill(8)
     const service = sim.service()
-    const sentAt = []
+    const sentAt: number[] = []
     service.consumer.on(
       service.consumer.events.REQUEST,
       ({ payload }) => payload.apiName === 'Heartbeat' && sentAt.push(payload.sentAt),
     )
     await service.start({ eachMessage: () => void (sim.clock.now += ms) })
     await sleep(400_000)
-    const heartbeatGapMs = Math.max(...sentAt.slice(1).map((time, i) => time - sentAt[i]))
+    const heartbeatGapMs = Math.max(...sentAt.slice(1).map((time, i) => time - sentAt[i]!))
     return { heartbeatGapMs, duplicates: sim.duplicates, committed: sim.committed }
   },
   expect: { heartbeatGapMs: below(30_000) },
@@ -101,7 +112,7 @@ export default {
   'a job without heartbeat() within a long sessionTimeout is handled once': silentJob(1, { sessionTimeout: 900_000 }),
   'a job without heartbeat() within maxPollIntervalMs is handled once': {
     ...silentJob(1, { assignor: { maxPollIntervalMs: 400_000 } }),
-    row: 'heartbeats',
+    difference: 'heartbeats',
     expect: { offsets: [0, 1], committed: [2] },
   },
   'a job of six minutes without heartbeat() is handled once if other brokers have no partition to fetch': silentJob(3),
@@ -111,7 +122,7 @@ export default {
   ),
   'a handler that hangs beside idle brokers loses the membership if maxPollIntervalMs is set': {
     ...hangs({ brokers: 3, assignor: { maxPollIntervalMs: 300_000 } }, { isMember: false }),
-    row: 'heartbeats',
+    difference: 'heartbeats',
   },
   'a handler that hangs through a rebalance loses the membership': hangs(
     { brokers: 3, partitions: 2, secondJoinsMs: 10_000 },
@@ -161,7 +172,7 @@ export default {
     async run(sim) {
       sim.fill(20)
       const written = new Set()
-      const run = {
+      const run: RunOptions = {
         autoCommit: false,
         partitionsConsumedConcurrently: 2,
         async eachBatch({ batch, resolveOffset, heartbeat, commitOffsetsIfNecessary }) {
@@ -218,8 +229,8 @@ export default {
     cluster: { partitions: 3, brokers: 3 },
     async run(sim) {
       sim.fill(1, { batches: 200, size: 900 })
-      const sizes = []
-      const eachBatch = ({ batch }) => sleep(100).then(() => sizes.push(batch.messages.length))
+      const sizes: number[] = []
+      const eachBatch: EachBatch = ({ batch }) => sleep(100).then(() => sizes.push(batch.messages.length))
       await sim.start({ eachBatch }, { maxBytes: 10_000 })
       await sleep(20_000)
       return { largest: Math.max(...sizes) }
@@ -245,7 +256,7 @@ export default {
       const options = { ...quick, fromBeginning: false }
       const service = await sim.start({}, options)
       await sleep(2000)
-      service.on('GROUP_JOIN', () => service.consumer.seek(at(0, service.assigned[0])))
+      service.on('GROUP_JOIN', () => service.consumer.seek(at(0, service.assigned[0]!)))
       await sim.start({}, options)
       await sleep(5000)
       return { handled: sim.handled.length - sim.duplicates }
@@ -279,7 +290,8 @@ export default {
     cluster: { partitions: 2 },
     async run(sim) {
       sim.fill(1)
-      const eachMessage = ({ partition }) => (partition ? sleep(25_000) : Promise.reject(new Error('bad record')))
+      const eachMessage: EachMessage = ({ partition }) =>
+        partition ? sleep(25_000) : Promise.reject(new Error('bad record'))
       const service = await sim.start({ eachMessage, partitionsConsumedConcurrently: 2 })
       await sleep(20_000)
       await service.consumer.disconnect()
@@ -299,19 +311,19 @@ export default {
       }
       await service.start({ eachMessage })
       await sleep(120_000)
-      return { standstillMs: service.assignor.status?.().standstillMs ?? 0 }
+      return { standstillMs: service.status?.standstillMs ?? 0 }
     },
   },
   'a handler that awaits its commit in an outage stays healthy': {
     async run(sim) {
       sim.fill(100)
       const service = sim.service()
-      const eachMessage = ({ message }) =>
+      const eachMessage: EachMessage = ({ message }) =>
         sleep(100).then(() => service.consumer.commitOffsets([at(+message.offset + 1)]))
       await service.start({ autoCommit: false, eachMessage })
       await sleep(1000)
-      sim.cluster.kill(sim.cluster.brokers[0])
-      return { unhealthyAfterMs: await sim.until(() => service.assignor.status?.().healthy === false, 400_000) }
+      sim.cluster.kill(sim.cluster.brokers[0]!)
+      return { unhealthyAfterMs: await sim.until(() => service.status?.healthy === false, 400_000) }
     },
   },
   'eachBatch that takes part of each batch fetches no more than stock': {
@@ -319,12 +331,12 @@ export default {
       sim.fill(1, { batches: 300, size: 900 })
       const service = sim.service({ maxBytesPerPartition: 10_000 })
       const count = countBytes(service)
-      const eachBatch = ({ batch, resolveOffset }) =>
-        sleep(20).then(() => resolveOffset(batch.messages.slice(0, 5).at(-1).offset))
+      const eachBatch: EachBatch = ({ batch, resolveOffset }) =>
+        sleep(20).then(() => resolveOffset(batch.messages.slice(0, 5).at(-1)!.offset))
       await service.start({ eachBatch, eachBatchAutoResolve: false })
       await sim.until(() => sim.committed[0] === 300)
       return count
     },
     expect: { bytes: atMost(1.5) },
   },
-}
+} satisfies Scripts

@@ -1,17 +1,23 @@
-// @ts-nocheck
 // Tests in which members join, leave or fail while handlers are running.
+import type { Batch, KafkaMessage } from 'kafkajs'
 import { atMost, below, longestWait, quick, range, sleep, topic } from '../helpers'
+import type { Expected, Script, Scripts } from '../script'
+import type { EachBatch, EachMessage, RunOptions } from '../service'
+import type { Testbed } from '../testbed'
+
+type Work = (batch: Batch, message: KafkaMessage) => Promise<unknown>
 
 /**
  * Builds a test in which a second member joins while the first is busy with a 20 s batch on each of two partitions. The result
  * `ms` is the time until the second member gets its partition. `handler(work)` returns the handler options for `consumer.run()`;
  * `work(batch, message)` processes one record in 200 ms.
  */
-const handsOver = (handler, expect) => ({
+const handsOver = (handler: (work: Work) => RunOptions, expect: Expected): Script => ({
   cluster: { partitions: 2 },
   async run(sim) {
     sim.fill(100)
-    const work = ({ partition }, { offset }) => sleep(200).then(() => sim.handled.push({ partition, offset }))
+    const work: Work = ({ partition }, { offset }) =>
+      sleep(200).then(() => sim.handled.push({ partition, offset: Number(offset) }))
     const run = { ...handler(work), partitionsConsumedConcurrently: 2 }
     const options = { ...quick, sessionTimeout: 30_000 }
     await sim.start(run, options)
@@ -26,11 +32,11 @@ const handsOver = (handler, expect) => ({
 })
 
 /** Counts how often any partition has changed its owner since the virtual time `since`, according to the GROUP_JOIN events. */
-function moves({ services }, since) {
+function moves({ services }: Testbed, since: number) {
   const joins = services.flatMap(({ name, events }) =>
     events.filter(e => e.type === 'GROUP_JOIN').map(e => ({ ...e, name })),
   )
-  const owners = []
+  const owners: string[] = []
   let count = 0
   for (const { name, at, payload } of joins.sort((a, b) => a.at - b.at))
     for (const partition of payload.memberAssignment[topic] ?? []) {
@@ -72,8 +78,12 @@ export default {
     cluster: { partitions: 2 },
     async run(sim) {
       // When the second member joins, the planner moves the highest partition, 1. So that partition gets the batch that takes 15 s.
-      const eachBatch = async ({ batch: { partition, messages } }) => {
-        sim.handled.push({ partition, waitMs: Date.now() - messages[0].timestamp })
+      const eachBatch: EachBatch = async ({ batch: { partition, messages } }) => {
+        sim.handled.push({
+          partition,
+          offset: Number(messages[0]!.offset),
+          waitMs: Date.now() - Number(messages[0]!.timestamp),
+        })
         if (partition === 1) await sleep(15_000)
       }
       const run = { eachBatch, partitionsConsumedConcurrently: 2 }
@@ -83,7 +93,7 @@ export default {
       sim.start(run)
       for (const _ of range(100)) await sleep(250).then(() => sim.send(0))
       const [kept, moved] = [0, 1].map(id => sim.handled.filter(({ partition }) => partition === id))
-      return { waitMs: longestWait(kept), longBatches: moved.length, assigned: sim.services[1].assigned }
+      return { waitMs: longestWait(kept!), longBatches: moved!.length, assigned: sim.services[1]!.assigned }
     },
     expect: { waitMs: below(100), longBatches: 1, assigned: [1] },
   },
@@ -178,7 +188,8 @@ export default {
     async run(sim) {
       let calls = 0
       for (const _ of range(2)) {
-        const { consumer } = await sim.start({ eachMessage: () => calls++ === 0 && consumer.disconnect() }, quick)
+        const service = sim.service(quick)
+        await service.start({ eachMessage: () => calls++ === 0 && service.consumer.disconnect() })
       }
       await sleep(3000)
       sim.send()
@@ -198,7 +209,7 @@ export default {
         if (i === 40) await sim.start({}, quick)
         const service = sim.service()
         await service.subscribe()
-        service.consumer.run({ eachMessage: async () => {} })
+        service.run()
         await sleep(i % 40)
         ms = Math.max(ms, await sim.time(service.consumer.disconnect()))
         await sleep(10)
@@ -215,14 +226,14 @@ export default {
   'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY can be set and removed again in rolling deploys': {
     cluster: { partitions: 6 },
     async run(sim) {
-      const start = plansOnly => sim.start({ eachMessage: () => sleep(5) }, { ...quick, plansOnly })
+      const start = (plansOnly: boolean) => sim.start({ eachMessage: () => sleep(5) }, { ...quick, plansOnly })
       const running = [await start(false), await start(false), await start(false)]
       const end = sim.stream(50)
       const shares = new Set()
       for (const plansOnly of [true, true, true, false, false, false]) {
         running.push(await start(plansOnly))
         await sleep(3000)
-        await running.shift().consumer.disconnect()
+        await running.shift()!.consumer.disconnect()
         await sleep(10_000)
         for (const { assigned } of running) shares.add(assigned.length)
       }
@@ -254,7 +265,7 @@ export default {
     cluster: { partitions: 2 },
     async run(sim) {
       sim.send()
-      const eachMessage = async ({ heartbeat }) => {
+      const eachMessage: EachMessage = async ({ heartbeat }) => {
         for (const _ of range(120)) await sleep(1000).then(heartbeat)
       }
       await sim.start({ eachMessage })
@@ -268,7 +279,8 @@ export default {
     cluster: { partitions: 2 },
     async run(sim) {
       sim.send()
-      const eachMessage = ({ heartbeat }) => heartbeat().then(() => Promise.reject(new Error('a bad record')))
+      const eachMessage: EachMessage = ({ heartbeat }) =>
+        heartbeat().then(() => Promise.reject(new Error('a bad record')))
       await sim.start({ eachMessage }, { retry: { retries: 1000, maxRetryTime: 1000 } })
       await sleep(5000)
       return { ms: await sim.time(sim.start()) }
@@ -289,4 +301,4 @@ export default {
     ),
     assigner: 'stickyAssignor',
   },
-}
+} satisfies Scripts

@@ -1,0 +1,53 @@
+// Keeps track of the work that a random service has left, and measures how long records waited although a worker was free.
+import type { Consumer } from 'kafkajs'
+import type { Partition } from '../kafka/cluster'
+import type { Spec } from './generate'
+import type { Testbed } from './testbed'
+
+export class Workload {
+  /** By `topic-partition`: the offset from which the consumer is expected to continue. */
+  readonly positions = new Map<string, number>()
+  /** `working` holds the partitions for which a handler call is in progress, and `paused` those that the handler has paused. */
+  readonly working = new Set<string>()
+  readonly paused = new Set<string>()
+  /** The total ms in which an unpaused partition had records waiting although the consumer had a free worker. */
+  idleMs = 0
+  calls = 0
+  private updatedAt = 0
+
+  constructor(
+    private readonly sim: Testbed,
+    private readonly spec: Spec,
+  ) {
+    for (const { key, end } of sim.cluster.partitions) {
+      const committed = sim.group.offsets.get(key)
+      this.positions.set(key, committed >= 0 ? committed : spec.consumer.fromBeginning ? 0 : end)
+    }
+  }
+
+  get unread(): string[] {
+    const hasRecord = (log: Partition) =>
+      log.nextRecord(this.positions.get(log.key)!, this.spec.consumer.readUncommitted) !== undefined
+    return this.sim.cluster.partitions.filter(hasRecord).map(({ key }) => key)
+  }
+
+  /**
+   * Adds the time since the last update to `idleMs` if a worker was free while records waited, and then calls `change()`. To keep
+   * `idleMs` exact, wrap in `update(() => ...)` everything that can start or end such a wait: new records, handler calls, pauses.
+   */
+  update(change?: () => void): void {
+    const { working, paused, sim } = this
+    const isReady = (key: string) => !working.has(key) && !paused.has(key)
+    const isWorkerFree = working.size < this.spec.run.partitionsConsumedConcurrently
+    if (isWorkerFree && this.unread.some(isReady)) this.idleMs += sim.now - this.updatedAt
+    this.updatedAt = sim.now
+    change?.()
+  }
+
+  /** Makes the consumer seek to `offset`, or to the start of the log if `offset` lies before that start. */
+  seek(consumer: Consumer, key: string, offset: number): void {
+    const { topic, id, start } = this.sim.cluster.partitions.find(log => log.key === key)!
+    this.update(() => this.positions.set(key, Math.max(start, offset)))
+    consumer.seek({ topic, partition: id, offset: String(this.positions.get(key)) })
+  }
+}
