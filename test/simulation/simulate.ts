@@ -1,5 +1,5 @@
 // The simulation's command line. test/simulation/README.md describes the options. The exit status is 1 if the package violates an
-// invariant, or differs from stock kafkajs in an undocumented way.
+// invariant, or differs from stock kafkajs in a way that is not allowed.
 import { parseArgs } from 'node:util'
 import { root } from '../support/root'
 import { randomScenario } from './group/generate'

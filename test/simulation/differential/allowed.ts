@@ -42,7 +42,7 @@ export function allowanceFor<Figure extends string, Difference extends Measured<
 ): Allowance<Difference> | undefined {
   return allowances.find(({ when, ceiling }) => {
     if (!when(difference)) return false
-    const limits = new Map(Object.entries(ceiling(difference)))
+    const limits = new Map<string, number | undefined>(Object.entries(ceiling(difference)))
     return Object.entries<number>(difference.ours).every(([figure, value]) => value <= (limits.get(figure) ?? value))
   })
 }

@@ -8,8 +8,12 @@ import {
   type RecordAt,
   uniqueTimes,
 } from '../../support/history'
+import type { Observer } from '../kafka/membership'
+import type { Commit } from '../kafka/offsets'
 import { partitionsOf } from '../kafka/protocol'
 import type { Simulation } from '../kafka/simulation'
+
+export const outsider = 'outsider'
 
 type Untimed<Entry> = Entry extends unknown ? Omit<Entry, 'at'> : never
 type Partition = Omit<RecordAt, 'offset'>
@@ -20,11 +24,9 @@ interface Call {
   waiting: number[]
 }
 
-export class Recorder {
+export class Recorder implements Observer {
   /** The members that may hand over a partition without a commit. */
   readonly mayLeaveUncommitted = new Set<string>()
-  /** The member that uses each group.instance.id. */
-  readonly instances = new Map<string, string>()
   private readonly log: LogEntry[] = []
   private readonly handlings: Handling[] = []
   private readonly calls = new Set<Call>()
@@ -32,35 +34,38 @@ export class Recorder {
 
   constructor(private readonly sim: Simulation) {
     this.now = uniqueTimes(() => sim.clock.now)
-    const { group } = sim
-    const [save, remove, leave] = [group.save.bind(group), group.remove.bind(group), group.leave.bind(group)]
-    let isLeaving = false
-    group.save = () => {
-      for (const { id, assignment } of group.all)
-        this.add({ type: 'assigned', member: this.memberOf(id), partitions: partitionsOf(assignment) })
-      save()
-    }
-    group.remove = member => {
-      const name = this.memberOf(member.id)
-      this.add(isLeaving ? { type: 'assigned', member: name, partitions: [] } : { type: 'expelled', member: name })
-      remove(member)
-    }
-    group.leave = request => {
-      isLeaving = true
-      const error = leave(request)
-      isLeaving = false
-      return error
-    }
+    sim.group.observer = this
+  }
+
+  saved(): void {
+    const { all } = this.sim.group
+    const assigned = new Map(all.map(({ id, assignment }) => [this.memberOf(id), [...partitionsOf(assignment)]]))
+    for (const member of new Set(this.sim.group.clientIds.values()))
+      this.add({ type: 'assigned', member, partitions: assigned.get(member) ?? [] })
+  }
+  expelled(memberId: string): void {
+    this.add({ type: 'expelled', member: this.memberOf(memberId) })
+  }
+  commitLost(key: string): void {
+    this.add({ type: 'reset', ...this.partitionOf(key), offset: this.sim.group.offsets.get(key) })
+  }
+  /** A commit without a member id is a transaction's. One by `outsider` is the test's. */
+  committed({ key, offset, memberId }: Commit): void {
+    const record = { ...this.partitionOf(key), offset }
+    if (memberId === outsider) this.add({ type: 'reset', ...record })
+    else this.add({ type: 'commit', ...record, ...(memberId && { member: this.memberOf(memberId) }) })
   }
 
   add(entry: Untimed<LogEntry>): void {
     this.log.push({ ...entry, at: this.now() })
   }
 
-  /** A member id is the client id or the instance id, followed by a UUID. */
-  memberOf(memberId: string): string {
-    const prefix = memberId.slice(0, -37)
-    return this.instances.get(prefix) ?? prefix
+  private memberOf(memberId: string): string {
+    return this.sim.group.clientIds.get(memberId) ?? memberId
+  }
+  private partitionOf(key: string): Partition {
+    const { topic, id } = this.sim.cluster.partitions.find(log => log.key === key)!
+    return { topic, partition: id }
   }
 
   /** Notes that the member's running handler is done with the records up to `offset`. */

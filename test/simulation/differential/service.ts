@@ -1,6 +1,6 @@
 // A simulated process with one kafkajs consumer. It records the consumer's events, log lines and requests for tests to inspect.
 import type * as kafkajs from 'kafkajs'
-import type { AssignorOptions, ConsumerStatus, PartitionAssigner } from '../../../src'
+import type { Assignor, AssignorOptions, ConsumerStatus } from '../../../src'
 import type { Simulation } from '../kafka/simulation'
 import { Process } from '../runtime/clock'
 import type { Client, Link } from '../runtime/network'
@@ -54,7 +54,7 @@ export class Service {
   readonly process: Client
   readonly kafka: kafkajs.Kafka
   readonly consumer: kafkajs.Consumer
-  private readonly assignor: PartitionAssigner | undefined
+  private readonly assignor: Assignor | undefined
   private readonly fromBeginning: boolean
   private autoCommit = true
   private readonly producers = new Map<string, kafkajs.Producer>()
@@ -81,7 +81,6 @@ export class Service {
     for (const type of Object.keys(this.consumer.events).filter(isRecorded))
       this.consumer.on(this.consumer.events[type], ({ payload }) => this.record(type, payload))
     if (sim.assigner === 'stock' || plansOnly) sim.recorder.mayLeaveUncommitted.add(this.name)
-    if (typeof assignor?.groupInstanceId === 'string') sim.recorder.instances.set(assignor.groupInstanceId, this.name)
     this.watch()
   }
 

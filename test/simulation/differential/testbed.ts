@@ -6,10 +6,8 @@ import { Simulation, type SimulationOptions } from '../kafka/simulation'
 import { sleep } from '../runtime/clock'
 import type { Payloads } from './events'
 import { range, sum, topic } from './helpers'
-import { Recorder } from './recorder'
+import { outsider, Recorder } from './recorder'
 import { type Handled, type Host, type RunOptions, Service, type ServiceOptions } from './service'
-
-const outsider = 'outsider'
 
 export interface ClusterOptions {
   brokers?: number
@@ -38,11 +36,8 @@ export class Testbed extends Simulation implements Host {
     this.createTopic(topic, partitions)
   }
 
-  override onCommit({ key, offset, memberId }: Commit) {
-    const { topic, id: partition } = this.cluster.partitions.find(log => log.key === key)!
-    const record = { topic, partition, offset }
-    if (memberId === outsider) this.recorder.add({ type: 'reset', ...record })
-    else this.recorder.add({ type: 'commit', ...record, ...(memberId && { member: this.recorder.memberOf(memberId) }) })
+  override onCommit(commit: Commit) {
+    this.recorder.committed(commit)
   }
 
   get now() {

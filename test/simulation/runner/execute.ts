@@ -18,9 +18,7 @@ export function execute(task: Task, module: string, trace?: Trace): Promise<Resu
   const require = createRequire(resolve(module, 'package.json'))
   const modules: Modules = { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
   const copy = structuredClone(task)
-  return 'steps' in copy
-    ? runScenario(copy, modules, trace)
-    : runDifferential({ script: undefined, ...copy }, modules, trace)
+  return 'steps' in copy ? runScenario(copy, modules, trace) : runDifferential(copy, modules, trace)
 }
 
 /** Prints everything that happens in a run. Returns whether there was a violation. */

@@ -6,13 +6,13 @@ export class Summary {
   total = { hours: 0, events: 0, records: 0 }
   /** `violations[kind][seed]` is the message of the first violation of that kind in the run with that seed. */
   violations: Record<string, Record<string, string>> = {}
-  /** How many runs showed each allowed difference from stock kafkajs. The keys are the row names of docs/differences.md. */
-  documented: Record<string, number> = {}
+  /** How many runs showed each allowed difference from stock kafkajs. */
+  allowed: Record<string, number> = {}
 
   add({ seed }: Task, result: Result) {
     this.runs++
     for (const key of ['hours', 'events', 'records'] as const) this.total[key] += result[key]
-    for (const row of result.rows ?? []) this.documented[row] = (this.documented[row] ?? 0) + 1
+    for (const name of result.allowed ?? []) this.allowed[name] = (this.allowed[name] ?? 0) + 1
     for (const { kind, text } of result.violations) (this.violations[kind] ??= {})[seed] ??= text
   }
 
@@ -24,8 +24,8 @@ export class Summary {
   toString() {
     const { hours, events, records } = this.total
     const lines = [`${this.runs} runs, ${hours.toFixed(2)} virtual hours, ${events} events, ${records} records`]
-    const documented = Object.entries(this.documented).map(([row, runs]) => `${row} ${runs}`)
-    if (documented.length > 0) lines.push(`  documented differences: ${documented.sort().join(', ')}`)
+    const allowed = Object.entries(this.allowed).map(([name, runs]) => `${name} ${runs}`)
+    if (allowed.length > 0) lines.push(`  allowed differences: ${allowed.sort().join(', ')}`)
     for (const [kind, texts] of Object.entries(this.violations)) {
       const seeds = Object.keys(texts)
       lines.push(`  ${kind}: ${seeds.length} seeds: ${seeds.slice(0, 12).join(' ')}`)

@@ -15,9 +15,9 @@ export interface Result {
   hours: number
   events: number
   records: number
-  /** Of a differential test: what both sides measured, and the documented differences that it showed. */
+  /** Of a differential test: what both sides measured, and the allowed differences that it showed. */
   figures?: string
-  rows?: string[]
+  allowed?: string[]
 }
 
 export const seeds = (first: number, length: number) => Array.from({ length }, (_, i) => first + i)
