@@ -146,7 +146,10 @@ function* checkLosses({ name, acknowledged, calls, entries, deletedAt }: Partiti
   const finished = new Set(calls.filter(isFinished).map(({ offset }) => offset))
   const jumps = entries
     .filter(({ type }) => type !== 'commit')
-    .map(({ at, offset }) => ({ from: calls[countWhile(calls, ({ start }) => start < at) - 1]?.offset ?? -1, offset }))
+    .map(({ at, offset }) => {
+      const last = calls[countWhile(calls, ({ start }) => start < at) - 1]
+      return { from: last ? last.offset - (last.failed ? 1 : 0) : -1, offset }
+    })
   for (const record of acknowledged)
     if (
       !finished.has(record.offset) &&
@@ -163,8 +166,10 @@ function* checkOwners(partition: Partition): Iterable<Violation> {
       if (call.calledAt > (ownership?.noticedAt ?? Infinity)) yield blame('twoOwners', call, ', which knows it is out')
       continue
     }
-    if (!ownership || (call.end ?? call.start) > ownership.until + partition.toleranceMs)
-      yield blame('twoOwners', call, ', which is not the owner')
+    // A call may outlast its ownership if the revoked partition has come back to the same member.
+    const hasMoved = ({ member, from }: Ownership) =>
+      member !== call.member && from > ownership!.from && (call.end ?? call.start) > from + partition.toleranceMs
+    if (!ownership || partition.ownerships.some(hasMoved)) yield blame('twoOwners', call, ', which is not the owner')
     else if (endsLast && endOf(endsLast) > call.start)
       yield blame('twoOwners', call, ` during ${recordKey(endsLast)} by ${endsLast.member}`, endsLast)
     if (!endsLast || endOf(call) > endOf(endsLast)) endsLast = call

@@ -126,6 +126,13 @@ function* durations({ spec, stock, ours }: Runs): Iterable<Finding> {
   }
 }
 
+/** Whether a rebalance has changed the first member's partitions. If not, the package does not report that rebalance. */
+function hasRebalanced({ sim }: Observed): boolean {
+  const assignments = sim.recorder.history({}).log.filter(entry => entry.type === 'assigned')
+  const own = assignments.filter(({ member, partitions }) => member === 'm0' && partitions.length > 0)
+  return new Set(own.map(({ partitions }) => partitions.length)).size > 1
+}
+
 /** Checks that event payloads and handler arguments have the same fields and field types with the package as with stock kafkajs. */
 function* payloads({ spec, stock, ours }: Runs): Iterable<Finding> {
   const shapes = ({ sim }: Observed) => {
@@ -142,7 +149,10 @@ function* payloads({ spec, stock, ours }: Runs): Iterable<Finding> {
     (spec.consumer.heartbeatInterval ?? 3000) + 1500
   const hasSameWork = mistakes(stock).length === 0
   const isDue = (type: Event['type']) =>
-    mine.has(type) || (type === 'HEARTBEAT' ? ours.sim.services.some(ranLongEnough) : hasSameWork && type !== 'throw')
+    mine.has(type) ||
+    (type === 'HEARTBEAT'
+      ? ours.sim.services.some(ranLongEnough)
+      : hasSameWork && type !== 'throw' && (type !== 'REBALANCING' || hasRebalanced(ours)))
   for (const [type, shape] of shapes(stock))
     if (isDue(type) && !same(shape, mine.get(type)))
       yield { kind: `payload of ${type}`, text: both('types', shape, mine.get(type)) }
@@ -209,6 +219,7 @@ function* logLines({ stock, ours }: Runs): Iterable<Finding> {
   const [theirs, mine] = [texts(lines(stock)), texts(lines(ours))]
   if (mistakes(stock).length > 0) return
   for (const text of texts(lines(stock).filter(({ message }) => searched.test(message))))
-    if (!mine.has(text)) yield { kind: 'log line is missing', text }
+    if (!mine.has(text) && (!text.includes('is rebalancing') || hasRebalanced(ours)))
+      yield { kind: 'log line is missing', text }
   for (const text of mine) if (text.startsWith('ERROR') && !theirs.has(text)) yield { kind: 'error is logged', text }
 }

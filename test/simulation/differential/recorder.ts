@@ -49,19 +49,23 @@ export class Recorder implements Observer {
   commitLost(key: string): void {
     this.add({ type: 'reset', ...this.partitionOf(key), offset: this.sim.group.offsets.get(key) })
   }
-  /** A commit without a member id is a transaction's. One by `outsider` is the test's. */
+  generationLost(): void {
+    for (const member of new Set(this.sim.group.clientIds.values())) this.add({ type: 'expelled', member })
+  }
+  /** A commit by `outsider` is the test's own. */
   committed({ key, offset, memberId }: Commit): void {
     const record = { ...this.partitionOf(key), offset }
     if (memberId === outsider) this.add({ type: 'reset', ...record })
-    else this.add({ type: 'commit', ...record, ...(memberId && { member: this.memberOf(memberId) }) })
+    else this.add({ type: 'commit', ...record, member: this.memberOf(memberId) })
   }
 
   add(entry: Untimed<LogEntry>): void {
     this.log.push({ ...entry, at: this.now() })
   }
 
+  /** A transaction commits under its transactional id, which begins with the member's name. */
   private memberOf(memberId: string): string {
-    return this.sim.group.clientIds.get(memberId) ?? memberId
+    return this.sim.group.clientIds.get(memberId) ?? memberId.split('-')[0]!
   }
   private partitionOf(key: string): Partition {
     const { topic, id } = this.sim.cluster.partitions.find(log => log.key === key)!

@@ -90,7 +90,9 @@ export class Service {
     const { seek, commitOffsets } = consumer
     consumer.seek = target => {
       seek(target)
-      sim.recorder.add({ type: 'seek', member, ...target, offset: Number(target.offset) })
+      const log = sim.cluster.partition(target.topic, target.partition)
+      const offset = { '-1': log?.end, '-2': log?.start }[target.offset] ?? Number(target.offset)
+      sim.recorder.add({ type: 'seek', member, ...target, offset })
     }
     consumer.commitOffsets = offsets => {
       sim.recorder.commits(member, { topics: offsets.map(each => ({ topic: each.topic, partitions: [each] })) })

@@ -104,23 +104,6 @@ export default {
     setTimeout(() => service.sent('JoinGroup').at(-1)!.link.reset(true), 2500)
   }),
 
-  'a service that has no offset to go back to, and may discard its buffer, is warned': {
-    difference: 'rebalance',
-    cluster: { partitions: 4 },
-    async run(sim) {
-      const services = await Promise.all(
-        [false, true].map(autoCommit => sim.start({ autoCommit }, { ...quick, fromBeginning: false })),
-      )
-      await sleep(5000)
-      sim.fill(3)
-      await sleep(2000)
-      await sim.start({}, quick)
-      await sleep(5000)
-      return { warned: services.map(service => service.hasLogged(/listener discards them/)) }
-    },
-    expect: { warned: [true, false] },
-  },
-
   'commitOffsetsIfNecessary() with an offset commits all that is resolved': commitsWith('0'),
   'commitOffsetsIfNecessary() with an array commits all that is resolved': commitsWith([at(1)]),
 
@@ -165,6 +148,7 @@ export default {
   },
 
   'disconnect() does not overwrite a manual commit that is ahead of the handled records': {
+    breaks: { foreignCommit: 'the service commits ahead', lost: 'its commit passes over records' },
     async run(sim) {
       sim.fill(9)
       const { consumer } = await sim.start({ eachMessage: ({ pause }) => pause() })

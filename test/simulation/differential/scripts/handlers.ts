@@ -169,6 +169,7 @@ export default {
   },
 
   'handlers keep the async context of run(), whoever calls resume(), seek() or commitOffsets()': {
+    breaks: { commitWentBack: 'the service commits an old offset' },
     async run(sim) {
       const storage = new AsyncLocalStorage()
       const seen = new Set()

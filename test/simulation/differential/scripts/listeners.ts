@@ -118,7 +118,7 @@ async function ownerAndOther(start) {
  * member leaves, which causes a rebalance. After `resume()` the owner must handle `handled` records again.
  */
 const replays = (handled, seek) => ({
-  assigner: 'stickyAssignor',
+  assigner: 'stickyAssignor' as const,
   async run(sim) {
     sim.send(0, 100)
     sim.commit(0, 100)
@@ -241,7 +241,7 @@ export default {
   }),
 
   'a sink that has committed only through a transaction loses nothing': {
-    assigner: 'stickyAssignor',
+    assigner: 'stickyAssignor' as const,
     async run(sim) {
       const start = () => {
         const service = discardingService(sim, { fromBeginning: false })

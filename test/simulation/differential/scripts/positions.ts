@@ -5,12 +5,15 @@ import type { EachBatch, EachMessage } from '../service'
 import type { Testbed } from '../testbed'
 
 const latest = { ...quick, fromBeginning: false }
+const resolvesLate = 'the checker is told only of offsets that are resolved during the call'
+const isRedirected = 'as in stock, fromBeginning and autoCommit decide where a seek to a missing offset leads'
 
 /**
  * Builds a test of `seek()` to `offset` in a partition with three records, of which the first is committed. A fourth record
  * arrives after the seek. The handled records and the committed offset must be the same as with stock kafkajs.
  */
 const seeksTo = (offset: number, fromBeginning: boolean, autoCommit: boolean): Script => ({
+  breaks: { seekIgnored: isRedirected, commitWentBack: isRedirected, foreignCommit: isRedirected, lost: isRedirected },
   async run(sim) {
     sim.fill(3)
     sim.commit(0, 1)
@@ -203,6 +206,7 @@ export default {
   },
 
   'resolveOffset() takes effect after the handler has returned': {
+    breaks: { lost: resolvesLate, skipped: resolvesLate, foreignCommit: resolvesLate },
     async run(sim) {
       sim.fill(2, { batches: 3 })
       const firsts: unknown[] = []

@@ -185,6 +185,7 @@ export default {
   },
 
   'another member takes over when a handler awaits disconnect()': {
+    breaks: { twoOwners: 'the first handler never returns' },
     async run(sim) {
       let calls = 0
       for (const _ of range(2)) {

@@ -1,6 +1,6 @@
 // Tests that compare throughput, latency and the number of requests with those of stock kafkajs.
 import type { EachBatchPayload } from 'kafkajs'
-import { atLeast, atMost, below, longestWait, range, sleep, sum } from '../helpers'
+import { atLeast, atMost, below, longestWait, range, sleep, sum, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { EachBatch, EachMessage, RunOptions, ServiceOptions } from '../service'
 import type { Testbed } from '../testbed'
@@ -152,6 +152,22 @@ export default {
       return { handled: sim.handled.length, waitMs: longestWait(sim.handled) }
     },
     expect: { handled: 30, waitMs: atMost(1, 10) },
+  },
+
+  'a resumed partition is read within 200 ms, also beside a long poll and a short one': {
+    cluster: { partitions: 3 },
+    async run(sim) {
+      const service = sim.service()
+      const { consumer } = await service
+        .on('GROUP_JOIN', () => service.consumer.pause([{ topic, partitions: [1, 2] }]))
+        .start()
+      for (const partition of [1, 2])
+        await sleep(1000).then(() => consumer.resume([{ topic, partitions: [partition] }]))
+      sim.send(2)
+      return { ms: await sim.until(() => sim.handled.length > 0) }
+    },
+    difference: 'prefetch',
+    expect: { ms: below(220) },
   },
 
   'a backlog is not committed record by record': commitsOverBacklog(),

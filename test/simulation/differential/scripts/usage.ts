@@ -60,6 +60,7 @@ const hangs = (
   expect: Expected,
 ): Script => ({
   cluster: { brokers, partitions },
+  ...(secondJoinsMs && { breaks: { twoOwners: 'the first handler never returns' } }),
   async run(sim) {
     sim.stream(1000)
     const eachMessage: EachMessage = ({ partition }) => partition === 0 && forever()
