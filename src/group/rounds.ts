@@ -13,7 +13,7 @@ import type { TopicWatch } from './topic-watch'
 import { findSplitUnit } from './units'
 
 /** The reason for the JoinGroup with which a cooperative member hands its revoked partitions over. */
-export const secondRound = 'revoked partitions were released'
+const secondRound = 'revoked partitions were released'
 
 interface Joined extends JoinGroupResponse {
   readonly reason: string

@@ -30,12 +30,11 @@ export class Events implements RecordEvents {
     return this.runner.instrumentationEmitter.emitter.listenerCount(`consumer.${event}`) > 0
   }
 
-  /** Logs a JoinGroup. Most rounds change nothing for this member, so the warning is left to `rebalancing()`. */
-  rejoining(reason: string): void {
-    const fields = { ...this.member, error: reason }
-    if (reason.includes('UNKNOWN_MEMBER_ID'))
-      this.runner.logger.error('The coordinator is not aware of this member, re-joining the group', fields)
-    else this.runner.logger.debug('The group is rebalancing, re-joining', fields)
+  unknownMember(error: string): void {
+    this.runner.logger.error('The coordinator is not aware of this member, re-joining the group', {
+      ...this.member,
+      error,
+    })
   }
 
   rebalancing(reason: string): void {

@@ -1,6 +1,5 @@
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import { secondRound } from '../group/rounds'
 import type { ConsumeLoop } from '../records/consume-loop'
 import { timers, within } from '../timing'
 import type { Events } from './events'
@@ -17,12 +16,10 @@ import type { Events } from './events'
 export class RebalanceEvents {
   /** True from a REBALANCING event until the GROUP_JOIN event that follows it. */
   private isRebalancing = false
-  /** True from when the member has given up or lost all its partitions until its next round. GROUP_JOIN waits for that. */
+  /** True from an eager revocation, or the loss of the membership, until the next round. GROUP_JOIN waits for that round. */
   private awaitsRound = false
   /** What the last GROUP_JOIN event has said. */
   private told = { partitions: new Set<Partition>(), memberId: '', isLeader: false }
-  /** Why the member has last joined the group, for kafkajs' log line. */
-  private reason = ''
   /** Pending while events wait for the handlers, or the handlers for the listeners. */
   private emitting: Promise<void> | undefined
 
@@ -38,9 +35,10 @@ export class RebalanceEvents {
     this.loop.announced(this.told.partitions)
   }
 
+  /** Only a member that has lost its membership knows before the round that something has changed. */
   joining(reason: string): void {
-    if (reason !== secondRound) this.reason = reason
-    if (!this.membership.wasLost) return
+    if (!this.membership.wasLost || this.awaitsRound) return
+    if (reason.includes('UNKNOWN_MEMBER_ID')) this.events.unknownMember(reason)
     this.awaitsRound = true
     this.update()
   }
@@ -53,7 +51,7 @@ export class RebalanceEvents {
   /** Resolves when the partitions may be released. If they have uncommitted records, a listener may still commit those. */
   async releasing(partitions: readonly Partition[]): Promise<void> {
     const { events, loop, membership } = this
-    this.awaitsRound = this.inUse.length === 0
+    this.awaitsRound = Number.isFinite(membership.revokedAllAt)
     this.update()
     if (this.emitting && events.hasListeners('rebalancing') && partitions.some(each => loop.hasUncommitted(each)))
       await within(this.emitting, membership.options.drainTimeoutMs)
@@ -77,9 +75,9 @@ export class RebalanceEvents {
   }
 
   private async emit(): Promise<void> {
-    if (!this.isRebalancing) this.events.rebalancing(this.reason || 'the group is rebalancing')
+    const { rejoinReason, lastRound } = this.membership
+    if (!this.isRebalancing) this.events.rebalancing(rejoinReason ?? lastRound!.reason)
     this.isRebalancing = true
-    this.reason = ''
     // GROUP_JOIN is emitted on the next tick. By then an async REBALANCING listener that awaits no I/O has finished, and no
     // I/O callback has had a chance to resume a handler between the two events.
     await new Promise(resolve => timers.nextTick(resolve))

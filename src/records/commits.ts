@@ -163,8 +163,14 @@ export class Commits {
         this.maybeUncommitted.delete(state)
       }
     }
-    states.sort((a, b) => a.index - b.index)
-    return { topics: byTopic(states, entryOf) }
+    // A listener may have discarded the records before the position of a partition that is about to be rewound.
+    const settled = states.filter(state => !state.isRewindDue && state.lookup !== 'rewind')
+    return {
+      topics: byTopic(
+        settled.sort((a, b) => a.index - b.index),
+        entryOf,
+      ),
+    }
   }
 
   /**

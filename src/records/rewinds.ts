@@ -51,19 +51,19 @@ export class Rewinds {
     for (const state of states) state.awaitsEvents = true
     seeks.recent.clear()
     const open = states.filter(isOpen)
-    await emit()
+    // `emit` has emitted REBALANCING when it returns. Up to here, a listener may commit `uncommittedOffsets()`.
+    const emitted = emit()
+    for (const state of states) state.isRewindDue = !run.service.autoCommit
+    await emitted
     const deadline = now() + listenerMs
     while (run.isRunning && now() < deadline && open.some(state => isOpen(state) || commits.isPending(state)))
       await run.membership.changed.wait(pollMs)
-    for (const state of states) {
-      state.isRewindDue = !run.service.autoCommit && !seeks.recent.has(state.name)
-      if (!run.turns.has(state.name)) this.rewindIfDue(state)
-    }
+    for (const state of states) if (!run.turns.has(state.name)) this.rewindIfDue(state)
   }
 
   /** Has `Positions` ask for the committed offset. Only the coordinator knows whether a transaction has committed one. */
   rewindIfDue(state: PartitionState): void {
-    if (state.isRewindDue && state.hasUncommitted) {
+    if (state.isRewindDue && state.hasUncommitted && !this.seeks.recent.has(state.name)) {
       state.refetchFrom(state.position)
       state.lookup = 'rewind'
       if (this.seeks.wasCalled && state.committed < 0n) state.retryAt = now() + ownOffsetMs

@@ -31,7 +31,7 @@ export class PartitionState {
   readonly assignedAt = now()
   /** True while no handler may start, because REBALANCING and GROUP_JOIN are due or their listeners are at work. */
   awaitsEvents = true
-  /** True if those events were emitted during the running handler call, so that `Rewinds` has to act when it returns. */
+  /** True from those events until their listeners have had their time, or a running handler call has returned. */
   isRewindDue = false
   /**
    * Which offset `Positions` has to request from a broker before the partition can be fetched; null if none.
