@@ -1,5 +1,7 @@
+// @ts-check
 'use strict'
 
+/** @type {import('jest').Config['transform']} */
 const transform = {
   '^.+\\.ts$': [
     '@swc/jest',
@@ -10,7 +12,7 @@ const common = { testEnvironment: 'node', transform, moduleFileExtensions: ['ts'
 
 /** @type {import('jest').Config} */
 module.exports = {
-  testSequencer: '<rootDir>/scripts/lib/longest-first.cjs',
+  testSequencer: '<rootDir>/test/support/longest-first.cjs',
   projects: [
     // Unit tests, which need no broker and take seconds.
     {
@@ -26,13 +28,14 @@ module.exports = {
     // Tests of the tarball that `npm pack` makes, installed into an empty project.
     { ...common, displayName: 'packaging', roots: ['<rootDir>/test/packaging'], testMatch: ['**/*.test.ts'] },
     // Tests of the `lab` command's web pages in a real Chromium. They are skipped if Chromium is missing.
-    { ...common, displayName: 'e2e', roots: ['<rootDir>/lab/e2e'], testMatch: ['**/*.test.ts'] },
+    { ...common, displayName: 'browser', roots: ['<rootDir>/integration/lab'], testMatch: ['**/*.test.ts'] },
     // Tests with a real Kafka broker, and with consumers in separate processes.
     {
       ...common,
       displayName: 'integration',
       roots: ['<rootDir>/integration'],
       testMatch: ['**/*.test.ts'],
+      testPathIgnorePatterns: ['/integration/lab/'],
       globalSetup: '<rootDir>/test/support/global-setup.ts',
       setupFilesAfterEnv: ['<rootDir>/test/support/setup.ts'],
     },

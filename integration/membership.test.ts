@@ -1,7 +1,7 @@
 /** Checks how many partitions move when members join, are killed, freeze for longer than their session timeout, and shut down. */
 import { expect, test } from '@jest/globals'
-import { changeOverAndBack } from '../scripts/versions/scenarios'
 import { startGroup } from '../test/support/shared-kafka'
+import { changeOverAndBack } from './versions/scenarios'
 
 test.each(['sticky', 'cooperative-sticky'] as const)(
   '%s: each change moves the fewest partitions, and logs it',

@@ -1,8 +1,8 @@
 /** Tests groups whose topics gain partitions, are deleted, or contain aborted transactions. */
 import { expect, test } from '@jest/globals'
-import { transactions } from '../scripts/versions/scenarios'
 import { startGroup } from '../test/support/shared-kafka'
 import { until } from '../test/support/wait'
+import { transactions } from './versions/scenarios'
 
 test.each(['sticky', 'cooperative-sticky'] as const)('%s: one topic grows, the other is deleted', async assigner => {
   const [grows, deleted] = [`grows-${assigner}`, `deleted-${assigner}`]

@@ -8,6 +8,7 @@ import { GroupDriver } from '../test/support/driver'
 import { countMoves } from '../test/support/figures'
 import { startKafka } from '../test/support/kafka'
 import { chooseKafka, describeChoice } from '../test/support/kafka/choose'
+import { runMain } from '../test/support/run-main'
 import { now } from '../test/support/wait'
 
 const partitions = 12
@@ -29,7 +30,7 @@ async function deploy(group: GroupDriver): Promise<void> {
   }
 }
 
-export async function main(): Promise<number> {
+async function main(): Promise<number> {
   const choice = await chooseKafka()
   console.log(`Kafka in ${describeChoice(choice)}\n`)
   const kafka = await startKafka({}, choice)
@@ -90,3 +91,5 @@ const backgrounds = ['bgBlue', 'bgGreen', 'bgMagenta', 'bgYellow', 'bgCyan', 'bg
 const useColour = !process.env.NO_COLOR && Boolean(process.env.FORCE_COLOR || process.stdout.isTTY)
 const cell = (name: string) =>
   useColour ? styleText(['black', backgrounds['ABCDEFG'.indexOf(name)]!], ` ${name} `) : name
+
+runMain(main)

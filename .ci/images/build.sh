@@ -37,7 +37,7 @@ build_kafka() {
   need javac openjdk-17-jdk-headless
   need mvn maven
   local key root began=$SECONDS
-  key=$({ content_of "$here"/kafka/*/* "$project"/scripts/kafka/{pom.xml,log4j2.yaml}; javac -version; } 2>&1 | sha256sum | cut -c1-16)
+  key=$({ content_of "$here"/kafka/*/* "$project"/test/support/kafka/{pom.xml,log4j2.yaml}; javac -version; } 2>&1 | sha256sum | cut -c1-16)
   if is_made_from "$kafka_image" "$key"; then say "$kafka_image is there"; return; fi
   say "building $kafka_image"
   work=$(mktemp -d)
@@ -48,7 +48,7 @@ build_kafka() {
   cp "$(fetch_jars)"/*.jar "$root/opt/kafka/libs/"
   install -m 755 "$here"/kafka/bin/*.sh "$root/opt/kafka/bin/"
   install -m 755 "$here/kafka/bin/run" "$root/etc/kafka/docker/run"
-  cp "$here"/kafka/config/{server.properties,tools-log4j2.yaml} "$project/scripts/kafka/log4j2.yaml" "$root/etc/kafka/docker/"
+  cp "$here"/kafka/config/{server.properties,tools-log4j2.yaml} "$project/test/support/kafka/log4j2.yaml" "$root/etc/kafka/docker/"
   cp "$root"/etc/kafka/docker/*.yaml "$root/opt/kafka/config/"
   chown -R 1000:1000 "$root"/{opt/kafka,etc/kafka,mnt/shared,var/lib/kafka}
   import_root "$root" "$kafka_image" \
@@ -78,9 +78,9 @@ link_java() {
 # Downloads Kafka's jars and prints their directory. test/support/kafka/java.ts uses the same cache.
 fetch_jars() {
   local jars
-  jars=$project/.cache/kafka/jars-$(sha256sum <"$project/scripts/kafka/pom.xml" | cut -c1-12)
+  jars=$project/.cache/kafka/jars-$(sha256sum <"$project/test/support/kafka/pom.xml" | cut -c1-12)
   if [ ! -d "$jars" ]; then
-    mvn -B -q -f "$project/scripts/kafka/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+    mvn -B -q -f "$project/test/support/kafka/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
       -DincludeScope=runtime -DoutputDirectory="$jars.$$" >&2
     mv -T "$jars.$$" "$jars" 2>/dev/null || rm -rf "$jars.$$"
   fi

@@ -22,7 +22,7 @@ jobs:
       - name: The tag is the version
         run: test "v$(node --print 'require("./package.json").version')" = "$GITHUB_REF_NAME"
       - run: npm run verify
-      - run: node scripts/release.mjs "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
+      - run: npx tsx scripts/release.ts "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - run: npm sbom --sbom-format cyclonedx --sbom-type library --omit dev --package-lock-only > sbom.cdx.json
       - run: npm publish --access public
       - run: gh release create "$GITHUB_REF_NAME" sbom.cdx.json --notes "What is new is in CHANGELOG.md."

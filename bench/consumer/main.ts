@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { BrokerProxy } from '../../test/support/proxy'
+import { runMain } from '../../test/support/run-main'
 import { createTopics } from '../../test/support/topics'
 import { sleep } from '../../test/support/wait'
 import { type Broker, ensureBacklog, withBroker, withTraffic } from '../live/broker'
@@ -16,7 +17,7 @@ import { type Cell, origin, select } from '../live/page'
 import { type Figures, idle, type Row, rows, steady, units } from './rows'
 import type { ServiceCommands } from './service'
 
-export async function main(argv: string[]): Promise<number> {
+async function main(argv: string[]): Promise<number> {
   const { values } = parseArgs({ args: argv, options: comparisonOptions })
   const chosen = select(rows, values.only?.split(','))
   const lines: Cell[][] = []
@@ -65,3 +66,5 @@ async function measure(broker: Broker, row: Row, contender: Contender): Promise<
     proxy.close()
   }
 }
+
+runMain(main)

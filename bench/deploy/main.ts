@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util'
 import { percentile } from '../../test/support/figures'
 import { startKafka } from '../../test/support/kafka'
+import { runMain } from '../../test/support/run-main'
 import { seconds } from '../../test/support/wait'
 import { origin, select, table, whole } from '../live/page'
 import { ControlPlane, findPrograms, howToInstall } from './control-plane'
@@ -16,7 +17,7 @@ const columns: [head: string, figure: keyof Figures, format: (value: number) => 
   ['duration', 'durationMs', seconds],
 ]
 
-export async function main(argv: string[]): Promise<number> {
+async function main(argv: string[]): Promise<number> {
   const { values } = parseArgs({
     args: argv,
     options: {
@@ -68,3 +69,5 @@ function cellsOf({ scenario, loadMs }: Row, runs: Figures[][]): string[] {
   const pairs = columns.map(([, figure, format]) => `${format(median(0, figure))} / ${format(median(1, figure))}`)
   return [scenario.title, loadMs ? seconds(loadMs) : '–', whole(median(1, 'least')), ...pairs]
 }
+
+runMain(main)

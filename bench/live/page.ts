@@ -20,7 +20,7 @@ export const figure = (value: number): string => value.toLocaleString('en-US', {
 /** Returns the first paragraph of a result page, which names the command, commit, date, machine and versions of the measurement. */
 export function origin(script: string, argv: string[]): string {
   const { version } = require('kafkajs/package.json') as { version: string }
-  const kafka = /<kafka\.version>(.+?)</.exec(readFileSync(join(root, 'scripts/kafka/pom.xml'), 'utf8'))![1]
+  const kafka = /<kafka\.version>(.+?)</.exec(readFileSync(join(root, 'test/support/kafka/pom.xml'), 'utf8'))![1]
   const commit = execFileSync('git', ['describe', '--always', '--dirty'], { cwd: root, encoding: 'utf8' }).trim()
   return `Measured by \`${['npm run', script, ...(argv.length > 0 ? ['--'] : []), ...argv].join(' ')}\` at commit ${commit} on ${new Date().toISOString().slice(0, 10)}.
 Broker, producer and consumers share ${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GB. Kafka ${kafka}, kafkajs ${version} on Node ${process.versions.node}.`

@@ -6,6 +6,7 @@
  *                            [--partitions 3000] [--topics 30] [--settle-seconds 30] [--step-seconds 6]
  */
 import { parseArgs } from 'node:util'
+import { runMain } from '../../test/support/run-main'
 import { createTopics } from '../../test/support/topics'
 import { sleep } from '../../test/support/wait'
 import { withBroker, withTraffic } from '../live/broker'
@@ -28,7 +29,7 @@ const rows: Record<string, (keyof Step)[]> = {
   return: ['seconds', 'moved', 'cpuSeconds'],
 }
 
-export async function main(argv: string[]): Promise<number> {
+async function main(argv: string[]): Promise<number> {
   const { values } = parseArgs({
     args: argv,
     options: {
@@ -69,3 +70,5 @@ export async function main(argv: string[]): Promise<number> {
   console.log(`${origin('bench:scale', argv)}\n\n${comparisonTable(values.runs, lines)}`)
   return 0
 }
+
+runMain(main)

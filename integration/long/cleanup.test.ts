@@ -3,11 +3,12 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test } from '@jest/globals'
+import { compile } from '../../test/support/compile'
 import { root } from '../../test/support/root'
 import { Unrecoverable, until } from '../../test/support/wait'
 import { spawnWatched } from '../../test/support/watchdog'
 
-const serve = ['scripts/main.mjs', 'scripts/kafka/serve.ts']
+const serve = [compile('scripts/kafka.ts')]
 
 const linesOf = (command: string, ...args: string[]): string[] =>
   spawnSync(command, args, { encoding: 'utf8' }).stdout.match(/\S.*/g) ?? []

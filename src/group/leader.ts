@@ -68,9 +68,9 @@ export class Leader {
   private readonly remembered = new Map<string, Pick<PlanMember, 'released' | 'generation'>>()
 
   constructor(
-    private readonly topics: Topics,
-    private readonly coordinator: Coordinator,
-    private readonly reporter: Reporter,
+    private readonly topics: Pick<Topics, 'read'>,
+    private readonly coordinator: Pick<Coordinator, 'groupId' | 'generation'>,
+    private readonly reporter: Pick<Reporter, 'warn' | 'warnOnce' | 'forget' | 'error'>,
     private readonly cluster: Pick<Cluster, 'wasAdded'>,
   ) {
     this.unitWarnings = new UnitWarnings(reporter)

@@ -50,7 +50,7 @@ export class UnitWarnings {
   /** The sets of topics that were together when this package took over the planning. */
   private inherited: string[][] = []
 
-  constructor(private readonly reporter: Reporter) {}
+  constructor(private readonly reporter: Pick<Reporter, 'warnOnce' | 'forget'>) {}
 
   /** @param isTakeOver whether the members' claims come from a strategy that keeps equal topics together by itself */
   check(request: PlanRequest, plan: Plan, isTakeOver: boolean): void {

@@ -1,6 +1,6 @@
 /**
- * Tests the planner on hand-written groups. `oneLine` in testing/notation.ts explains their notation. An id such as B01 in a
- * test's name refers to the bug report with that id in test/cases/field-reports.md.
+ * Tests the planner on hand-written groups. `oneLine` in testing/notation.ts explains their notation. A test that is named
+ * after a public bug report has the smallest group that shows what was reported.
  */
 import { expect, test } from '@jest/globals'
 import { plan, planInSlices } from './index'
@@ -31,18 +31,18 @@ test.each([
 ])('tie-breaking: %s', expectAssignments)
 
 test.each([
-  ['B01, a member returns', 't=2 | a: *: t-0..1 | b: *:', 't-0 | t-1'],
-  ['B02, disjoint subscriptions', 't=2 u=2 | a: u: | b: t: | c: u: | d: t:', 'u-0 | t-0 | u-1 | t-1'],
-  ['B05, a deploy adds a topic', 't=4 u=2 | a: t u: | b: t: t-0..1 | c: t: t-2..3', 'u-0,1 | t-0,1 | t-2,3'],
-  ['B19, an outdated claim', 't=3 | a: *: t-0 @7 | b: *: t-0..1 @9 | c: *: t-2 @9', 't-1 | t-0 | t-2'],
-  ['B44, a tie between claims', 't=3 | a: *: t-0 t-1 | b: *: t-0 t-2 | c: *:', 't-1 | t-2 | t-0'],
-  ['B49, an old but uncontested claim', 't=2 | a: *: t-0..1 @1 | b: *: t-1 @2', 't-0 | t-1'],
-  ['B57, a topic without partitions', 't=3 u=0 | a: t: t-0 @1 | b: t: t-0..2 @2 | c: t u:', 't-1 | t-0 | t-2'],
-  ['B65, more members than partitions', 't=2 | a: *: | b: *: | c: *:', 't-0 | t-1 | '],
-  ['B79, a balanced group stays as it is', 't=2 u=1 | a: *: t-0..1 | b: *: u-0', 't-0,1 | u-0'],
-  ['B82, no generations', 't=2 | a: *: t-0..1 @- | b: *: t-0..1 @-', 't-0 | t-1'],
+  ['kafkajs#922, a member returns', 't=2 | a: *: t-0..1 | b: *:', 't-0 | t-1'],
+  ['kafkajs#1679, disjoint subscriptions', 't=2 u=2 | a: u: | b: t: | c: u: | d: t:', 'u-0 | t-0 | u-1 | t-1'],
+  ['kafkajs#1040, a deploy adds a topic', 't=4 u=2 | a: t u: | b: t: t-0..1 | c: t: t-2..3', 'u-0,1 | t-0,1 | t-2,3'],
+  ['kafkajs#1466, an outdated claim', 't=3 | a: *: t-0 @7 | b: *: t-0..1 @9 | c: *: t-2 @9', 't-1 | t-0 | t-2'],
+  ['KAFKA-12984, a tie between claims', 't=3 | a: *: t-0 t-1 | b: *: t-0 t-2 | c: *:', 't-1 | t-2 | t-0'],
+  ['KAFKA-13419, an old but uncontested claim', 't=2 | a: *: t-0..1 @1 | b: *: t-1 @2', 't-0 | t-1'],
+  ['a topic without partitions', 't=3 u=0 | a: t: t-0 @1 | b: t: t-0..2 @2 | c: t u:', 't-1 | t-0 | t-2'],
+  ['platformatic/kafka#404, more members than partitions', 't=2 | a: *: | b: *: | c: *:', 't-0 | t-1 | '],
+  ['KAFKA-18688, a balanced group stays as it is', 't=2 u=1 | a: *: t-0..1 | b: *: u-0', 't-0,1 | u-0'],
+  ['no generations', 't=2 | a: *: t-0..1 @- | b: *: t-0..1 @-', 't-0 | t-1'],
   [
-    'B85, members that all reach the minimum are still balanced',
+    'members that all reach the minimum are still balanced',
     't=5 | a: *: t-0..2 | b: *: t-3 | c: *: t-4',
     't-0,1 | t-2,3 | t-4',
   ],
@@ -74,7 +74,7 @@ test('the report lists missing topics, and rejected claims with their reasons', 
   ])
 })
 
-test.each([null, Number.POSITIVE_INFINITY, Number.NaN, 0.5, '0'])('B12: partition id %p is rejected', id => {
+test.each([null, Number.POSITIVE_INFINITY, Number.NaN, 0.5, '0'])('kafkajs#1380: partition id %p is rejected', id => {
   const { report } = plan(group({ t: 1 }, { a: { owned: { t: [id as number] } } }))
   expect(report).toMatchObject({ moved: 1, rejectedClaims: [{ reason: 'invalid-partition', count: 1 }] })
 })
@@ -108,8 +108,8 @@ test("withholds a returning member's partition while a member without a generati
 })
 
 test.each<[string, number, number, (m: number, t: number) => boolean, object]>([
-  ['B40, two disjoint halves', 500, 200, (m, t) => (m % 4 === 0 ? t < 50 : t >= 50), { min: 26, max: 80 }],
-  ['B41, one member differs', 800, 400, (m, t) => m < 799 || t === 0, { min: 50, max: 50 }],
+  ['KAFKA-15106, two disjoint halves', 500, 200, (m, t) => (m % 4 === 0 ? t < 50 : t >= 50), { min: 26, max: 80 }],
+  ['KAFKA-9987, one member differs', 800, 400, (m, t) => m < 799 || t === 0, { min: 50, max: 50 }],
 ])('a large group is balanced and stable: %s', (_, size, partitions, subscribes, balance) => {
   const names = Array.from({ length: 100 }, (_, t) => `t${t}`)
   const members = Array.from({ length: size }, (_, m) => [m, { topics: names.filter((_, t) => subscribes(m, t)) }])

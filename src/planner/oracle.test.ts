@@ -1,5 +1,5 @@
 /**
- * Checks that plans are optimal, using the independent checker in testing/oracle.ts. `npm run test:oracle` runs this file with
+ * Checks that plans are optimal, using the independent checker in testing/oracle.ts. ORACLE_GROUPS=100000 runs this file with
  * 100,000 random groups instead of 5,000.
  */
 import { expect, test } from '@jest/globals'

@@ -77,6 +77,15 @@ test('has stack traces that lead to readable code', () => {
   expect(readFileSync(file!, 'utf8').split('\n')[Number(line) - 1]).toMatch(/^ +throw .*unknown option/)
 })
 
+test('loads no command-line tools with the main entry point', () => {
+  const loaded = node(
+    'loaded.cjs',
+    `require('kafkajs-sticky-assignor'); console.log(Object.keys(require.cache).join())`,
+  )
+  expect(loaded).toContain('/dist/index.js')
+  expect(loaded).not.toContain('/dist/tools/')
+})
+
 test('has no runtime dependencies', () => {
   const installed = readdirSync(join(app, 'node_modules')).filter(name => !name.startsWith('.'))
   expect(installed.sort()).toEqual(['kafkajs', 'kafkajs-sticky-assignor'])
@@ -103,7 +112,7 @@ describe('every entry point', () => {
     { module: 'NodeNext', moduleResolution: 'NodeNext', type: 'module' },
     // Node10 resolution ignores "exports" in package.json, so it finds the types through "typesVersions". It is tested
     // because it is the default for CommonJS before TypeScript 6, and common in NestJS projects.
-    { module: 'CommonJS', moduleResolution: 'Node10', type: 'commonjs', ignoreDeprecations: '6.0' },
+    { module: 'CommonJS', moduleResolution: 'Node10', type: 'commonjs' },
   ])('has types for module $module resolved as $moduleResolution', ({ type, ...resolution }) => {
     const project = join(app, resolution.moduleResolution)
     mkdirSync(project)
@@ -118,7 +127,9 @@ describe('every entry point', () => {
     const typeRoots = [join(root, 'node_modules/@types')]
     const compilerOptions = { ...resolution, target: 'ES2022', strict: true, noEmit: true, types: [], typeRoots }
     writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['use.ts'] }))
-    run(process.execPath, [bin('typescript/bin/tsc'), '-p', project], project)
+    // TypeScript 7 has no Node10 resolution any more, but attw brings TypeScript 5 along.
+    const home = type === 'commonjs' ? '@arethetypeswrong/core/node_modules/typescript' : 'typescript'
+    run(process.execPath, [bin(`${home}/bin/tsc`), '-p', project], project)
   })
 })
 
@@ -170,7 +181,7 @@ describe('the command', () => {
 
 test('the release check fails until the repository URL is set, which also makes README links absolute', () => {
   const release = (...args: string[]) =>
-    spawnSync(process.execPath, ['scripts/release.mjs', ...args], { cwd: clone, encoding: 'utf8' })
+    spawnSync(process.execPath, ['--require=tsx/cjs', 'scripts/release.ts', ...args], { cwd: clone, encoding: 'utf8' })
   expect(release()).toMatchObject({ status: 1, stderr: expect.stringContaining('Not published') })
   expect(release('https://example.org/owner/name').status).toBe(0)
   expect(release()).toMatchObject({ status: 0, stderr: '' })

@@ -1,4 +1,4 @@
-// Runs franz-go's sticky balancers for `npm run bench:planner`. `linesOf` in ../main.mjs describes the
+// Runs franz-go's sticky balancers for `npm run bench:planner`. `linesOf` in ../main.ts describes the
 // arguments and the output.
 package main
 

@@ -25,7 +25,7 @@ Options:
 
 ${connectionHelp}`
 
-/** The folder of HTML files that `npm run build:lab` writes. The path works from both src/tools/lab and dist/tools/lab. */
+/** The folder of HTML files that `npm run build` writes. The path works from both src/tools/lab and dist/tools/lab. */
 const builtPages = join(__dirname, '../../../lab/dist')
 
 export const labCommand: Command = {
@@ -54,7 +54,7 @@ export const labCommand: Command = {
 
 const readPage = (name: string): Promise<Buffer> =>
   readFile(join(builtPages, name)).catch(() => {
-    throw new CommandError('STICKY_ERR_FILE', `${name} is missing in ${builtPages}: run npm run build:lab`)
+    throw new CommandError('STICKY_ERR_FILE', `${name} is missing in ${builtPages}: run npm run build`)
   })
 
 function readOptions(args: string[]) {

@@ -5,7 +5,7 @@ import { cached, contentHash, run } from '../cache'
 import { root } from '../root'
 import { KafkaUnavailable } from './types'
 
-const pom = join(root, 'scripts/kafka/pom.xml')
+const pom = join(root, 'test/support/kafka/pom.xml')
 const copyDependencies = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies'
 
 /** Turns off the optimising compiler and the parallel garbage collector, which cost a short-lived JVM more CPU than they save. */

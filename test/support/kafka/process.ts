@@ -21,7 +21,7 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
   const { version, nodes: count = 1 } = options
   await checkJava()
   // Kafka before 4.0 cannot read log4j2.yaml. So if the caller chooses a `version`, set only the log level.
-  const logging = version ? 'level=INFO' : `configurationFile=${join(root, 'scripts/kafka/log4j2.yaml')}`
+  const logging = version ? 'level=INFO' : `configurationFile=${join(root, 'test/support/kafka/log4j2.yaml')}`
   const jvm = ['-Xms64m', '-Xmx256m', ...shortLivedJvm, `-Dlog4j2.${logging}`, '-cp', `${await fetchJars(version)}/*`]
   const directory = temporaryDirectory('kafka')
   const quorumPorts = await Promise.all(Array.from({ length: count }, freePort))

@@ -1,4 +1,4 @@
-// `node scripts/release.mjs https://HOST/OWNER/NAME` writes the repository URL into package.json and makes the README's links
+// `npx tsx scripts/release.ts https://HOST/OWNER/NAME` writes the repository URL into package.json and makes the README's links
 // absolute, so that they work on npmjs.com. Without a URL, the script only checks that both files were prepared in this way.
 // `npm publish` runs that check first (`prepublishOnly`).
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -17,8 +17,8 @@ if (address) {
   manifest.bugs = { url: `${address}/issues` }
   manifest.homepage = `${address}#readme`
   writeFileSync('package.json', `${JSON.stringify(manifest, null, 2)}\n`)
-  const isPicture = path => /\.(png|svg)$/.test(path)
-  const absolute = path => `${address}/${isPicture(path) ? 'raw' : 'blob'}/v${manifest.version}/${path}`
+  const isPicture = (path: string) => /\.(png|svg)$/.test(path)
+  const absolute = (path: string) => `${address}/${isPicture(path) ? 'raw' : 'blob'}/v${manifest.version}/${path}`
   writeFileSync(
     'README.md',
     readme.replace(unreleased, '').replace(relative, (_, before, path) => `${before}${absolute(path)}`),

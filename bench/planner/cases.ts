@@ -1,23 +1,35 @@
 /** The groups on which `npm run bench:planner` times the planners. Most start balanced, and then members leave or join. */
-import { rng } from '../../test/simulation/runtime/random.ts'
-import { initialAssignment } from './initial-assignment.mjs'
+import { rng } from '../../test/simulation/runtime/random'
+import { initialAssignment } from './initial-assignment'
 
-const range = (from, to) => Array.from({ length: to - from }, (_, i) => from + i)
-const group = (topics, partitions, members) => ({ sizes: Array(topics).fill(partitions), members })
+interface Shape {
+  /** The partition count of each topic. */
+  sizes: number[]
+  /** The number of members before the change. */
+  members: number
+  leave?: number
+  join?: number
+  /** So many of the first members are never chosen to leave. */
+  spared?: number
+  /** Each member subscribes to this fraction of the topics, chosen at random. */
+  share?: number
+  /** The topic indexes of member number i, or false for all topics. Joining members continue the numbering. */
+  topicsOf?(i: number): number[] | false
+  /** No member owns a partition yet. */
+  isNew?: boolean
+}
+
+const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
+const group = (topics: number, partitions: number, members: number) => ({
+  sizes: Array<number>(topics).fill(partitions),
+  members,
+})
 const replaced = { leave: 1, join: 1 }
 
-const firstOnOneTopic = { ...group(100, 200, 101), ...replaced, spared: 1, topicsOf: i => i === 0 && [0] }
+const firstOnOneTopic: Shape = { ...group(100, 200, 101), ...replaced, spared: 1, topicsOf: i => i === 0 && [0] }
 const halves = { ...group(100, 500, 500), share: 1 / 2 }
 
-/**
- * Maps the name of each case to its description and the shape of its group:
- * - `sizes`: the partition count of each topic. `members`: the number of members before the change.
- * - `leave`, `join`: how many members leave and join. The first `spared` members are never chosen to leave.
- * - `share`: each member subscribes to this fraction of the topics, chosen at random.
- * - `topicsOf(i)`: the topic indexes of member number i, or false for all topics. Joining members continue the numbering.
- * - `isNew`: no member owns a partition yet.
- */
-export const cases = {
+export const cases: Record<string, [about: string, Shape]> = {
   '72x8-join': ['72 partitions × 8 members, one joins', { ...group(1, 72, 8), join: 1 }],
   '72x8-leave': ['72 partitions × 8 members, one leaves', { ...group(1, 72, 8), leave: 1 }],
   '3000x450': ['30 topics × 100, 450 members, one leaves, one joins', { ...group(30, 100, 450), ...replaced }],
@@ -42,16 +54,16 @@ export const cases = {
 }
 
 /** Generates the `topics` and `members` of a case. `name` seeds the random choices, so a case always gives the same group. */
-export function buildGroup(name) {
-  const [, { sizes, members: count, share, topicsOf, leave, spared = 0, join = 0, isNew }] = cases[name]
+export function buildGroup(name: string) {
+  const [, { sizes, members: count, share, topicsOf, leave, spared = 0, join = 0, isNew }] = cases[name]!
   const { shuffled, hex } = seededRandom(name)
   const all = [...sizes.keys()]
   const names = all.map(i => `topic-${String(i).padStart(String(all.at(-1)).length, '0')}`)
-  const subscribe = i => (share ? shuffled(all).slice(0, all.length * share) : topicsOf?.(i) || all)
-  const member = (topics, owned) => ({
+  const subscribe = (i: number) => (share ? shuffled(all).slice(0, all.length * share) : topicsOf?.(i) || all)
+  const member = (topics: number[], owned: [number, number[]][]) => ({
     memberId: `app-${[8, 4, 4, 12].map(hex).join('-')}`,
-    topics: topics.map(topic => names[topic]).sort(),
-    owned: Object.fromEntries(owned.map(([topic, partitions]) => [names[topic], partitions])),
+    topics: topics.map(topic => names[topic]!).sort(),
+    owned: Object.fromEntries(owned.map(([topic, partitions]) => [names[topic]!, partitions])),
     generation: owned.length > 0 ? 7 : null,
   })
 
@@ -61,18 +73,20 @@ export function buildGroup(name) {
   if (leave) members = [...members.slice(0, spared), ...shuffled(members.slice(spared)).slice(leave)]
   for (const i of range(count, count + join)) members.push(member(subscribe(i), []))
   // The members are shuffled, because a real JoinGroup response lists them in no particular order either.
-  return { topics: Object.fromEntries(all.map(i => [names[i], sizes[i]])), members: shuffled(members) }
+  return { topics: Object.fromEntries(all.map(i => [names[i]!, sizes[i]!])), members: shuffled(members) }
 }
 
-function seededRandom(name) {
+export type Group = ReturnType<typeof buildGroup>
+
+function seededRandom(name: string) {
   const next = rng([...name].reduce((seed, letter) => seed * 31 + letter.charCodeAt(0), 7))
-  const below = n => Math.floor(next() * n)
-  function shuffled([...list]) {
+  const below = (n: number) => Math.floor(next() * n)
+  function shuffled<T>([...list]: T[]) {
     for (let i = list.length - 1; i > 0; i--) {
       const j = below(i + 1)
-      ;[list[i], list[j]] = [list[j], list[i]]
+      ;[list[i], list[j]] = [list[j]!, list[i]!]
     }
     return list
   }
-  return { shuffled, hex: digits => Array.from({ length: digits }, () => below(16).toString(16)).join('') }
+  return { shuffled, hex: (digits: number) => Array.from({ length: digits }, () => below(16).toString(16)).join('') }
 }

@@ -7,6 +7,7 @@ import { faults } from '../test/support/chaos/faults'
 import { figureTable, problems } from '../test/support/chaos/figures'
 import { type ChaosOptions, runChaos, stableLimitMs } from '../test/support/chaos/run'
 import { startKafka } from '../test/support/kafka'
+import { runMain } from '../test/support/run-main'
 import { startSecuredKafka } from '../test/support/secured'
 
 const kinds = [...Object.keys(faults), 'long-freeze']
@@ -14,7 +15,7 @@ const usage = `usage: npm run chaos -- [--minutes 20] [--seed 1] [--rate 40] [--
   [--recovery-seconds 120]`
 
 /** @returns the exit status: 1 if the group that uses this package has broken a rule of docs/faults.md, 2 for wrong arguments. */
-export async function main(args: string[]): Promise<number> {
+async function main(args: string[]): Promise<number> {
   const { values } = parseArgs({
     args,
     options: {
@@ -62,3 +63,5 @@ export async function main(args: string[]): Promise<number> {
     setTimeout(() => process.exit(), 1000).unref()
   }
 }
+
+runMain(main)

@@ -1,9 +1,10 @@
 /** Runs a Kafka with the examples' topics and some traffic, until SIGINT or SIGTERM. */
-import { startKafka } from '../../test/support/kafka'
-import { chooseKafka, describeChoice } from '../../test/support/kafka/choose'
-import { createExampleTopic, type Program, startProgram } from '../../test/support/program'
+import { startKafka } from '../test/support/kafka'
+import { chooseKafka, describeChoice } from '../test/support/kafka/choose'
+import { createExampleTopic, type Program, startProgram } from '../test/support/program'
+import { runMain } from '../test/support/run-main'
 
-export async function main(): Promise<number> {
+async function main(): Promise<number> {
   const signalled = new Promise(resolve => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, resolve)
   })
@@ -31,3 +32,5 @@ Ctrl-C ends it.`)
   }
   return 0
 }
+
+runMain(main)

@@ -1,12 +1,13 @@
-// Feeds random and damaged bytes to every decoder of the built package:
-//   node scripts/fuzz-protocol.mjs [--count=1000000] [--seed=N]
+// Feeds random and damaged bytes to every decoder of the package:
+//   npx tsx test/fuzz.ts [--count=1000000] [--seed=N]
 // Fails if a decoder throws or needs more than 64 MB of heap. What the decoders return is not checked here, but in
 // src/protocol/random-bytes.test.ts.
 
 import { parseArgs } from 'node:util'
 import { isMainThread, Worker } from 'node:worker_threads'
-import protocol from '../dist/protocol/index.js'
-import { createRandom } from '../test/simulation/runtime/random.ts'
+import * as protocol from '../src/protocol'
+import { createRandom } from './simulation/runtime/random'
+import { compile } from './support/compile'
 
 const { values: options } = parseArgs({
   options: { count: { type: 'string', default: '1000000' }, seed: { type: 'string', default: String(Date.now()) } },
@@ -17,18 +18,22 @@ if (isMainThread) {
   console.log(`seed ${options.seed}, ${options.count} inputs for each decoder`)
   // The worker thread has a heap of 64 MB. If a decoder allocates more, V8 ends the worker and the run fails.
   const resourceLimits = { maxYoungGenerationSizeMb: 24, maxOldGenerationSizeMb: 40 }
-  new Worker(new URL(import.meta.url), { resourceLimits, argv: [`--count=${options.count}`, `--seed=${options.seed}`] })
+  new Worker(compile('test/fuzz.ts'), {
+    resourceLimits,
+    execArgv: [],
+    argv: [`--count=${options.count}`, `--seed=${options.seed}`],
+  })
 } else fuzz(validSamples())
 
-function fuzz(samples) {
+function fuzz(samples: Uint8Array[]) {
   // Keep 1,000 decoded results in memory at a time, as the leader of a group of 1,000 members would. The heap limit then also
   // catches results that are too large.
-  let round
+  let [names, members] = [new protocol.NameTable(), [] as unknown[]]
   for (let i = 0; i < Number(options.count); i++) {
-    if (i % 1000 === 0) round = { names: new protocol.NameTable(), members: [] }
+    if (i % 1000 === 0) [names, members] = [new protocol.NameTable(), []]
     const bytes = i % 2 === 0 ? randomBytes() : damaged(pick(samples))
     try {
-      round.members.push(decodeInEveryWay(bytes, round.names))
+      members.push(decodeInEveryWay(bytes, names))
     } catch (cause) {
       throw new Error(`a decoder threw on ${Buffer.from(bytes).toString('hex')}`, { cause })
     }
@@ -36,7 +41,7 @@ function fuzz(samples) {
   console.log('no exception, and the heap stayed within its limit')
 }
 
-function decodeInEveryWay(bytes, names) {
+function decodeInEveryWay(bytes: Uint8Array, names: protocol.NameTable) {
   const subscription = protocol.decodeSubscription(bytes, names)
   return [
     subscription,
@@ -54,7 +59,7 @@ function randomBytes() {
   return new Uint8Array(int(0, 256)).map(() => (prefersSmall && chance(0.75) ? int(0, 2) : int(0, 255)))
 }
 
-function damaged(sample) {
+function damaged(sample: Uint8Array) {
   const bytes = sample.slice()
   for (let changes = int(0, 3); changes > 0; changes--)
     bytes[int(0, bytes.length - 1)] = chance(0.5) ? pick([0, 1, 0x7f, 0x80, 0xff]) : int(0, 255)

@@ -1,4 +1,4 @@
-/** npm run versions: runs each scenario on several Kafka releases, and writes docs/versions.md. */
+/** npx tsx integration/versions/main.ts: runs each scenario on several Kafka releases, and writes docs/versions.md. */
 import { deepEqual } from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import markdownTable from 'markdown-table'
@@ -6,12 +6,13 @@ import { writeResults } from '../../bench/live/page'
 import { GroupDriver } from '../../test/support/driver'
 import { startKafka } from '../../test/support/kafka'
 import { needsZooKeeper } from '../../test/support/kafka/process'
+import { runMain } from '../../test/support/run-main'
 import { scenarios } from './scenarios'
 
 const versions = ['2.4.1', '2.8.2', '3.4.1', '3.9.1', '4.0.2', '4.4.0']
 
 /** @returns the exit status: 1 if a scenario has failed. */
-export async function main(args: string[]): Promise<number> {
+async function main(args: string[]): Promise<number> {
   const { only } = parseArgs({ args, options: { only: { type: 'string' } } }).values
   const chosen = only ? [versions.find(version => version.startsWith(`${only}.`)) ?? only] : versions
   const rows: string[][] = []
@@ -20,7 +21,7 @@ export async function main(args: string[]): Promise<number> {
   const heads = ['Kafka', 'with', ...Object.keys(scenarios)]
   const table = markdownTable([heads, ...rows])
   console.log(table)
-  const origin = `Written by \`npm run versions\`, with kafkajs ${require('kafkajs/package.json').version} on Node ${process.versions.node}.`
+  const origin = `Written by \`npx tsx integration/versions/main.ts\`, with kafkajs ${require('kafkajs/package.json').version} on Node ${process.versions.node}.`
   if (!only) writeResults('versions.md', `${origin}\n\n${table}`)
   return rows.flat().includes('failed') ? 1 : 0
 }
@@ -53,3 +54,5 @@ async function runOn(version: string): Promise<string[]> {
     await kafka.remove()
   }
 }
+
+runMain(main)

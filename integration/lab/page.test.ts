@@ -1,8 +1,8 @@
 /** Tests the page that compares strategies in a real browser: mouse, keyboard, screen sizes and shared URLs. */
 
 import { expect } from '@jest/globals'
+import { podId } from '../../lab/model/scenario'
 import { planFromJson } from '../../src/tools/plan/plan-request'
-import { podId } from '../model/scenario'
 import { board, browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
 const button = (name: string) => page.getByRole('button', { name, exact: true })

@@ -1,16 +1,19 @@
+// @ts-check
+// This file is JavaScript because jest loads it without a transform.
 'use strict'
 
 const Sequencer = require('@jest/test-sequencer').default
 
 /** The slowest integration test files, slowest first. Jest starts them first, so that its workers finish at about the same time. */
 const longest = ['brokers', 'java', 'secured', 'containers', 'inspect', 'membership']
-const rank = ({ path }) => {
+const rank = (/** @type {{ path: string }} */ { path }) => {
   const i = longest.findIndex(name => path.endsWith(`/integration/${name}.test.ts`))
   return i < 0 ? longest.length : i
 }
 
 module.exports = class LongestFirst extends Sequencer {
-  sort(tests) {
-    return super.sort(tests).sort((a, b) => rank(a) - rank(b))
+  /** @override @param {Parameters<InstanceType<typeof Sequencer>['sort']>[0]} tests */
+  async sort(tests) {
+    return (await super.sort(tests)).sort((a, b) => rank(a) - rank(b))
   }
 }

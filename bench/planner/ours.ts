@@ -1,21 +1,23 @@
-// Runs this package's planner for `npm run bench:planner`. `linesOf` in main.mjs describes the arguments and the output. An
+// Runs this package's planner for `npm run bench:planner`. `linesOf` in main.ts describes the arguments and the output. An
 // extra mode, `leader`, times all the work of a group leader: decoding subscriptions, planning and encoding assignments.
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Leader } from '../../dist/group/leader.js'
-import { plan } from '../../dist/planner/index.js'
-import { encodeSubscription } from '../../dist/protocol/index.js'
+import { Leader } from '../../src/group/leader'
+import { plan } from '../../src/planner'
+import { encodeSubscription } from '../../src/protocol'
+import type { Group } from './cases'
 
 const [file, mode] = process.argv.slice(2)
-const text = readFileSync(file, 'utf8')
-const group = JSON.parse(text)
-const print = value => new Promise(resolve => process.stdout.write(`${JSON.stringify(value)}\n`, resolve))
+const text = readFileSync(file!, 'utf8')
+const group: Group = JSON.parse(text)
+const print = (value: unknown) => new Promise(resolve => process.stdout.write(`${JSON.stringify(value)}\n`, resolve))
 
 async function assignment() {
   const result = plan({ ...group, strategy: 'sticky' })
-  const byTopic = list => Object.fromEntries(list.map(({ topic, partitions }) => [topic, partitions]))
+  const byTopic = (list: ReturnType<typeof result.assignment>) =>
+    Object.fromEntries(list.map(({ topic, partitions }) => [topic, partitions]))
   await print(Object.fromEntries(group.members.map(({ memberId }) => [memberId, byTopic(result.assignment(memberId))])))
 }
 
@@ -23,7 +25,7 @@ async function time() {
   for (;;) {
     const request = { ...JSON.parse(text), strategy: 'cooperative-sticky' }
     // Collect garbage before the clock starts. Use a minor collection, because a full one makes V8 discard compiled code.
-    if (process.env.COLLECT_GARBAGE) global.gc({ type: 'minor' })
+    if (process.env.COLLECT_GARBAGE) global.gc?.({ type: 'minor' })
     const start = performance.now()
     plan(request)
     await print(performance.now() - start)
@@ -38,11 +40,11 @@ async function leader() {
   })
   const found = new Map(Object.entries(group.topics).map(([name, partitions]) => [name, new Array(partitions)]))
   const topics = { read: async () => ({ found, failed: new Map() }) }
-  const reporter = { warn: assert.fail, error: assert.fail }
+  const reporter = { warn: assert.fail, warnOnce: assert.fail, error: assert.fail, forget() {} }
   const groupLeader = new Leader(topics, { groupId: 'bench', generation: 1 }, reporter, { wasAdded: () => false })
-  const runs = { times: [], stalls: [] }
+  const runs: { times: number[]; stalls: number[] } = { times: [], stalls: [] }
   while (runs.times.length < 7) {
-    global.gc()
+    global.gc?.()
     const delay = monitorEventLoopDelay({ resolution: 1 })
     delay.enable()
     // monitorEventLoopDelay measures the gaps between its timer's ticks. Sleep before and after the plan, so that the timer
@@ -58,4 +60,5 @@ async function leader() {
   await print(runs)
 }
 
-await { assignment, time, leader }[mode]()
+const modes: Record<string, () => Promise<void>> = { assignment, time, leader }
+void modes[mode!]!()

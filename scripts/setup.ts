@@ -1,10 +1,12 @@
 // Sets up what the tests need besides npm packages: Chromium, Prometheus, Docker, Java and Maven. System packages are
 // installed only when this runs as root on Debian. Elsewhere, the tests that need a missing program are skipped.
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { output, root, run } from './run.mjs'
+import { root } from '../test/support/root'
+import { output, run } from './run'
 
-const has = command => output('sh', ['-c', `command -v ${command}`]) !== undefined
+const has = (command: string) => output('sh', ['-c', `command -v ${command}`]) !== undefined
+const hasEngine = () => output('docker', ['info']) !== undefined
 const mayInstall = process.getuid?.() === 0 && has('apt-get')
 
 /**
@@ -18,21 +20,29 @@ export async function setUp() {
     await install(['chromium', 'fonts-dejavu-core'], "the page's tests")
   await ensurePrometheus()
   if (setsUpEverything) {
-    if ((await run('bash', ['.ci/engine/start.sh'])) !== 0) console.log('kafka: no engine, so brokers are processes')
+    if (!hasEngine()) await startEngine()
     if (!has('javac')) await install(['openjdk-17-jdk-headless'], 'brokers and Java members')
     if (!has('mvn')) await install(['maven'], "fetching Kafka's jars")
     if (process.env.FULL && !has('docker-compose') && !output('docker', ['compose', 'version']))
       await install(['docker-compose'], 'the test of docker-compose.yml')
   }
-  if (process.env.KAFKA_BROKER === 'process' || output('docker', ['info']) === undefined) return
+  if (process.env.KAFKA_BROKER === 'process' || !hasEngine()) return
   await ensureImage('KAFKA_IMAGE', 'apache/kafka:4.3.1', 'kafka')
   await ensureImage('NODE_IMAGE', 'node:20-bookworm-slim', 'node')
 }
 
-let updated
+/** Starts Docker for as long as this process runs. */
+async function startEngine() {
+  if ((await run('bash', ['.ci/engine/start.sh'])) !== 0)
+    return console.log('kafka: no engine, so brokers are processes')
+  const pid = readFileSync('/var/run/docker.pid', 'utf8').trim()
+  process.once('exit', () => output('sh', ['-c', `kill ${pid}; while [ -e /var/run/docker.pid ]; do sleep 0.1; done`]))
+}
+
+let updated: Promise<number> | undefined
 const updatePackageLists = () => (updated ??= run('apt-get', ['update', '-qq']))
 
-async function install(packages, purpose) {
+async function install(packages: string[], purpose: string) {
   if (!mayInstall) return console.log(`${packages[0]} is missing for ${purpose}`)
   console.log(`apt-get install ${packages.join(' ')}, for ${purpose}`)
   await updatePackageLists()
@@ -54,14 +64,14 @@ async function ensurePrometheus() {
  * Sets the environment variable named `variable` to the image that tests should use: the `official` image if Docker has or
  * can pull it, and otherwise a substitute that .ci/images/build.sh builds.
  */
-async function ensureImage(variable, official, kind) {
+async function ensureImage(variable: string, official: string, kind: 'kafka' | 'node') {
   if (process.env[variable]) return console.log(`${kind} image: ${process.env[variable]}, because ${variable} says so`)
   const isPresent = output('docker', ['image', 'inspect', official]) !== undefined
   if (isPresent || output('docker', ['pull', official], { timeout: 600_000 }) !== undefined) {
     process.env[variable] = official
     return console.log(`${kind} image: ${official}`)
   }
-  const standIn = `localhost/${official.split('/').at(-1).split('-')[0]}`
+  const standIn = `localhost/${/(\w+:[\d.]+)/.exec(official)![1]}`
   console.log(`${kind} image: a stand-in, ${standIn}, because ${official} is not here and cannot be pulled`)
   if ((await run('bash', ['.ci/images/build.sh', kind])) === 0) process.env[variable] = standIn
 }

@@ -6,13 +6,19 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { run } from '../../test/support/cache'
+import { compile } from '../../test/support/compile'
 import { compileJava } from '../../test/support/kafka/java'
 import { partitionKeys } from '../../test/support/ledger'
 import { root } from '../../test/support/root'
+import { runMain } from '../../test/support/run-main'
 import { now, say } from '../../test/support/wait'
 import { spawnWatched, temporaryDirectory } from '../../test/support/watchdog'
 import { figure, select, table, whole, writeResults } from '../live/page'
-import { buildGroup, cases } from './cases.mjs'
+import { buildGroup, cases, type Group } from './cases'
+
+type Assignment = Record<string, Record<string, number[]>>
+/** What a planner's process prints in each mode. */
+type Line = { time: number; assignment: Assignment; leader: { times: number[]; stalls: number[] } }
 
 const timeoutSeconds = 30
 const scratch = temporaryDirectory('bench-planner')
@@ -20,7 +26,7 @@ const groupFile = join(scratch, 'group.json')
 
 /** Each function builds a contender (one of the planners that are compared) and returns its command line. */
 const builders = {
-  ours: async () => [process.execPath, '--expose-gc', '--max-old-space-size=6000', `${root}/bench/planner/ours.mjs`],
+  ours: async () => [process.execPath, '--expose-gc', '--max-old-space-size=6000', compile('bench/planner/ours.ts')],
   async 'franz-go'() {
     await run('go', ['build', '-o', join(scratch, 'franz-go')], { cwd: join(root, 'bench/planner/go') })
     return [join(scratch, 'franz-go')]
@@ -28,16 +34,19 @@ const builders = {
   Java: async () => ['java', '-Xms1g', '-Xmx6g', ...(await compileJava('bench/planner/java')), 'PlannerPeer'],
 }
 
-export async function main(args) {
+async function main(args: string[]) {
   const { values, positionals } = parseArgs({ args, allowPositionals: true, options: { write: { type: 'boolean' } } })
   if (values.write && positionals.length > 0) throw new Error('--write needs all cases')
   const chosen = select(cases, positionals.length > 0 ? positionals : undefined)
-  const commands = {}
+  const commands = new Map<string, string[]>()
   for (const [name, build] of Object.entries(builders))
-    commands[name] = await build().catch(error => say(`${name} is left out: ${error.message}`))
-  const names = Object.keys(commands).filter(name => commands[name])
+    await build().then(
+      command => commands.set(name, command),
+      error => say(`${name} is left out: ${error.message}`),
+    )
+  const names = [...commands.keys()]
 
-  const rows = { times: [], plans: [], leader: [] }
+  const rows: Record<'times' | 'plans' | 'leader', string[][]> = { times: [], plans: [], leader: [] }
   for (const [name, [about]] of chosen) {
     say(name)
     const group = buildGroup(name)
@@ -46,10 +55,10 @@ export async function main(args) {
     // preparing the input could be collected during the plan, and would count as planning time.
     process.env.COLLECT_GARBAGE = group.members.flatMap(({ owned }) => partitionKeys(owned)).length > 5000 ? '1' : ''
     const results = []
-    for (const contender of names) results.push(await measure(commands[contender], group))
+    for (const command of commands.values()) results.push(await measure(command, group))
     rows.times.push([name, about, ...results.map(({ warm }) => warm), ...results.map(({ first }) => first)])
     rows.plans.push([name, ...results.flatMap(({ quality = ['', '', ''] }) => quality)])
-    const { times, stalls } = await firstLine(commands.ours, 'leader')
+    const { times, stalls } = (await firstLine(commands.get('ours')!, 'leader'))!
     rows.leader.push([name, ...[Math.min(...times), Math.min(...stalls), Math.max(...stalls)].map(figure)])
   }
 
@@ -73,11 +82,11 @@ export async function main(args) {
  * cooperative-sticky plans until it is killed, and prints the milliseconds of each. In the mode `assignment`, it prints one
  * sticky plan, in the form `{ memberId: { topic: [partition ids] } }`.
  */
-async function* linesOf([program, ...args], mode) {
-  const { child, end } = spawnWatched(program, [...args, groupFile, mode], { stdio: ['ignore', 'pipe', 'inherit'] })
+async function* linesOf<Mode extends keyof Line>([program, ...args]: string[], mode: Mode): AsyncGenerator<Line[Mode]> {
+  const { child, end } = spawnWatched(program!, [...args, groupFile, mode], { stdio: ['ignore', 'pipe', 'inherit'] })
   const timeout = setTimeout(end, timeoutSeconds * 1000, 'SIGKILL')
   try {
-    for await (const line of createInterface({ input: child.stdout })) {
+    for await (const line of createInterface({ input: child.stdout! })) {
       timeout.refresh()
       yield JSON.parse(line)
     }
@@ -88,13 +97,14 @@ async function* linesOf([program, ...args], mode) {
   }
 }
 
-async function firstLine(command, mode) {
+async function firstLine<Mode extends keyof Line>(command: string[], mode: Mode) {
   for await (const line of linesOf(command, mode)) return line
+  return undefined
 }
 
-async function measure(command, group) {
+async function measure(command: string[], group: Group) {
   const times = []
-  let start
+  let start: number | undefined
   for await (const ms of linesOf(command, 'time')) {
     start ??= now()
     times.push(ms)
@@ -103,8 +113,8 @@ async function measure(command, group) {
     if (ms > 4000 || times.length > 4000 || (times.length > 6 && now() - start > 2000)) break
   }
   if (times.length === 0) return { warm: `> ${timeoutSeconds} s`, first: `> ${timeoutSeconds} s` }
-  let [first] = times
-  for (let i = 1; i < 5 && first < 1000; i++) first = Math.min(first, await firstLine(command, 'time'))
+  let first = times[0]!
+  for (let i = 1; i < 5 && first < 1000; i++) first = Math.min(first, (await firstLine(command, 'time')) ?? first)
   const assignment = await firstLine(command, 'assignment')
   return { warm: figure(Math.min(...times)), first: figure(first), quality: assignment && qualityOf(group, assignment) }
 }
@@ -114,15 +124,15 @@ async function measure(command, group) {
  * partition count of a member, and the spread (the sum of the squared partition counts of each member in each topic, which is
  * lowest when every topic is shared evenly).
  */
-function qualityOf({ topics, members }, assignment) {
-  const shares = members.map(({ memberId }) => partitionKeys(assignment[memberId]))
+function qualityOf({ topics, members }: Group, assignment: Assignment) {
+  const shares = members.map(({ memberId }) => partitionKeys(assignment[memberId]!))
   const subscribed = [...new Set(members.flatMap(member => member.topics))]
   const expected = Object.fromEntries(subscribed.map(topic => [topic, [...Array(topics[topic]).keys()]]))
   deepEqual(shares.flat().sort(), partitionKeys(expected), 'every partition must be assigned once')
   let moved = 0
   let spread = 0
   for (const member of members)
-    for (const [topic, partitions] of Object.entries(assignment[member.memberId])) {
+    for (const [topic, partitions] of Object.entries(assignment[member.memberId]!)) {
       ok(member.topics.includes(topic), `${member.memberId} does not subscribe to ${topic}`)
       moved += partitions.filter(partition => !member.owned[topic]?.includes(partition)).length
       spread += partitions.length ** 2
@@ -130,3 +140,5 @@ function qualityOf({ topics, members }, assignment) {
   const loads = shares.map(share => share.length)
   return [whole(moved), `${Math.min(...loads)}–${Math.max(...loads)}`, whole(spread)]
 }
+
+runMain(main)

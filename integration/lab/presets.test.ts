@@ -4,8 +4,8 @@
  */
 
 import { expect } from '@jest/globals'
-import { presets } from '../model/presets'
-import { simulate } from '../model/simulate'
+import { presets } from '../../lab/model/presets'
+import { simulate } from '../../lab/model/simulate'
 import { browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
 browserTest.each(presets)('shows every step of preset $key', async preset => {

@@ -1,0 +1,56 @@
+// Line coverage of src, from V8's own counters: those of the unit tests and of the simulation together.
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from '../test/support/root'
+import { run } from './run'
+
+const folder = join(root, 'build/verify/coverage')
+
+/** The environment in which the simulation writes its counters. */
+export const counting = { NODE_V8_COVERAGE: join(folder, 'counters') }
+/** The arguments with which jest writes its counters. */
+export const jestCoverage = [
+  ...['--coverage', '--coverageProvider=v8', '--coverageReporters=lcovonly', `--coverageDirectory=${folder}/unit`],
+]
+
+/** Prints the share of lines that have run, by folder, and writes all counts to one lcov.info. Returns an exit status. */
+export async function reportCoverage(): Promise<number> {
+  const c8 = ['node_modules/c8/bin/c8.js', 'report', '--merge-async', '--include=dist/**', '--reporter=lcovonly']
+  const status = await run(process.execPath, [
+    ...c8,
+    `--reports-dir=${folder}/simulation`,
+    `--temp-directory=${counting.NODE_V8_COVERAGE}`,
+  ])
+  if (status !== 0) return status
+  const files = mergeLcov(['unit', 'simulation'].map(part => readFileSync(join(folder, part, 'lcov.info'), 'utf8')))
+  const records = [...files].map(([file, hits]) => [
+    `SF:${file}`,
+    ...[...hits].map(pair => `DA:${pair}`),
+    'end_of_record\n',
+  ])
+  writeFileSync(join(folder, 'lcov.info'), records.flat().join('\n'))
+
+  for (const prefix of [
+    ...new Set([...files.keys()].flatMap(file => file.match(/^src\/[^/]+\//) ?? [])).values(),
+    'src/',
+  ]) {
+    const hits = [...files].flatMap(([file, lines]) => (file.startsWith(prefix) ? [...lines.values()] : []))
+    const percent = (100 * hits.filter(Boolean).length) / hits.length
+    console.log(`${percent.toFixed(1).padStart(7)} % of ${String(hits.length).padStart(5)} lines in ${prefix}`)
+  }
+  return 0
+}
+
+/** For each file of src that ships, how often each of its lines has run. */
+function mergeLcov(reports: string[]) {
+  const files = new Map<string, Map<number, number>>()
+  for (const record of reports.flatMap(report => report.split('end_of_record'))) {
+    const file = /^SF:(src\/.+)$/m.exec(record)?.[1]
+    if (!file || file.includes('/testing/')) continue
+    const hits = files.get(file) ?? new Map<number, number>()
+    for (const [, line, count] of record.matchAll(/^DA:(\d+),(\d+)/gm))
+      hits.set(Number(line), (hits.get(Number(line)) ?? 0) + Number(count))
+    files.set(file, hits)
+  }
+  return files
+}

@@ -1,0 +1,40 @@
+import { type StdioOptions, spawn, spawnSync } from 'node:child_process'
+import { constants, setPriority } from 'node:os'
+import { root } from '../test/support/root'
+
+export const tsc = 'node_modules/typescript/bin/tsc'
+
+export interface RunOptions {
+  env?: NodeJS.ProcessEnv
+  buffered?: boolean
+  whenIdle?: boolean
+}
+
+/**
+ * Runs a program and resolves to its exit status, or to 1 if a signal killed it. With `buffered`, the program's
+ * output is printed only when it exits, so that the output of parallel programs is not mixed. With `whenIdle`, the
+ * program runs at the lowest CPU priority.
+ */
+export function run(command: string, args: string[], { env, buffered, whenIdle }: RunOptions = {}) {
+  return new Promise<number>(resolve => {
+    const stdio: StdioOptions = buffered ? ['ignore', 'pipe', 'pipe'] : 'inherit'
+    const child = spawn(command, args, { cwd: root, stdio, env: { ...process.env, ...env } })
+    if (whenIdle && child.pid) setPriority(child.pid, constants.priority.PRIORITY_LOW)
+    const chunks: Buffer[] = []
+    for (const stream of [child.stdout, child.stderr]) stream?.on('data', data => chunks.push(data))
+    child.once('error', error => {
+      console.error(`${command}: ${error.message}`)
+      resolve(127)
+    })
+    child.once('close', code => {
+      process.stdout.write(Buffer.concat(chunks))
+      resolve(code ?? 1)
+    })
+  })
+}
+
+/** Runs a program and returns its stdout. Returns undefined if the program is missing, fails or times out. */
+export function output(command: string, args: string[], { timeout = 20_000 } = {}) {
+  const { status, stdout } = spawnSync(command, args, { cwd: root, encoding: 'utf8', timeout })
+  return status === 0 ? stdout.trim() : undefined
+}

@@ -1,0 +1,117 @@
+// `npm run verify` sets up what the tests need and runs them. `--full` adds the long tests that CONTRIBUTING.md lists.
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from '../test/support/root'
+import { counting, jestCoverage, reportCoverage } from './coverage'
+import { type RunOptions, run, tsc } from './run'
+import { setsUpEverything, setUp } from './setup'
+
+interface JestReport {
+  testResults: { name: string; message: string; assertionResults: { status: string; fullName: string }[] }[]
+}
+
+const began = Date.now()
+const results = join(root, 'build/verify')
+const tsx = '--require=tsx/cjs'
+let passed = 0
+const failures: string[] = []
+const skips: string[] = []
+/** One line for each finished step, for the summary at the end. */
+const times: string[] = []
+
+async function verify(isFull: boolean) {
+  console.log(`verify on node ${process.versions.node}, ${process.platform} ${process.arch}`)
+  if (isFull) process.env.FULL = '1'
+  // setUp() downloads a browser and Kafka. It is not awaited yet, so that the steps that need neither can run meanwhile.
+  const ready = setUp()
+  rmSync(results, { recursive: true, force: true })
+  mkdirSync(results, { recursive: true })
+  if ((await step('build', [tsx, 'scripts/build.ts', '--force', '--maps'])) !== 0) return
+
+  // The simulation runs at low CPU priority, and so takes the time in which the other steps wait or use only one core.
+  // Being slowed down cannot change its results, because it runs on a virtual clock.
+  const background = { buffered: true, whenIdle: true }
+  const simulated = step('simulation', [tsx, 'test/simulation/simulate.ts', '--suite'], {
+    ...background,
+    env: counting,
+  }).then(() => step('mutation test', [tsx, 'test/simulation/mutation-test.ts'], background))
+  await step('lint', ['node_modules/@biomejs/biome/bin/biome', 'check'])
+  await step('types', [tsc])
+  await step('types of the page', [tsc, '-p', 'lab'])
+  await step('fuzz', [tsx, 'test/fuzz.ts', `--count=${isFull ? 1_000_000 : 50_000}`])
+  // These tests replace the global timers, which jest needs for itself.
+  const files = readdirSync(join(root, 'test/simulation'), { recursive: true }).map(file => `test/simulation/${file}`)
+  await step('simulated brokers', [tsx, '--test', ...files.filter(file => file.endsWith('.test.ts'))])
+  // The packaging and unit tests share one jest run, so that unit tests use the second core during `npm pack`.
+  await jest(['packaging', 'unit'], ['--maxWorkers=2', ...jestCoverage])
+
+  await timed('waiting for browser and Kafka', () => ready.then(() => 0))
+  // Only `--full` opens every predefined scenario of the lab in the browser, because unit tests cover the same ones.
+  const without = isFull ? [] : ['--testPathIgnorePatterns', '/long/', '/lab/presets.test']
+  // These tests mostly wait for Kafka's timeouts, so three test files and the demo can run at once even on two cores.
+  await Promise.all([
+    jest(['integration', 'browser'], ['--maxWorkers=3', ...without]),
+    step('demo', [tsx, 'scripts/demo.ts'], { buffered: true }),
+    simulated,
+  ])
+  await timed('coverage', reportCoverage).then(status => count('coverage', status))
+}
+
+async function timed(name: string, action: () => Promise<number>) {
+  const start = Date.now()
+  console.log(`\n── ${name}`)
+  const status = await action()
+  console.log(`${name}: ${status === 0 ? 'passed' : 'FAILED'} in ${secondsSince(start)}`)
+  times.push(`${secondsSince(start).padStart(9)}  ${name}`)
+  return status
+}
+
+async function step(name: string, args: string[], options?: RunOptions) {
+  return count(name, await timed(name, () => run(process.execPath, args, options)))
+}
+
+function count(name: string, status: number) {
+  if (status === 0) passed++
+  else failures.push(`${name}: exit status ${status}`)
+  return status
+}
+
+/** Runs projects of jest.config.js, and counts each of their tests. */
+async function jest(projects: string[], flags: string[]) {
+  const project = projects.join(' and ')
+  const file = join(results, `${projects[0]}.json`)
+  const args = ['node_modules/jest/bin/jest.js', '--selectProjects', ...projects, '--json', `--outputFile=${file}`]
+  const status = await timed(project, () => run(process.execPath, [...args, ...flags]))
+  if (!existsSync(file)) return failures.push(`${project}: jest wrote no report, exit status ${status}`)
+  const report: JestReport = JSON.parse(readFileSync(file, 'utf8'))
+  const failuresBefore = failures.length
+  for (const { name, message, assertionResults } of report.testResults) {
+    // A test file that fails to load has an error message but no test results, so the file counts as one failure.
+    if (message && assertionResults.length === 0) failures.push(`${name}: cannot be run`)
+    for (const { status, fullName } of assertionResults)
+      if (status === 'passed') passed++
+      else (status === 'failed' ? failures : skips).push(`${project}: ${fullName}`)
+  }
+  if (status !== 0 && failures.length === failuresBefore) count(project, status)
+}
+
+const secondsSince = (start: number) => `${((Date.now() - start) / 1000).toFixed(1)} s`
+
+function finish() {
+  const maySkip = !process.env.CI && !setsUpEverything
+  console.log(`\n${times.join('\n')}\nverify took ${secondsSince(began)}\n`)
+  for (const each of skips)
+    if (maySkip) console.log(`skipped  ${each}`)
+    else failures.push(`${each}: skipped, although nothing may be skipped here`)
+  for (const each of failures) console.log(`FAILED   ${each}`)
+  console.log(
+    `${passed} passed, ${failures.length} failed${maySkip && skips.length > 0 ? `, ${skips.length} skipped` : ''}`,
+  )
+  process.exit(failures.length > 0 ? 1 : 0)
+}
+
+// Exiting, unlike dying of the signal, stops the container engine that `setUp` may have started.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+verify(process.argv.includes('--full'))
+  .catch(error => failures.push(error.stack))
+  .then(finish)
