@@ -34,6 +34,8 @@ export class HandlerTurn implements Turn {
   private hasResolved = false
   private revokedAt: number | undefined
   private yieldedAt = this.progressAt
+  /** The `progressAt` at which `mayConsume` last held. It reads two clocks, so it is asked once a millisecond at most. */
+  private checkedAt = -1
 
   constructor(
     readonly state: PartitionState,
@@ -43,8 +45,10 @@ export class HandlerTurn implements Turn {
   ) {}
 
   get mayContinue(): boolean {
-    const { state } = this
-    return this.run.mayHandle(state) && !state.awaitsEvents && !state.isRewindDue && !this.seeks.has(state)
+    const { state, run } = this
+    if (this.checkedAt !== this.progressAt && !run.membership.mayConsume) return false
+    this.checkedAt = this.progressAt
+    return run.isWanted(state) && !state.awaitsEvents && !state.isRewindDue && !this.seeks.has(state)
   }
 
   /**
@@ -59,7 +63,8 @@ export class HandlerTurn implements Turn {
     const endsAt = now() + turnMs
     while (open.handled < messages.length && this.mayContinue) {
       const message = messages[open.handled]!
-      const next = BigInt(message.offset) + 1n
+      // Parsing a string as a number first is faster, and exact for up to 15 digits.
+      const next = BigInt(message.offset.length < 16 ? Number(message.offset) : message.offset) + 1n
       state.delivering(open.startOffset, next)
       await run.service.eachMessage!({ topic, partition, message, heartbeat, pause })
       open.handled++
@@ -136,9 +141,10 @@ export class HandlerTurn implements Turn {
     if (offsets || commits.isDue) return commits.commit(commits.uncommitted())
   }
 
-  private autoCommit(): Promise<void> {
+  private async autoCommit(): Promise<void> {
     this.commits.autoCommit(true)
-    return this.commits.waitBriefly(this.state, 'accepted')
+    await this.commits.waitBriefly(this.state, 'accepted')
+    this.checkedAt = -1
   }
 
   /**
@@ -187,5 +193,6 @@ export class HandlerTurn implements Turn {
     const { membership } = this.run
     await (membership.isHeartbeatLate ? membership.catchUpHeartbeat() : yieldToEventLoop())
     this.yieldedAt = now()
+    this.checkedAt = -1
   }
 }

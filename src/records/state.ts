@@ -172,10 +172,6 @@ export class RunState {
     return [...this.cluster.brokers.keys()].filter(nodeId => !serving.has(nodeId))
   }
 
-  mayHandle(state: PartitionState): boolean {
-    return this.isWanted(state) && this.membership.mayConsume
-  }
-
   /**
    * Schedules a pass of the consume loop over one partition, or else over all. Calls within one iteration of the event
    * loop share one pass. Whatever can happen once for each record, batch or commit has to name its partition.

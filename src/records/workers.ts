@@ -84,7 +84,8 @@ export class Workers {
     run.turns.delete(state.name)
     this.seeks.update(state)
     this.rewinds.rewindIfDue(state)
-    if (run.service.autoCommit && (!state.buffer.open || !run.mayHandle(state) || commits.isOverdue)) {
+    const mayGoOn = state.buffer.open && run.isWanted(state) && run.membership.mayConsume
+    if (run.service.autoCommit && (!mayGoOn || commits.isOverdue)) {
       commits.autoCommit()
       state.awaitsCommit = true
       // The partition's next batch normally waits until the coordinator has accepted the commit. With a backlog it waits only
