@@ -1,0 +1,187 @@
+// Services that call connect(), subscribe(), run(), stop() and disconnect() in any order: from timers and listeners,
+// while earlier calls are pending, and around crashes and kafkajs' restarts.
+import { createRandom, mix } from '../runtime/random'
+import { at, outcome, quick, range, sleep, topic } from './helpers'
+import type { Script } from './script'
+import type { Service } from './service'
+import type { Testbed } from './testbed'
+
+type Call = 'connect' | 'subscribe' | 'run' | 'stop' | 'disconnect'
+/** `fail` makes the handler throw until the consumer has crashed. `outage` kills a broker for 3 s. */
+type Action = Call | 'fail' | 'outage'
+const triggers = ['start', 'CONNECT', 'GROUP_JOIN', 'STOP', 'DISCONNECT', 'CRASH', 'restartOnFailure'] as const
+
+export interface Plan {
+  /** Each step is taken once, at the first event `on`: at once, or after `afterMs`. It awaits its actions in turn. */
+  steps: { on: (typeof triggers)[number]; afterMs?: number; actions: Action[] }[]
+  autoCommit?: boolean
+  handlerMs?: number
+  /** How long the service's `restartOnFailure` takes to return true. */
+  decisionMs?: number
+}
+
+const sequences: Action[][] = [
+  ['run'],
+  ['run'],
+  ['connect'],
+  ['stop'],
+  ['disconnect'],
+  ['outage'],
+  ['fail'],
+  ['stop', 'run'],
+  ['disconnect', 'run'],
+  ['disconnect', 'connect'],
+  ['connect', 'subscribe', 'run'],
+  ['disconnect', 'connect', 'subscribe', 'run'],
+]
+
+export function randomCalls(seed: number): Script & { plan: Plan } {
+  const random = createRandom(mix(seed, 21))
+  const steps: Plan['steps'] = range(random.int(1, 6)).map(() => ({
+    on: random.pick(triggers),
+    afterMs: random.chance(0.4) ? 0 : Math.round(random.logUniform(1, 5000)),
+    actions: random.pick(sequences),
+  }))
+  if (random.chance(0.7)) steps.push({ on: 'start', afterMs: random.int(0, 2000), actions: ['fail'] })
+  const plan = {
+    steps,
+    autoCommit: random.chance(0.5),
+    handlerMs: random.pick([0, 20, 300]),
+    decisionMs: random.pick([0, 0, 50, 3000]),
+  }
+  const none = (count: number) => count === 0
+  return {
+    plan,
+    cluster: { brokers: random.pick([1, 3]), partitions: 2, latency: random.pick([0.3, 10]) },
+    run: sim => play(sim, plan),
+    expect: Object.fromEntries(Object.keys(flawless).map(figure => [figure, none])),
+  }
+}
+
+export const flawless = { unread: 0, uncommitted: 0, unwanted: 0, extraMembers: 0, pendingCalls: 0, leftovers: 0 }
+
+/** Plays `plan`, lets the consumer settle, and counts its flaws. Then disconnects it, and counts what is left. */
+export async function play(sim: Testbed, plan: Plan): Promise<typeof flawless> {
+  const caller = new Caller(sim, plan)
+  const { service } = caller
+  await service.subscribe()
+  const stopStream = sim.stream(500)
+  caller.start()
+  await sleep(30_000)
+  caller.finish()
+  await sleep(30_000)
+  const handledBefore = sim.handled.length
+  await sleep(2000)
+  stopStream()
+  await sleep(20_000)
+
+  const ends = range(2).map(id => Math.max(-1, ...sim.handled.filter(r => r.partition === id).map(r => r.offset + 1)))
+  const flaws = {
+    unread: caller.wish === 'running' ? sim.sent - (sim.handled.length - sim.duplicates) : 0,
+    uncommitted: caller.wish === 'running' ? ends.filter((end, id) => end > sim.committed[id]!).length : 0,
+    unwanted: caller.wish === 'ended' ? sim.handled.length - handledBefore + sim.group.all.length : 0,
+    extraMembers: Math.max(0, sim.group.all.length - 1),
+  }
+  await caller.act(['disconnect'])
+  const requests = service.requests.length
+  await sleep(20_000)
+  const sockets = [...sim.network.links].filter(({ socket }) => !socket.ended).length
+  const leftovers = sockets + service.process.timers.size + service.requests.length - requests
+  return { ...flaws, pendingCalls: caller.pending.length, leftovers }
+}
+
+/** Takes the steps of a plan, and keeps track of what the service may expect after them. */
+class Caller {
+  readonly service: Service
+  readonly pending: Call[] = []
+  /** What the service has last asked for. It is `open` where kafkajs may or may not restart the consumer. */
+  wish: 'running' | 'ended' | 'open' = 'ended'
+  private steps: Plan['steps']
+  private isFailing = false
+  /** True from the STOP event of a crash until its CRASH event. kafkajs tells nobody of a `stop()` in that time. */
+  private get isCrashing() {
+    const crashes = this.service.lines.filter(({ message }) => message.startsWith('Crash: '))
+    return crashes.length > this.service.emitted('CRASH').length
+  }
+
+  constructor(
+    private readonly sim: Testbed,
+    private readonly plan: Plan,
+  ) {
+    this.steps = plan.steps
+    const restartOnFailure = async () => {
+      this.trigger('restartOnFailure')
+      if (plan.decisionMs) await sleep(plan.decisionMs)
+      return true
+    }
+    this.service = sim.service({ ...quick, retry: { retries: 1, initialRetryTime: 300, restartOnFailure } })
+  }
+
+  start(): void {
+    this.service.on('CRASH', () => (this.isFailing = false))
+    for (const on of triggers) if (on !== 'start' && on !== 'restartOnFailure') this.service.on(on, () => this.trigger(on))
+    void this.act(['run'])
+    this.trigger('start')
+  }
+
+  finish(): void {
+    this.steps = []
+    this.isFailing = false
+  }
+
+  private trigger(event: Plan['steps'][number]['on']): void {
+    const due = this.steps.filter(({ on }) => on === event)
+    this.steps = this.steps.filter(({ on }) => on !== event)
+    for (const { afterMs, actions } of due)
+      if (afterMs) setTimeout(() => this.act(actions), afterMs)
+      else void this.act(actions)
+  }
+
+  async act(actions: Action[]): Promise<void> {
+    for (const action of actions) {
+      this.sim.log(`the service: ${action}`)
+      if (action === 'fail') this.isFailing = true
+      else if (action === 'outage') await this.outage()
+      else {
+        this.pending.push(action)
+        await outcome(this.call(action))
+        this.pending.splice(this.pending.indexOf(action), 1)
+      }
+    }
+  }
+
+  private call(call: Call): Promise<void> {
+    const { consumer } = this.service
+    if (call === 'subscribe') return consumer.subscribe({ topic, fromBeginning: true })
+    if (call === 'run') return this.run()
+    if (call === 'disconnect') this.wish = 'ended'
+    else if (this.isCrashing && (call === 'stop' || this.wish === 'ended')) this.wish = 'open'
+    else if (call === 'stop') this.wish = 'ended'
+    return consumer[call]()
+  }
+
+  private run(): Promise<void> {
+    const { service, plan } = this
+    const { autoCommit = true, handlerMs } = plan
+    const running = service.run({
+      autoCommit,
+      eachMessage: async ({ partition, message }) => {
+        if (handlerMs) await sleep(handlerMs)
+        if (this.isFailing) throw new Error('the database is down')
+        if (!autoCommit) await service.consumer.commitOffsets([at(Number(message.offset) + 1, partition)])
+      },
+    })
+    // kafkajs refuses run() with a warning until a pending stop has finished.
+    const isRefused = /already running/.test(service.lines.at(-1)?.message ?? '')
+    if (!isRefused || !this.pending.some(call => call === 'stop' || call === 'disconnect')) this.wish = 'running'
+    return running
+  }
+
+  private async outage(): Promise<void> {
+    const broker = this.sim.cluster.brokers[0]!
+    if (!broker.up) return
+    this.sim.cluster.kill(broker)
+    await sleep(3000)
+    this.sim.cluster.start(broker.id)
+  }
+}
