@@ -24,14 +24,21 @@ beforeAll(async () => {
 afterEach(() => void jest.useRealTimers())
 
 /** Reads three records and disconnects. It uses nothing but its arguments, so that a child process can run its source. */
-async function consume(kafkajs: typeof import('kafkajs'), plugin: typeof import('../src'), brokers: string[], groupId: string) {
+async function consume(
+  kafkajs: typeof import('kafkajs'),
+  plugin: typeof import('../src'),
+  brokers: string[],
+  groupId: string,
+) {
   const kafka = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING })
   const consumer = kafka.consumer({ groupId, partitionAssigners: [plugin.cooperativeStickyAssignor()] })
   await consumer.connect()
   await consumer.subscribe({ topic: 'fake-timers', fromBeginning: true })
   const read: string[] = []
   await new Promise((resolve, reject) =>
-    consumer.run({ eachMessage: async ({ message }) => void (read.push(String(message.value)) === 3 && resolve(read)) }).catch(reject),
+    consumer
+      .run({ eachMessage: async ({ message }) => void (read.push(String(message.value)) === 3 && resolve(read)) })
+      .catch(reject),
   )
   await consumer.disconnect()
   return read
@@ -69,6 +76,9 @@ test.each([
     ...(when === 'before' ? [installers[library], load] : [load, installers[library]]),
     `(${consume})(${args}).then(String, error => error.code).then(console.log)`,
   ]
-  const { stdout } = await promisify(execFile)(process.execPath, ['-e', program.join(';')], { cwd: root, timeout: 30_000 })
+  const { stdout } = await promisify(execFile)(process.execPath, ['-e', program.join(';')], {
+    cwd: root,
+    timeout: 30_000,
+  })
   expect(stdout.trim()).toBe(output)
 })

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals'
 import pino from 'pino'
 import { cooperativeStickyAssignor } from './assignors'
+import { memberOptions, mergeOptions, validateOptions } from './options'
 
 test.each([
   ['logger', 'write cooperativeStickyAssignor({ logger })', pino()],
@@ -8,8 +9,28 @@ test.each([
   ['heartbeatIntervalMs', '20 or more, got number 19', { heartbeatIntervalMs: 19 }],
   ['groupInstanceId', 'got string "pod 1"', { groupInstanceId: 'pod 1' }],
   ['stormWatch', 'rebalances, moves, windowMs', { stormWatch: { moves: 0 } }],
+  ['plansOnly', 'true or false, got string "1"', { plansOnly: '1' }],
+  ['groupInstanceId', 'cannot work with plansOnly', { plansOnly: true, groupInstanceId: 'pod-1' }],
+  ['onStop', 'cannot work with plansOnly', { plansOnly: true, onStop: 'remain' }],
 ])('the error for an invalid %s says: %s', (field, text, options) => {
   expect(() => cooperativeStickyAssignor(options as never)).toThrow(
     expect.objectContaining({ code: 'STICKY_ERR_INVALID_OPTION', field, message: expect.stringContaining(text) }),
   )
+})
+
+test('an option that is set to its default behaves like the default, also with plansOnly', () => {
+  const defaults = { drainTimeoutMs: 500, handOverTimeoutMs: 20_000, onStop: 'default', coPartitioned: [] } as const
+  const consumer = { heartbeatInterval: 3000, sessionTimeout: 30_000 }
+  expect(memberOptions(defaults, consumer)).toEqual({
+    ...memberOptions({}, consumer),
+    instanceId: expect.any(Function),
+  })
+  expect(validateOptions('stickyAssignor', { ...defaults, plansOnly: true })).toMatchObject(defaults)
+})
+
+test.each([
+  ['plansOnly', {}, { plansOnly: true }],
+  ['maxPollIntervalMs', { plansOnly: true }, { maxPollIntervalMs: 1000 }],
+])('a second assigner that contradicts the first about plansOnly is refused: %s', (field, first, second) => {
+  expect(() => mergeOptions(first, second)).toThrow(expect.objectContaining({ field }))
 })

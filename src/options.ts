@@ -94,7 +94,8 @@ export interface AssignorOptions {
   /**
    * If true, kafkajs keeps its own membership and consume loop, and this package only computes assignments and reports
    * them. All partitions then pause in a rebalance. `groupInstanceId`, `heartbeatIntervalMs`, `maxPollIntervalMs`,
-   * `drainTimeoutMs`, `onWarmUp` and `onStop: 'remain'` need the package's loop, and are refused. Default: false.
+   * `drainTimeoutMs`, `handOverTimeoutMs`, `version`, `onWarmUp` and `onStop: 'remain'` need the package's loop, and are
+   * refused. Default: false.
    */
   readonly plansOnly?: boolean | undefined
 }
@@ -200,6 +201,8 @@ function checkPlansOnly(callee: string, options: AssignorOptions): AssignorOptio
     maxPollIntervalMs: options.maxPollIntervalMs !== undefined,
     drainTimeoutMs: (options.drainTimeoutMs ?? defaults.drainTimeoutMs) !== defaults.drainTimeoutMs,
     onWarmUp: options.onWarmUp !== undefined,
+    version: options.version !== undefined,
+    handOverTimeoutMs: ![undefined, 0, defaults.handOverTimeoutMs].includes(options.handOverTimeoutMs),
     onStop: options.onStop === 'remain',
   }
   for (const [name, isSet] of Object.entries(needsOwnLoop))

@@ -7,12 +7,13 @@ import { loadScenarios, savedFiles } from './group/saved'
 import { assigners } from './group/scenario'
 import { runAll } from './runner/pool'
 import { Summary } from './runner/summary'
-import { matchingScripts, randomService, seeds, type Task } from './runner/tasks'
+import { matchingScripts, randomCalls, randomService, seeds, type Task } from './runner/tasks'
 
 const { values } = parseArgs({
   options: {
     suite: { type: 'boolean' },
     differential: { type: 'boolean' },
+    calls: { type: 'boolean' },
     script: { type: 'string' },
     scenario: { type: 'string' },
     seed: { type: 'string' },
@@ -46,6 +47,7 @@ function* suite(first: number, runs: number): Generator<Task> {
     for (const seed of seeds(first, 0.03 * runs))
       yield randomScenario(seed, { assigner, statics: assigner === 'cooperative', faults: 'all', ms: 8000 })
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
+  yield* seeds(first, 0.1 * runs).map(randomCalls)
 }
 
 function* selection(first: number, runs: number): Generator<Task> {
@@ -56,6 +58,7 @@ function* selection(first: number, runs: number): Generator<Task> {
   if (scenario) return yield* loadScenarios(scenario).filter(({ seed }) => !values.seed || seed === first)
   for (const seed of seeds(first, runs)) {
     if (script) yield* matchingScripts(script, seed)
+    else if (values.calls) yield randomCalls(seed)
     else yield differential ? randomService(seed) : randomScenario(seed, { assigner, faults, ms, statics })
   }
 }

@@ -35,7 +35,7 @@ const sequences: Action[][] = [
   ['disconnect', 'connect', 'subscribe', 'run'],
 ]
 
-export function randomCalls(seed: number): Script & { plan: Plan } {
+export function randomCalls(seed: number): Script {
   const random = createRandom(mix(seed, 21))
   const steps: Plan['steps'] = range(random.int(1, 6)).map(() => ({
     on: random.pick(triggers),
@@ -51,7 +51,6 @@ export function randomCalls(seed: number): Script & { plan: Plan } {
   }
   const none = (count: number) => count === 0
   return {
-    plan,
     cluster: { brokers: random.pick([1, 3]), partitions: 2, latency: random.pick([0.3, 10]) },
     run: sim => play(sim, plan),
     expect: Object.fromEntries(Object.keys(flawless).map(figure => [figure, none])),
@@ -62,6 +61,7 @@ export const flawless = { unread: 0, uncommitted: 0, unwanted: 0, extraMembers: 
 
 /** Plays `plan`, lets the consumer settle, and counts its flaws. Then disconnects it, and counts what is left. */
 export async function play(sim: Testbed, plan: Plan): Promise<typeof flawless> {
+  sim.log(JSON.stringify(plan))
   const caller = new Caller(sim, plan)
   const { service } = caller
   await service.subscribe()
@@ -119,7 +119,8 @@ class Caller {
 
   start(): void {
     this.service.on('CRASH', () => (this.isFailing = false))
-    for (const on of triggers) if (on !== 'start' && on !== 'restartOnFailure') this.service.on(on, () => this.trigger(on))
+    for (const on of triggers)
+      if (on !== 'start' && on !== 'restartOnFailure') this.service.on(on, () => this.trigger(on))
     void this.act(['run'])
     this.trigger('start')
   }

@@ -3,6 +3,7 @@ import { check } from '../../support/checker'
 import type { Modules, Trace } from '../kafka/simulation'
 import type { DifferentialTask, Result } from '../runner/tasks'
 import { mix } from '../runtime/random'
+import { randomCalls } from './calls'
 import { compare } from './compare'
 import { type Finding, show } from './finding'
 import { generate } from './generate'
@@ -20,11 +21,15 @@ interface Test<Outcome> extends Pick<Script, 'cluster' | 'assigner'> {
   figures(outcome: Outcome): unknown
 }
 
-/** Runs the test named `script` (see scripts/). Without `script`, it runs a random service generated from `seed`. */
-export function runDifferential({ seed, script }: DifferentialTask, modules: Modules, trace?: Trace): Promise<Result> {
-  return script
-    ? runTwice(scripted(script), seed, modules, trace)
-    : runTwice(generated(seed, trace), seed, modules, trace)
+/** Runs the test named `script` (see scripts/). Without it, `seed` gives a random order of `calls`, or a random service. */
+export function runDifferential(
+  { seed, script, calls }: DifferentialTask,
+  modules: Modules,
+  trace?: Trace,
+): Promise<Result> {
+  if (script) return runTwice(scripted(script, scripts[script]!), seed, modules, trace)
+  if (calls) return runTwice(scripted('the order of calls', randomCalls(seed)), seed, modules, trace)
+  return runTwice(generated(seed, trace), seed, modules, trace)
 }
 
 async function runTwice<Outcome extends object>(
@@ -70,8 +75,7 @@ function generated(seed: number, trace?: Trace): Test<Observed> {
   }
 }
 
-function scripted(name: string): Test<Figures> {
-  const script = scripts[name]!
+function scripted(name: string, script: Script): Test<Figures> {
   return {
     ...script,
     name,

@@ -3,7 +3,7 @@
 import { scripts } from '../differential/scripts/index'
 import type { Scenario } from '../group/scenario'
 
-export type DifferentialTask = { name: string; seed: number; script?: string }
+export type DifferentialTask = { name: string; seed: number; script?: string; calls?: true }
 /** A task that runs `twice` must give the same hash both times. */
 export type Task = (Scenario | DifferentialTask) & { twice?: boolean }
 
@@ -23,6 +23,7 @@ export interface Result {
 export const seeds = (first: number, length: number) => Array.from({ length }, (_, i) => first + i)
 
 export const randomService = (seed: number): DifferentialTask => ({ name: 'random differential tests', seed })
+export const randomCalls = (seed: number): DifferentialTask => ({ name: 'random orders of calls', seed, calls: true })
 
 /** Returns a task for each script of differential/scripts/ whose name matches the regular expression. Throws if none matches. */
 export function matchingScripts(pattern: string, seed = 1): DifferentialTask[] {

@@ -3,10 +3,12 @@ import brokers from './brokers'
 import commits from './commits'
 import failures from './failures'
 import handlers from './handlers'
+import lifecycle from './lifecycle'
 import listeners from './listeners'
 import positions from './positions'
 import rebalances from './rebalances'
 import speed from './speed'
+import surroundings from './surroundings'
 import usage from './usage'
 
 /** The hand-written differential tests, by name. */
@@ -20,4 +22,6 @@ export const scripts: Scripts = {
   ...rebalances,
   ...failures,
   ...brokers,
+  ...lifecycle,
+  ...surroundings,
 }

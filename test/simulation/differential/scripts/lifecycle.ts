@@ -79,7 +79,8 @@ const failsInOutage = (name: string, fault: string, isRestarting: boolean): Scri
       (...args) =>
         isOutage ? (faults[fault]!() as never) : usual(...args)
     const service = sim.service({ ...quick, retry: { retries: 1 }, client: functions[name]!(during, sim) })
-    const eachMessage = () => isRestarting && sim.emitted('CRASH').length === 0 && Promise.reject(new Error('no database'))
+    const eachMessage = () =>
+      isRestarting && sim.emitted('CRASH').length === 0 && Promise.reject(new Error('no database'))
     await service.start({ eachMessage })
     sim.send()
     await sim.until(() => sim.committed[0] === 1 || sim.emitted('CRASH').length > 0)

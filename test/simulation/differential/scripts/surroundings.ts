@@ -63,7 +63,12 @@ const options = {
 
 const withOption = (place: string, option: object): Script => ({
   cluster,
-  run: sim => consume(sim, { client: { client: option }, consumer: option, retry: { retry: option } }[place] ?? {}, place === 'run' ? option : {}),
+  run: sim =>
+    consume(
+      sim,
+      { client: { client: option }, consumer: option, retry: { retry: option } }[place] ?? {},
+      place === 'run' ? option : {},
+    ),
   expect: noWorse,
 })
 
@@ -104,7 +109,12 @@ const scripts: Scripts = {
       const figures = await consume(sim, { assignor: { plansOnly: true } })
       const { events, lines } = sim.services[0]!
       const warnings = lines.filter(({ label }) => label === 'WARN').length
-      return { ...figures, events: events.map(({ type }) => type), sockets: new Set(sim.services[0]!.requests.map(({ link }) => link)).size, warnings }
+      return {
+        ...figures,
+        events: events.map(({ type }) => type),
+        sockets: new Set(sim.services[0]!.requests.map(({ link }) => link)).size,
+        warnings,
+      }
     },
     expect: { unread: 0, warnings: 0 },
   },
@@ -112,5 +122,7 @@ const scripts: Scripts = {
 for (const [place, examples] of Object.entries(options))
   for (const [name, example] of Object.entries(examples))
     for (const value of [String(example), Number.NaN, '', null, undefined])
-      scripts[`the ${place} option ${name}: ${inspect(value)} works no worse than with stock`] = withOption(place, { [name]: value })
+      scripts[`the ${place} option ${name}: ${inspect(value)} works no worse than with stock`] = withOption(place, {
+        [name]: value,
+      })
 export default scripts
