@@ -1,4 +1,4 @@
-import { invalidOption } from '../option-checks'
+import { describeValue, invalidOption } from '../option-checks'
 import { maxDelayMs } from '../timing'
 import type { KafkaJSCluster, Runner } from './internals'
 
@@ -12,6 +12,12 @@ const integerOrNull = (value: unknown): number | null => (value === null ? null 
 const duration = (value: unknown, fallback: number): number =>
   integer(value) > 0 ? Math.min(integer(value), maxDelayMs) : fallback
 
+/** For the options with which kafkajs consumes nothing unless they are positive. */
+function positive(name: string, value: unknown): number {
+  if (integer(value) > 0) return integer(value)
+  throw invalidOption(name, `kafkajs option "${name}" must be a number, 1 or more, got ${describeValue(value)}`)
+}
+
 export const metadataMaxAgeOf = ({ brokerPool }: KafkaJSCluster): number =>
   duration(brokerPool?.metadataMaxAge, 300_000)
 
@@ -24,7 +30,7 @@ export function settingsOf(runner: Runner) {
     heartbeatInterval: duration(runner.heartbeatInterval, 3000),
     group: {
       groupId: group.groupId,
-      sessionTimeout: integer(group.sessionTimeout),
+      sessionTimeout: positive('sessionTimeout', group.sessionTimeout),
       rebalanceTimeout: duration(group.rebalanceTimeout, 60_000),
     },
     loop: {
@@ -36,7 +42,7 @@ export function settingsOf(runner: Runner) {
         rackId: String(group.rackId ?? ''),
       },
       maxBytesPerPartition: integer(group.maxBytesPerPartition),
-      concurrency: concurrencyOf(runner),
+      concurrency: positive('partitionsConsumedConcurrently', concurrencyOf(runner)),
       autoCommit: Boolean(runner.autoCommit),
       // An interval of NaN never elapses in kafkajs, whereas a threshold of NaN is always reached.
       autoCommitInterval: Number.isNaN(group.autoCommitInterval) ? null : integerOrNull(group.autoCommitInterval),
@@ -58,8 +64,5 @@ function concurrencyOf({ fetchManager, consumerGroup }: Runner): number {
   fetchManager.start().catch(() => {})
   void fetchManager.stop()
   consumerGroup.getNodeIds = getNodeIds
-  const { length } = fetchManager.getFetchers()[0]!.getWorkerQueue().getWorkers()
-  if (length > 0) return length
-  const name = 'partitionsConsumedConcurrently'
-  throw invalidOption(name, `consumer.run: option "${name}" must be 1 or more, got number 0`)
+  return fetchManager.getFetchers()[0]!.getWorkerQueue().getWorkers().length
 }

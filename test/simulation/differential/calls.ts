@@ -82,7 +82,7 @@ export async function play(sim: Testbed, plan: Plan): Promise<typeof flawless> {
     unwanted: caller.wish === 'ended' ? sim.handled.length - handledBefore + sim.group.all.length : 0,
     extraMembers: Math.max(0, sim.group.all.length - 1),
   }
-  await caller.act(['disconnect'])
+  await sim.time(caller.act(['disconnect']), 15_000)
   const requests = service.requests.length
   await sleep(20_000)
   const sockets = [...sim.network.links].filter(({ socket }) => !socket.ended).length

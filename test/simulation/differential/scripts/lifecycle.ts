@@ -1,5 +1,6 @@
 // Tests of calls that overlap with a crash, and of what a consumer needs from its service in order to connect.
-import type { KafkaConfig } from 'kafkajs'
+import type { Socket } from 'node:net'
+import type { ISocketFactoryArgs, KafkaConfig } from 'kafkajs'
 import { flawless, type Plan, play } from '../calls'
 import { below, forever, outcome, quick, sleep } from '../helpers'
 import type { Script, Scripts } from '../script'
@@ -10,7 +11,6 @@ const crashes = (step: Plan['steps'][number], plan?: Partial<Plan>): Script => (
   cluster: { partitions: 2 },
   run: sim => play(sim, { ...plan, steps: [{ on: 'start', afterMs: 1000, actions: ['fail'] }, step] }),
   expect: flawless,
-  stockFails: true,
 })
 
 const sasl = { mechanism: 'plain', username: 'alice', password: 'secret' } as const
@@ -47,9 +47,11 @@ const signsInSlowly = (ms: number, count: number, by: 'broker' | 'provider' = 'b
 type During = <Args extends unknown[], Result>(usual: (...args: Args) => Result) => (...args: Args) => Result
 const functions: Record<string, (during: During, sim: Testbed) => Partial<KafkaConfig>> = {
   brokers: (during, sim) => ({ brokers: during(() => sim.cluster.brokers.map(({ host, port }) => `${host}:${port}`)) }),
-  socketFactory: (during, sim) => ({
-    socketFactory: during(args => sim.network.factory(sim.services[0]!.process)(args)),
-  }),
+  socketFactory: (during, sim) => {
+    const connect = (args: ISocketFactoryArgs): unknown => sim.network.factory(sim.services[0]!.process)(args)
+    // The simulated socket has only the part of net.Socket that kafkajs uses.
+    return { socketFactory: during(args => connect(args) as Socket) }
+  },
   oauthBearerProvider: during => ({
     sasl: { mechanism: 'oauthbearer', oauthBearerProvider: during(async () => ({ value: 'token' })) },
   }),
@@ -104,14 +106,14 @@ const scripts: Scripts = {
     { on: 'DISCONNECT', actions: ['run'] },
     { autoCommit: false },
   ),
-  'a service that runs again at CRASH has one member, and its commits count': crashes(
+  'a service that runs again at CRASH has one member, and its commits count': { ...crashes(
     { on: 'CRASH', afterMs: 100, actions: ['connect', 'subscribe', 'run'] },
     { autoCommit: false },
-  ),
-  'disconnect() while restartOnFailure decides ends the consumer': crashes(
+  ), stockFails: true },
+  'disconnect() while restartOnFailure decides ends the consumer': { ...crashes(
     { on: 'restartOnFailure', afterMs: 100, actions: ['disconnect'] },
     { decisionMs: 1000 },
-  ),
+  ), stockFails: true },
 
   'a consumer starts although its first sign-in takes 6 s': signsInSlowly(6000, 1),
   'a consumer starts although every sign-in takes 6 s': signsInSlowly(6000, Number.POSITIVE_INFINITY),

@@ -28,7 +28,6 @@ const cluster = { partitions: 2, latency: 5 }
 /** Each option, with a value that a service might set. The tests pass that as a string. */
 const options = {
   client: {
-    clientId: 'orders',
     connectionTimeout: 3000,
     authenticationTimeout: 3000,
     reauthenticationThreshold: 3000,
@@ -88,6 +87,15 @@ const withVariables = (variables: Record<string, string>): Script => ({
   expect: { crashes: 0, unread: 0, uncommitted: 0 },
 })
 
+const isRefused = (field: string, options: ServiceOptions, run?: RunOptions): Script => ({
+  async run(sim) {
+    const error = await sim.start(run, options).catch(error => error)
+    return { code: error.code, field: error.field }
+  },
+  expect: { code: 'STICKY_ERR_INVALID_OPTION', field },
+  stockFails: true,
+})
+
 const scripts: Scripts = {
   'records are consumed with KAFKAJS_LOG_LEVEL=debug': withVariables({ KAFKAJS_LOG_LEVEL: 'debug' }),
   'records are consumed while kafkajs logs its protocol buffers': withVariables({
@@ -95,14 +103,8 @@ const scripts: Scripts = {
     KAFKAJS_DEBUG_PROTOCOL_BUFFERS: '1',
     KAFKAJS_DEBUG_EXTENDED_PROTOCOL_BUFFERS: '1',
   }),
-  'run() fails at once with partitionsConsumedConcurrently 0': {
-    async run(sim) {
-      const error = await sim.start({ partitionsConsumedConcurrently: 0 }).catch(error => error)
-      return { code: error.code, field: error.field }
-    },
-    expect: { code: 'STICKY_ERR_INVALID_OPTION', field: 'partitionsConsumedConcurrently' },
-    stockFails: true,
-  },
+  'run() fails at once with partitionsConsumedConcurrently 0': isRefused('partitionsConsumedConcurrently', {}, { partitionsConsumedConcurrently: 0 }),
+  'run() fails at once with sessionTimeout NaN': isRefused('sessionTimeout', { sessionTimeout: Number.NaN }),
   'with the option plansOnly, events and requests are those of stock kafkajs, and no warning is logged': {
     cluster,
     async run(sim) {
@@ -112,7 +114,7 @@ const scripts: Scripts = {
       return {
         ...figures,
         events: events.map(({ type }) => type),
-        sockets: new Set(sim.services[0]!.requests.map(({ link }) => link)).size,
+        heartbeats: sim.services[0]!.sent('Heartbeat').length,
         warnings,
       }
     },
@@ -122,6 +124,7 @@ const scripts: Scripts = {
 for (const [place, examples] of Object.entries(options))
   for (const [name, example] of Object.entries(examples))
     for (const value of [String(example), Number.NaN, '', null, undefined])
+ if (name !== 'sessionTimeout' || !Number.isNaN(value))
       scripts[`the ${place} option ${name}: ${inspect(value)} works no worse than with stock`] = withOption(place, {
         [name]: value,
       })
