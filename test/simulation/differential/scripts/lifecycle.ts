@@ -106,14 +106,14 @@ const scripts: Scripts = {
     { on: 'DISCONNECT', actions: ['run'] },
     { autoCommit: false },
   ),
-  'a service that runs again at CRASH has one member, and its commits count': { ...crashes(
-    { on: 'CRASH', afterMs: 100, actions: ['connect', 'subscribe', 'run'] },
-    { autoCommit: false },
-  ), stockFails: true },
-  'disconnect() while restartOnFailure decides ends the consumer': { ...crashes(
-    { on: 'restartOnFailure', afterMs: 100, actions: ['disconnect'] },
-    { decisionMs: 1000 },
-  ), stockFails: true },
+  'a service that runs again at CRASH has one member, and its commits count': {
+    ...crashes({ on: 'CRASH', afterMs: 100, actions: ['connect', 'subscribe', 'run'] }, { autoCommit: false }),
+    stockFails: true,
+  },
+  'disconnect() while restartOnFailure decides ends the consumer': {
+    ...crashes({ on: 'restartOnFailure', afterMs: 100, actions: ['disconnect'] }, { decisionMs: 1000 }),
+    stockFails: true,
+  },
 
   'a consumer starts although its first sign-in takes 6 s': signsInSlowly(6000, 1),
   'a consumer starts although every sign-in takes 6 s': signsInSlowly(6000, Number.POSITIVE_INFINITY),

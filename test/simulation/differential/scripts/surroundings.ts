@@ -103,7 +103,11 @@ const scripts: Scripts = {
     KAFKAJS_DEBUG_PROTOCOL_BUFFERS: '1',
     KAFKAJS_DEBUG_EXTENDED_PROTOCOL_BUFFERS: '1',
   }),
-  'run() fails at once with partitionsConsumedConcurrently 0': isRefused('partitionsConsumedConcurrently', {}, { partitionsConsumedConcurrently: 0 }),
+  'run() fails at once with partitionsConsumedConcurrently 0': isRefused(
+    'partitionsConsumedConcurrently',
+    {},
+    { partitionsConsumedConcurrently: 0 },
+  ),
   'run() fails at once with sessionTimeout NaN': isRefused('sessionTimeout', { sessionTimeout: Number.NaN }),
   'with the option plansOnly, events and requests are those of stock kafkajs, and no warning is logged': {
     cluster,
@@ -124,8 +128,8 @@ const scripts: Scripts = {
 for (const [place, examples] of Object.entries(options))
   for (const [name, example] of Object.entries(examples))
     for (const value of [String(example), Number.NaN, '', null, undefined])
- if (name !== 'sessionTimeout' || !Number.isNaN(value))
-      scripts[`the ${place} option ${name}: ${inspect(value)} works no worse than with stock`] = withOption(place, {
-        [name]: value,
-      })
+      if (name !== 'sessionTimeout' || !Number.isNaN(value))
+        scripts[`the ${place} option ${name}: ${inspect(value)} works no worse than with stock`] = withOption(place, {
+          [name]: value,
+        })
 export default scripts
