@@ -1,20 +1,29 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { afterAll, expect } from '@jest/globals'
+import { afterAll, afterEach, expect } from '@jest/globals'
 import { GroupDriver } from '../../test/support/driver'
+import { inspect } from '../../test/support/inspect'
 import { type RunningKafka, startKafka } from '../../test/support/kafka'
 import { until } from '../../test/support/wait'
 import { browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
-let kafka: RunningKafka
+let kafka: RunningKafka | undefined
 let group: GroupDriver
 let server: ChildProcess
-afterAll(async () => {
+afterEach(async () => {
   server?.kill('SIGKILL')
   await group?.close()
-  await kafka?.remove()
 })
+afterAll(async () => kafka?.remove())
+
+/** Starts `lab --group`, and opens its page. */
+async function watch({ brokers }: RunningKafka): Promise<void> {
+  const program = [join(__dirname, '../../dist/tools/main.js'), 'lab', '--interval', '300', '--timeout', '120000']
+  const flags = ['--brokers', brokers.join(','), '--group', group.groupId]
+  server = spawn(process.execPath, [...program, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] })
+  await open(/http:\S+/.exec(String(await once(server.stdout!, 'data')))![0])
+}
 
 const untilShown = (owners: ReadonlyMap<string, string>) =>
   until('that the page shows the assignment', async () => {
@@ -22,20 +31,41 @@ const untilShown = (owners: ReadonlyMap<string, string>) =>
     return [...owners].every(([partition, name]) => shown[partition] === group.member(name).memberId)
   })
 
+browserTest('the page and inspect show who waits, warms up and leaves', async () => {
+  kafka ??= await startKafka({ brokerSessionMs: 3000 })
+  const options = (version: string) => ({ version, handOverTimeoutMs: 120_000 })
+  group = await GroupDriver.start(kafka, { topics: { clicks: 4 }, traffic: 0, options: options('v1') })
+  await group.add('old-1', 'old-2')
+  await group.settled()
+  await watch(kafka)
+  const untilRow = (name: string, state: string) =>
+    page.locator('.row', { hasText: name }).locator('.count', { hasText: state }).waitFor()
+
+  await group.addWith('new', { options: options('v2'), loadMs: 3_600_000 })
+  await untilRow('new', 'waiting')
+  const { memberId, assignment } = group.member('old-1')
+  const handingOver = group.member('old-1').handOver()
+  await untilRow('new', 'warming up')
+  await untilRow('old-1', 'leaving')
+  expect(Object.keys(await ownersOn('Members', '.coming'))).toEqual(assignment.clicks!.map(p => `clicks-${p}`))
+  await screenshot('live-hand-over')
+
+  const { whatIf } = await inspect(group, '--reasons')
+  expect(whatIf!.answer.handOver).toMatchObject({ leaving: [memberId], deferred: 2 })
+  expect(whatIf!.members.map(({ gains }) => gains)).toEqual([assignment, {}, {}])
+  await Promise.all([handingOver, group.member('old-1').stop()])
+})
+
 browserTest(
   'lab --group shows a live group, counts moves as its leader does, and survives a broker restart',
   async () => {
     const markup = '<img src=x onerror=alert(1)>'
-    kafka = await startKafka({ brokerSessionMs: 3000 })
+    kafka ??= await startKafka({ brokerSessionMs: 3000 })
     group = await GroupDriver.start(kafka, { topics: { orders: 6, audit: 2 }, assigner: 'sticky' })
     await group.add('api-1')
     await group.addWith('markup', { clientId: markup, topics: ['orders'] })
     const before = await group.settled()
-
-    const program = [join(__dirname, '../../dist/tools/main.js'), 'lab', '--interval', '300', '--timeout', '120000']
-    const flags = ['--brokers', kafka.brokers.join(','), '--group', group.groupId]
-    server = spawn(process.execPath, [...program, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] })
-    await open(/http:\S+/.exec(String(await once(server.stdout!, 'data')))![0])
+    await watch(kafka)
     await untilShown(before.owners)
     expect(await page.locator('header').textContent()).toContain('Stable · sticky · 2 members · 8 partitions')
     expect(await page.getByText(markup).isVisible()).toBe(true)

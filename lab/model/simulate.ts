@@ -1,8 +1,9 @@
 /** Plays a scenario through the planner. In each round, the consumers claim what the last round gave them. */
 
-import { byTopic, groupBy } from '../../src/cluster/requests'
 import { StickyAssignorError } from '../../src/errors'
+import { append } from '../../src/planner/group'
 import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
+import { canonicalPartitions } from '../../src/protocol/canonical'
 import { fewestMoves, planAny, type ToolRequest } from '../../src/tools/strategies'
 import {
   type Consumer,
@@ -159,15 +160,21 @@ function planRound(
   }
 }
 
-function memberOf({ id, rackId, topics: chosen }: Consumer, all: readonly Topic[], owned: PartitionList[]): PlanMember {
+function memberOf(
+  { id, rackId, topics: chosen }: Consumer,
+  all: readonly Topic[],
+  owned: readonly PartitionList[],
+): PlanMember {
   const topics = all.map(({ topic }) => topic).filter(topic => chosen?.includes(topic) ?? true)
   return { memberId: id, topics, owned: owned.filter(({ topic }) => topics.includes(topic)), rackId }
 }
 
 /** Inverts `owners`: returns the partitions of each consumer, by its id. */
-function sharesOf(topics: readonly Topic[], owners: Owners): Map<string | undefined, PartitionList[]> {
-  const shares = groupBy(partitionsOf(topics), ({ name }) => owners.get(name))
-  return new Map([...shares].map(([id, share]) => [id, byTopic(share, ({ partition }) => partition)]))
+function sharesOf(topics: readonly Topic[], owners: Owners): Map<string | undefined, readonly PartitionList[]> {
+  const shares = new Map<string | undefined, PartitionList[]>()
+  for (const { topic, partition, name } of partitionsOf(topics))
+    append(shares, owners.get(name), { topic, partitions: [partition] })
+  return new Map([...shares].map(([id, share]) => [id, canonicalPartitions(share)]))
 }
 
 const specOf = ({ partitions, racks = [] }: Topic): TopicSpec =>
