@@ -78,7 +78,7 @@ function apply({ topics, consumers }: Service, action: Action): Service {
   }
 }
 
-/** Names a pod. Assignments depend on the order of the ids, so these start with arbitrary characters, as real ones do. */
+/** Names a pod. Assignments depend on the order of the ids, so these start arbitrarily, as real ones do. */
 export function podId(index: number, version: number): string {
   // This polynomial permutes the numbers below 4096, so no two pods of a version get the same id.
   const n = 64 * version + index

@@ -9,7 +9,7 @@ import { runs, service, showRound, state, update } from './state'
 
 /** If no consumer has more than this many partitions, they are drawn beside the consumer's name instead of below it. */
 const BESIDE_NAME = 4
-/** If any consumer has more than this many partitions, all are drawn without their ids, so that the boards fit the screen. */
+/** If any consumer has more partitions than this, all are drawn without their ids, to fit the screen. */
 const WITH_NUMBERS = 8
 
 export function Boards() {

@@ -16,7 +16,7 @@ export function draw(page: VNode): void {
   }
 }
 
-/** Finds each partition's chip and its position. `offsetLeft` and `offsetTop` are not affected by scrolling or animations. */
+/** Finds each partition's chip and its position. `offsetLeft` and `offsetTop` ignore scrolling and animations. */
 function chipPositions() {
   const chips = [...document.querySelectorAll<HTMLElement>('.chip')]
   return new Map(chips.map(chip => [chip.dataset.key, { chip, left: chip.offsetLeft, top: chip.offsetTop }]))

@@ -1,4 +1,4 @@
-/** The forms for topics and consumers, each of which adds a step to the scenario, and the form that starts a new one. */
+/** The forms for topics and consumers, which add a step to the scenario, and the form that starts a new one. */
 
 import type { ComponentChildren, ComponentProps } from 'preact'
 import { type Action, type Consumer, nextNames, podId, type Topic } from '../model/scenario'

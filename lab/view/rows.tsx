@@ -1,4 +1,4 @@
-/** Draws an assignment. Each consumer has a row, and each of its partitions is a small box in that row, called a chip. */
+/** Draws an assignment. Each consumer has a row, and each of its partitions is a small box there, called a chip. */
 
 import type { ComponentChildren } from 'preact'
 import type { Topic } from '../model/scenario'

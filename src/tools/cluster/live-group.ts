@@ -58,7 +58,7 @@ export interface LiveTopic {
   readonly topic: string
   /** The partition count, or 0 if the topic does not exist. Inferred from the assignments if access to the topic is denied. */
   readonly partitions: number
-  /** The racks of each partition's replicas. Present only if a member has a rack and the topic's metadata can be read. */
+  /** The racks of each partition's replicas. Present only if a member has a rack and the topic can be described. */
   readonly racks?: readonly (readonly (string | null)[])[]
   /** Unread records per partition; null for one without a committed offset. The list is null if the offsets cannot be read. */
   readonly lag: readonly (number | null)[] | null
