@@ -10,13 +10,15 @@ export function Scores() {
   const mostMoved = Math.max(1, ...ends.map(({ moved }) => moved))
   const mostStopped = Math.max(1, ...ends.map(({ stopped }) => stopped))
   const rows = runs.map(run => ({ ...run, ...totalOf(run.outcomes.slice(0, step + 1)) }))
+  // Each strategy starts a step from its own last assignment, so their minima can differ.
+  const minima = new Set(rows.flatMap(({ refusal, least }) => (refusal ? [] : least)))
   return (
     <section class="scores card" aria-label="Scores">
       <table>
         <thead>
           <tr>
             <th scope="col">{step === lastStep() ? 'Total' : `After step ${step}`}</th>
-            <th scope="col">Partitions that moved (least possible: {rows.at(-1)?.least})</th>
+            <th scope="col">Partitions that moved {minima.size === 1 && `(least possible: ${[...minima]})`}</th>
             <th scope="col">Partitions that stopped</th>
             <th scope="col" class="wide-only">
               Most on one consumer

@@ -17,6 +17,7 @@ export interface WarmUpEvent {
   readonly signal: AbortSignal
 }
 
+/** The type of the option `onWarmUp`. The partitions move when its result has settled, or after `handOverTimeoutMs`. */
 export type WarmUpCallback = (event: WarmUpEvent) => unknown
 
 /** A partition that is on its way to this member. */
