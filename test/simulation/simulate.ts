@@ -22,6 +22,8 @@ const { values } = parseArgs({
     faults: { type: 'string', default: 'all' },
     ms: { type: 'string' },
     statics: { type: 'boolean' },
+    deploy: { type: 'boolean' },
+    units: { type: 'boolean' },
     set: { type: 'string', default: '{}' },
     jobs: { type: 'string', default: '2' },
     module: { type: 'string', default: root },
@@ -46,12 +48,16 @@ function* suite(first: number, runs: number): Generator<Task> {
   for (const assigner of ['mixed', 'changeover', 'cooperative'] as const)
     for (const seed of seeds(first, 0.03 * runs))
       yield randomScenario(seed, { assigner, statics: assigner === 'cooperative', faults: 'all', ms: 8000 })
+  for (const seed of seeds(first, 0.12 * runs)) {
+    const [deploy, units] = [seed % 4 > 0, seed % 4 < 2]
+    yield randomScenario(seed, { assigner: 'cooperative', faults: seed % 3 ? 'all' : 'joins', ms: 8000, deploy, units })
+  }
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
   yield* seeds(first, 0.1 * runs).map(randomCalls)
 }
 
 function* selection(first: number, runs: number): Generator<Task> {
-  const { scenario, script, differential, statics } = values
+  const { scenario, script, differential, statics, deploy, units } = values
   const assigner = ([...assigners, 'mixed', 'changeover'] as const).find(name => name === values.assigner)
   if (!assigner) throw new Error(`there is no assigner ${values.assigner}`)
   const [faults, ms] = [values.faults === 'all' ? 'all' : 'joins', values.ms ? Number(values.ms) : undefined] as const
@@ -59,7 +65,8 @@ function* selection(first: number, runs: number): Generator<Task> {
   for (const seed of seeds(first, runs)) {
     if (script) yield* matchingScripts(script, seed)
     else if (values.calls) yield randomCalls(seed)
-    else yield differential ? randomService(seed) : randomScenario(seed, { assigner, faults, ms, statics })
+    else
+      yield differential ? randomService(seed) : randomScenario(seed, { assigner, faults, ms, statics, deploy, units })
   }
 }
 

@@ -131,3 +131,13 @@ test('a record of an aborted transaction must not be handled', () => {
 test('times of different clocks may differ by the tolerance', () => {
   expect(broken([handles('a', 1, 3, 4.05), assigned('b', 4)], { toleranceMs: 0.1 })).toEqual([])
 })
+
+test('a unit of co-partitioned topics must have one owner', () => {
+  const coPartitioned = [['t', 'u']]
+  const other = (member: string) => [
+    assigned(member, 2.5, member === 'a' ? ['t-0', 'u-0'] : ['u-0']),
+    { ...handles(member, 0, 5), topic: 'u' },
+  ]
+  expect(broken([...other('a'), second], { coPartitioned })).toEqual([])
+  expect(broken([...other('b'), second], { coPartitioned })).toEqual(['splitUnit', 'splitUnit'])
+})

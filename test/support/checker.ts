@@ -22,6 +22,7 @@ export type { History } from './history'
 export const rules = {
   lost: 'acknowledged records never handled',
   twoOwners: 'handler calls beside another owner, without a lost session',
+  splitUnit: 'handler calls while another member owns a co-partitioned partition',
   foreignCommit: 'commits of records that the owner had not handled',
   commitWentBack: 'commits that went back',
   repeatedAfterCommit: 'records handled again after their commit',
@@ -66,10 +67,12 @@ export function check(history: History): Violation[] {
     ({ member }) => member,
   )
   const aborted = new Set(history.aborted?.map(recordKey))
-  return [...partitionsOf(history, log)]
+  const partitions = [...partitionsOf(history, log)]
+  return partitions
     .flatMap(partition => [
       ...checkLosses(partition),
       ...checkOwners(partition),
+      ...checkUnit(partition, partitions, history.coPartitioned),
       ...checkCommits(partition),
       ...checkOrder(partition, restarts, history.mayLeaveUncommitted),
       ...partition.calls.filter(call => aborted.has(recordKey(call))).map(call => blame('aborted', call, '')),
@@ -174,6 +177,22 @@ function* checkOwners(partition: Partition): Iterable<Violation> {
       yield blame('twoOwners', call, ` during ${recordKey(endsLast)} by ${endsLast.member}`, endsLast)
     if (!endsLast || endOf(call) > endOf(endsLast)) endsLast = call
   }
+}
+
+/** While a member works on a partition, no other member may own that number of a co-partitioned topic. */
+function* checkUnit(partition: Partition, all: Partition[], lists: History['coPartitioned'] = []): Iterable<Violation> {
+  const { calls, toleranceMs, deletedAt } = partition
+  const [first] = calls
+  const unit =
+    first && lists.find(topics => topics.includes(first.topic))?.map(topic => partitionKey({ ...first, topic }))
+  for (const other of unit ? all.filter(({ name }) => unit.includes(name)) : [])
+    for (const call of calls) {
+      if (isZombie(call, partition) || call.start > Math.min(deletedAt, other.deletedAt)) continue
+      const isMeanwhile = ({ from, until }: Ownership) =>
+        from + toleranceMs < endOf(call) && call.start < until - toleranceMs
+      const rival = other.ownerships.find(each => each.member !== call.member && isMeanwhile(each))
+      if (rival) yield blame('splitUnit', call, `, while ${rival.member} owns ${other.name}`)
+    }
 }
 
 /**

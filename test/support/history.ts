@@ -50,6 +50,8 @@ export interface History {
    * timer or never, or runs stock kafkajs. By default no member may.
    */
   mayLeaveUncommitted?: (member: string) => boolean
+  /** Lists of topics whose equal partition numbers must be on one member. */
+  coPartitioned?: readonly (readonly string[])[]
   /** The error allowed when times of different clocks are compared. Without it, take the times from `uniqueTimes()`. */
   toleranceMs?: number
 }

@@ -17,10 +17,14 @@ export interface RandomOptions {
   /** The duration. */
   ms?: number | undefined
   statics?: boolean | undefined
+  /** Whether the scenario is a rolling deploy with hand-overs. */
+  deploy?: boolean | undefined
+  /** Whether the topics t0 and t1 are co-partitioned. */
+  units?: boolean | undefined
 }
 
 /** The kinds of steps that are drawn at random. Each `brokerStop` brings its `brokerStart`. */
-type Drawn = Exclude<StepKind, 'setClock' | 'blackhole' | 'brokerStart' | 'emptyMetadata' | 'recreateTopic'>
+type Drawn = Exclude<StepKind, 'setClock' | 'blackhole' | 'brokerStart' | 'emptyMetadata' | 'recreateTopic' | 'deploy'>
 
 const membershipSteps: Drawn[] = ['start', 'start', 'stop', 'stop', 'restart']
 /** The steps that call `consumer.pause()` and `consumer.seek()`. They also occur in scenarios without faults. */
@@ -29,16 +33,23 @@ const frequentFaults: Drawn[] = ['kill', 'freeze', 'brokerStop', 'coordinator', 
 const rareFaults: Drawn[] = ['reset', 'cut', 'grow', 'throw', 'deleteTopic', 'describe', 'omitOffsets']
 const faultSteps = [...frequentFaults, ...frequentFaults, ...rareFaults]
 
-export function randomScenario(seed: number, { assigner, faults, ms, statics }: RandomOptions): Scenario {
+export function randomScenario(seed: number, options: RandomOptions): Scenario {
+  const { assigner, faults, ms, statics, deploy, units } = options
   const random = createRandom(mix(seed, 3))
   const config = settings(random, assigner, ms)
+  if (units) {
+    const count = config.topics[0]![1]
+    config.topics = config.topics.toSpliced(1, 1, ['t1', random.chance(0.7) ? count : random.int(1, 8)])
+    config.options = { ...config.options, coPartitioned: [['t0', 't1']] }
+  }
   // Each scenario draws its steps from a random subset of all kinds ("swarm testing"). With fewer kinds, each one occurs often
   // enough in a scenario to coincide with the others.
   const kinds = [...membershipSteps, ...apiSteps.filter(() => random.chance(0.2))]
   // A consumer with stock kafkajs restarts forever when its topic is deleted, so scenarios with such members delete no topic.
+  // Nor do those with units, in which a new member that finds only one of the topics would refuse to start.
   const hasStock = ['stock', 'mixed', 'changeover'].includes(assigner)
   if (faults === 'all')
-    kinds.push(...faultSteps.filter(kind => random.chance(0.3) && !(hasStock && kind === 'deleteTopic')))
+    kinds.push(...faultSteps.filter(kind => random.chance(0.3) && !((hasStock || units) && kind === 'deleteTopic')))
   if (statics && faults === 'all')
     kinds.push('killAndRestart', 'killAndRestart', ...(random.chance(0.3) ? (['duplicateInstance'] as const) : []))
   // kafkajs notices added partitions and deleted topics only at a metadata refresh, so force one at least every 10 s.
@@ -55,7 +66,7 @@ export function randomScenario(seed: number, { assigner, faults, ms, statics }: 
   if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
   const steps: Step[] = []
   let count = 0
-  const subscriptionsDiffer = !hasStock && config.topics.length > 1 && random.chance(0.2)
+  const subscriptionsDiffer = !hasStock && !units && config.topics.length > 1 && random.chance(0.2)
   const start = (at: number) => {
     const more: MemberSpec = { who: count++ }
     // The first member subscribes to all topics, so that each has a consumer at the start.
@@ -66,23 +77,63 @@ export function randomScenario(seed: number, { assigner, faults, ms, statics }: 
     // 'changeover' simulates a migration to the package or a rollback: each member is either stock kafkajs or cooperative.
     if (assigner === 'changeover') more.assigners = [random.pick<Assigner>(['stock', 'cooperative'])]
     if (config.racks) more.rack = `rack${random.int(0, config.racks - 1)}`
+    if (deploy) more.version = 'v1'
     if (statics) more.instance = `pod${more.who}`
     if (statics && random.chance(0.1)) more.onStop = random.pick(['leave', 'remain'] as const)
     steps.push({ at: Math.round(at), do: 'start', ...more })
   }
-  for (let i = random.int(1, 4); i > 0; i--)
-    start(random.chance(0.5) ? random.between(0, 200) : random.between(0, 8000))
+  for (let i = random.int(1, deploy ? 5 : 4); i > 0; i--)
+    start(random.chance(0.5) || deploy ? random.between(0, 200) : random.between(0, 8000))
   const gap = random.logUniform(300, 15_000)
   const next = () => (random.chance(0.3) ? random.logUniform(1, 1000) : gap * random.between(0.2, 2))
-  for (let at = random.between(500, Math.min(12_000, config.durationMs / 3)); at < config.durationMs; at += next()) {
-    const kind = random.pick(kinds)
+  if (deploy) steps.push(...deploySteps(random, config, faults === 'all'))
+  // A deploy without faults has no further steps, so that its moves can be counted.
+  const first = deploy ? deployAt(config) + next() / 4 : random.between(500, Math.min(12_000, config.durationMs / 3))
+  for (let at = first; at < config.durationMs && !config.movesOnce; at += next()) {
+    const kind = deploy && random.chance(0.1) ? 'handOver' : random.pick(kinds)
     if (kind === 'start') start(at)
     else steps.push(...draw(kind, Math.round(at), random, config, () => count++))
   }
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
   // The name is a command line: with these options and `--seed`, simulate.ts generates the same scenario again.
-  const name = `--assigner ${assigner} --faults ${faults}${ms ? ` --ms ${ms}` : ''}${statics ? ' --statics' : ''}`
+  const flags = Object.entries({ [`ms ${ms}`]: ms, statics, deploy, units }).flatMap(([flag, isSet]) =>
+    isSet ? ` --${flag}` : [],
+  )
+  const name = `--assigner ${assigner} --faults ${faults}${flags.join('')}`
   return { name, seed, config, steps: inTime.sort((a, b) => a.at - b.at) }
+}
+
+/** By this time the first version's members have settled. */
+const deployAt = ({ initialDelay, warmUpMs, latency }: Config) =>
+  2 * initialDelay + 2 * (warmUpMs ?? 0) + 3000 + 100 * latency[1]
+
+/** Draws a deploy, and sets what it needs in `config`. With faults it may be paused or rolled back, and waits may time out. */
+function deploySteps(random: Random, config: Config, hasFaults: boolean): Step[] {
+  config.warmUpMs = random.chance(0.5) ? null : random.logUniform(1, hasFaults ? 6000 : 2000)
+  config.options = { ...config.options, handOverTimeoutMs: hasFaults ? random.pick([2000, 5000, 20_000]) : 40_000 }
+  config.movesOnce = !hasFaults
+  const at = Math.round(deployAt(config))
+  config.durationMs = at + Math.min(config.durationMs, 8000)
+  const [maxSurge, maxUnavailable] = random.pick<[number, number]>([
+    [1, 0],
+    [0, 1],
+    [1, 1],
+    [2, 2],
+    [5, 0],
+    [0, 5],
+  ])
+  const rollout = {
+    do: 'deploy',
+    maxSurge,
+    maxUnavailable,
+    startMs: random.logUniform(100, 3000),
+    hasProbe: random.chance(0.5),
+  } as const
+  const steps: Step[] = [
+    { at, ...rollout, as: 100, version: 'v2', ...(hasFaults && random.chance(0.15) && { pausesAfter: 1 }) },
+  ]
+  if (hasFaults && random.chance(0.2)) steps.push({ at: at + random.int(1, 6000), ...rollout, as: 200, version: 'v1' })
+  return steps
 }
 
 function settings(random: Random, assigner: Config['assigner'], ms: number | undefined): Config {

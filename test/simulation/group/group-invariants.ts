@@ -48,7 +48,7 @@ export class GroupInvariants {
   hasConverged() {
     const { group, cluster, records, members } = this.sim
     return (
-      members.every(m => m.gone || !m.stopping) &&
+      members.every(m => m.gone || !(m.stopping || m.isHandingOver || m.handOverSince >= 0)) &&
       group.state === 'stable' &&
       group.members.size === this.sim.working().length &&
       this.sim.working().every(m => this.sim.inGroup(m)) &&
@@ -118,7 +118,16 @@ export class GroupInvariants {
       if (!owners.has(key) && this.sim.readers(topic).length) return `${key} belongs to nobody`
     // The range assignor balances each topic separately, so its totals may differ by more than one.
     if (['range', 'mixed'].includes(config.assigner) || !this.isUniform()) return null
-    const counts = group.all.map(m => partitionsOf(m.assignment).filter(key => this.sim.exists(key)).length)
+    const unitOf = (key: string) =>
+      key.replace(/.*(?=-)/, topic => config.options.coPartitioned?.find(list => list.includes(topic))?.[0] ?? topic)
+    const counts = group.all.map(
+      m =>
+        new Set(
+          partitionsOf(m.assignment)
+            .filter(key => this.sim.exists(key))
+            .map(unitOf),
+        ).size,
+    )
     return Math.max(...counts) - Math.min(...counts) > 1 ? `unbalanced: ${counts}` : null
   }
 
@@ -136,6 +145,12 @@ export class GroupInvariants {
       this.sim.fail('endless rebalances', `${group.generation - this.generation} generations without a cause`)
     for (const partition of this.sim.cluster.partitions) this.checkProgress(partition)
     this.checkStickiness()
+    // A member that has waited for handOverTimeoutMs needs one round to get its share, and only a fault can hold that up.
+    const limit =
+      (this.sim.config.options.handOverTimeoutMs ?? 20_000) + (this.sim.hadFault ? this.convergenceMs : 6000)
+    for (const { name, handOverSince } of this.sim.live())
+      if (handOverSince >= 0 && clock.now - Math.max(handOverSince, this.sim.hadFault ? faultAt : 0) > limit)
+        this.sim.fail('hand-over does not end', `${name} waits or warms up since ${Math.round(handOverSince)}`)
   }
 
   /** Reports a violation if a partition has unhandled records, is not paused, and no handler has worked on it for too long. */

@@ -1,6 +1,6 @@
 // One member of a scenario's group: a simulated process that runs a real kafkajs consumer with the assigners under test.
 import type { Cluster, Consumer, LogEntry, PartitionAssigner } from 'kafkajs'
-import type { ConsumerStatus } from '../../../src'
+import type { Assignor, WarmUpEvent } from '../../../src'
 import { partitionKey } from '../../support/history'
 import type { Partition } from '../kafka/cluster'
 import { Process, sleep } from '../runtime/clock'
@@ -14,7 +14,7 @@ export class Member extends MemberFacts {
   readonly handlers: Handlers
   /** The consumer is created by the first event of the member's process. */
   private consumer!: Consumer
-  private assignor: { status(): ConsumerStatus } | undefined
+  private assignor: Assignor | undefined
   private runCalled = false
 
   constructor(
@@ -151,10 +151,27 @@ export class Member extends MemberFacts {
       rackId: this.spec.rack,
       groupInstanceId: this.instance,
       onStop: this.spec.onStop,
+      version: this.spec.version,
+      ...(config.warmUpMs !== null && { onWarmUp: (event: WarmUpEvent) => this.warmUp(event) }),
       ...config.options,
     })
     this.assignor = assignor
     return assignor
+  }
+
+  private async warmUp({ partitions, signal }: WarmUpEvent) {
+    const keys = Object.entries(partitions).flatMap(([topic, ids]) => ids.map(id => `${topic}-${id}`))
+    this.log(`warms up for ${keys.join(' ')}`)
+    await new Promise<void>((resolve, reject) => {
+      const timer = setTimeout(resolve, this.sim.config.warmUpMs ?? 0)
+      signal.addEventListener('abort', () => {
+        this.log(`aborts its warm-up for ${keys.join(' ')}`)
+        for (const key of keys) this.warm.delete(key)
+        clearTimeout(timer)
+        reject(signal.reason)
+      })
+    })
+    for (const key of keys) this.warm.add(key)
   }
 
   private logged({ namespace, label, log: { message, timestamp, logger, groupId, ...more } }: LogEntry) {
@@ -165,6 +182,8 @@ export class Member extends MemberFacts {
     // kafkajs' own code logs ordinary rebalances as errors.
     if (label === 'ERROR' && !sim.hadFault && !this.stopping && !this.usesStockLoop)
       sim.fail('error logged without a fault', line)
+    if (sim.config.movesOnce && ['hand-over-timeout', 'rebalance-storm'].includes(more.event))
+      sim.fail('warning in a deploy', line)
     if (more.event !== 'partitions-lost') return
     // The member has noticed its eviction. From now on it must not start records of partitions that others own.
     sim.lostSession(this, more.reason)
@@ -243,6 +262,24 @@ export class Member extends MemberFacts {
   }
 
   // ---- Shutdown and faults
+
+  /** What a service does at SIGTERM. */
+  handOver() {
+    if (this.stopping || this.gone || this.isHandingOver) return
+    const { clock, config } = this.sim
+    this.isHandingOver = true
+    this.process.run(async () => {
+      const dueAt = clock.now + (config.options.handOverTimeoutMs ?? 20_000)
+      const { outcome, remaining } = (await this.assignor?.handOver()) ?? { outcome: 'stock', remaining: {} }
+      this.log(`handOver(): ${outcome}`)
+      if (clock.now > Math.max(dueAt, this.troubledUntil) + 2 * (config.cost?.[1] ?? 1))
+        this.sim.fail('handOver() returns late', `${this.name}, due at ${Math.round(dueAt)}`)
+      if (config.movesOnce && (outcome !== 'complete' || Object.keys(remaining).length > 0))
+        this.sim.fail('handOver() is not complete', `${this.name}: ${outcome}`)
+      this.sim.faultAt = Math.max(this.sim.faultAt, clock.now)
+      this.stop()
+    })
+  }
 
   stop() {
     if (this.stopping || this.gone) return

@@ -100,7 +100,7 @@ export class Records {
   }
 
   /** Returns the violations. A topic for which `hasReader` is false need not have been read to its end. */
-  check(hasReader: (topic: string) => boolean) {
+  check(hasReader: (topic: string) => boolean, coPartitioned: History['coPartitioned'] = []) {
     const { handlings, log, deleted, cluster } = this
     const acknowledged: History['acknowledged'] = []
     for (const partition of [...deleted, ...cluster.partitions]) {
@@ -109,7 +109,7 @@ export class Records {
       for (const { offsets, at } of batches)
         for (const offset of offsets) if (offset < end) acknowledged.push({ topic, partition: id, offset, at })
     }
-    return check({ acknowledged, handlings, log })
+    return check({ acknowledged, handlings, log, coPartitioned })
   }
 }
 

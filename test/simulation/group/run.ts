@@ -5,6 +5,7 @@ import type { Commit } from '../kafka/offsets'
 import { partitionsOf } from '../kafka/protocol'
 import type { Modules, Trace } from '../kafka/simulation'
 import { CallbackInvariants } from './callback-invariants'
+import { Deploys } from './deploy'
 import { GroupInvariants } from './group-invariants'
 import type { Member } from './member'
 import type { Scenario, Step } from './scenario'
@@ -17,6 +18,7 @@ const lookupMs = 5000
 class GroupSimulation extends World<Member> {
   readonly callbacks = new CallbackInvariants(this)
   readonly groupInvariants = new GroupInvariants(this)
+  readonly deploys = new Deploys(this)
   private converged = false
 
   /** The member to which the coordinator has given this member id. */
@@ -33,6 +35,7 @@ class GroupSimulation extends World<Member> {
     group.observer = {
       saved: () => {
         for (const { id, assignment } of group.all) records.assigned(this.memberOf(id), [...partitionsOf(assignment)])
+        this.deploys.assigned()
       },
       expelled: id => {
         const member = this.memberOf(id)
@@ -52,6 +55,7 @@ class GroupSimulation extends World<Member> {
       const { clientId, what, state } = message as Record<'clientId' | 'what' | 'state', string>
       this.log(`${clientId} ${what}: ${state}`)
       const member = this.members.find(({ name }) => name === clientId)
+      if (member && what === 'hand-over') member.handOverSince = /waiting|warming/.test(state) ? this.clock.now : -1
       if (!member || what !== 'member') return
       // A member that exceeds maxPollIntervalMs gives up its session.
       if (state === 'stuck') member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, this.clock.now)
@@ -80,6 +84,7 @@ class GroupSimulation extends World<Member> {
     for (const step of steps) clock.at(step.at, null, 3, () => takeStep(this, step))
     clock.at(500, null, 11, () => this.checkPeriodically())
     await clock.runUntil(durationMs)
+    await clock.runUntil(durationMs + 600_000, () => !this.deploys.isRunning)
     if (records.count < minRecords) this.fail('too few records', `${records.count} records were handled`)
     for (const { id } of cluster.brokers) cluster.start(id)
     this.producing = false
@@ -92,6 +97,7 @@ class GroupSimulation extends World<Member> {
       await clock.runUntil(clock.now + config.sessionTimeout + 10_000 + config.slowMs, () => this.converged)
     }
     groupInvariants.checkConverged()
+    this.deploys.checkMoves()
     for (const milestone of this.unreached.slice(0, 1)) this.fail('situation not reached', String(milestone))
     const topics = new Set(this.working().flatMap(({ topics }) => topics))
     const { generation } = group
@@ -104,7 +110,10 @@ class GroupSimulation extends World<Member> {
     await clock.runUntil(clock.now + 60_000, () => members.every(({ gone }) => gone))
     await clock.runUntil(clock.now + 11_000)
     groupInvariants.checkStopped()
-    for (const { rule, at, detail, members: involved } of records.check(topic => topics.has(topic))) {
+    for (const { rule, at, detail, members: involved } of records.check(
+      topic => topics.has(topic),
+      config.options.coPartitioned,
+    )) {
       const isStock = members.some(member => member.isStock && involved.includes(member.name))
       this.failAt(at, isStock ? `stock kafkajs: ${rule}` : rule, `${detail}, at ${Math.round(at)}`)
     }

@@ -54,6 +54,10 @@ export interface Config {
   stopsOnCrash: boolean
   /** The simulated CPU time of the members: see `Process.cost` in runtime/clock.ts. */
   cost: [usual: number, rare: number] | null
+  /** How long onWarmUp takes; null if members have none. */
+  warmUpMs: number | null
+  /** Whether the deploy must move each partition exactly once, to a member that has warmed up, and without a timeout. */
+  movesOnce?: boolean
   /** The longest pause of a partition that stays with its member. */
   maxKeptStallMs?: number
   /** The longest disconnect(). */
@@ -98,6 +102,7 @@ export const defaults: Config = {
   seeksBack: false,
   stopsOnCrash: false,
   cost: null,
+  warmUpMs: null,
 }
 
 export interface MemberSpec {
@@ -106,6 +111,7 @@ export interface MemberSpec {
   topics?: string[]
   assigners?: Assigner[]
   rack?: string
+  version?: string
   /** The group.instance.id. */
   instance?: string
   onStop?: AssignorOptions['onStop']
@@ -118,6 +124,18 @@ export interface MemberSpec {
 export interface StepParameters {
   start: MemberSpec
   stop: { who: number }
+  /** Calls handOver(), and then disconnect(). */
+  handOver: { who: number }
+  /** `pausesAfter`: the rollout stops after so many new pods. `hasProbe`: a pod is available only once run() has resolved. */
+  deploy: {
+    as: number
+    version: string
+    maxSurge: number
+    maxUnavailable: number
+    startMs: number
+    hasProbe?: boolean
+    pausesAfter?: number
+  }
   restart: { who: number; ms: number; as: number }
   pause: { who: number; part: number; ms: number }
   seek: { part: number; back: number }

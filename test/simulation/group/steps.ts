@@ -1,16 +1,21 @@
 // Carries out the steps of a scenario. `{ at: 5000, do: 'freeze', who: 1, ms: 200 }` calls `steps.freeze` at the virtual
 // time `at`. The function may return how long its effect lasts, in ms. scenario.ts lists the parameters.
 import type { CallbackInvariants } from './callback-invariants'
+import type { Deploys } from './deploy'
 import type { GroupInvariants } from './group-invariants'
 import { Member } from './member'
 import type { MemberSpec, Step, StepKind, StepParameters } from './scenario'
 import type { World } from './world'
 
-export type Stage = World<Member> & { callbacks: CallbackInvariants; groupInvariants: GroupInvariants }
+export type Stage = World<Member> & {
+  callbacks: CallbackInvariants
+  groupInvariants: GroupInvariants
+  deploys: Deploys
+}
 type Action<Parameters> = (sim: Stage, step: Parameters) => unknown
 
 /** The steps that are normal operation, not faults. A run with only these steps must not log an error. */
-const nonFaults: StepKind[] = ['start', 'stop', 'restart', 'pause', 'seek', 'describe']
+const nonFaults: StepKind[] = ['start', 'stop', 'restart', 'handOver', 'deploy', 'pause', 'seek', 'describe']
 
 export function takeStep<Kind extends StepKind>(sim: Stage, step: Step<Kind> & StepParameters[Kind] & { do: Kind }) {
   sim.stepCount++
@@ -68,6 +73,8 @@ const steps: { [Kind in StepKind]: Action<StepParameters[Kind]> } = {
   start: (sim, spec) => sim.live().length < sim.config.maxMembers && startMember(sim, spec),
   stop: onMember((sim, member) => sim.live().length > 1 && member.stop()),
   restart: replace('stop'),
+  handOver: onMember((_, member) => member.handOver()),
+  deploy: (sim, step) => sim.deploys.begin(step, spec => startMember(sim, spec)),
 
   // ---- Calls of the consumer's API: pause(), seek() and describeGroup()
 

@@ -21,6 +21,12 @@ export class MemberFacts {
   stopAt = -1
   stoppedAt = -1
   killed = false
+  /** Whether handOver() was called. The member is told to stop when that has resolved. */
+  isHandingOver = false
+  /** When its current part in a hand-over began. */
+  handOverSince = -1
+  /** The partitions for which its onWarmUp has finished. */
+  readonly warm = new Set<string>()
   /** Until this time, the coordinator may have evicted the member without the member knowing. */
   mayBeEvictedUntil = -1
   /** Until this time, a fault may keep the member from reaching the coordinator. */

@@ -1,0 +1,87 @@
+// A rolling deploy as Kubernetes' Deployment controller runs it, and the checks of the hand-overs in it.
+import { partitionsOf } from '../kafka/protocol'
+import { createRandom, mix } from '../runtime/random'
+import type { Member } from './member'
+import type { MemberSpec, StepParameters } from './scenario'
+import type { World } from './world'
+
+const tickMs = 200
+/** How long a partition that is handed over may have no member, if nothing fails. */
+const maxPauseMs = 5000
+
+export class Deploys {
+  private current: StepParameters['deploy'] | null = null
+  /** By partition: its owner at the coordinator, since when it has had none, and how often it has moved in the deploy. */
+  private readonly partitions = new Map<string, { owner: string; unownedAt: number | null; moves: number }>()
+  private hasBegun = false
+
+  constructor(private readonly sim: World<Member>) {}
+
+  get isRunning() {
+    return this.current !== null
+  }
+
+  /** Replaces the members of other versions. A later deploy takes the place of this one, as a rollback does. */
+  begin(step: StepParameters['deploy'], start: (spec: MemberSpec) => void) {
+    const { sim } = this
+    const { version, maxSurge, maxUnavailable, startMs, hasProbe, pausesAfter = Infinity } = step
+    const random = createRandom(mix(sim.seed, step.as))
+    const pods = () => sim.working().filter(member => !member.isHandingOver)
+    const isCurrent = (member: Member) => member.spec.version === version
+    // Each new pod has the rack and the topics of an old one, but not necessarily of the one that is stopped next.
+    const specs = pods().map(({ spec }) => spec)
+    const replicas = specs.length
+    let [created, starting, next] = [0, 0, random.int(0, 99)]
+    this.current = step
+    this.hasBegun = true
+    sim.log(`version ${version} is deployed`)
+    const tick = () => {
+      if (this.current !== step) return
+      const old = pods().filter(member => !isCurrent(member))
+      const fresh = pods().length - old.length + starting
+      const available = pods().filter(member => member.ran || !hasProbe).length
+      if (fresh < replicas && old.length + fresh < replicas + maxSurge && created < pausesAfter) {
+        const spec = { ...specs[next++ % replicas]!, who: step.as + created++, version }
+        starting++
+        sim.clock.at(sim.clock.now + random.between(0.5, 1.5) * startMs, null, 3, () => {
+          starting--
+          start(spec)
+        })
+      } else if (old.length > 0 && available > replicas - maxUnavailable) random.pick(old).handOver()
+      else if (starting === 0 && (created >= pausesAfter || (old.length === 0 && fresh >= replicas)))
+        this.current = null
+      sim.faultAt = Math.max(sim.faultAt, sim.clock.now)
+      sim.clock.at(sim.clock.now + random.between(0, tickMs), null, 3, tick)
+    }
+    tick()
+  }
+
+  /** Called whenever the coordinator has stored an assignment. */
+  assigned() {
+    const { group, clock, config } = this.sim
+    if (!config.movesOnce || !this.sim.working().length) return
+    const owners = new Map(group.all.flatMap(({ id, assignment }) => partitionsOf(assignment).map(key => [key, id])))
+    for (const [key, owner] of owners) {
+      const known = this.partitions.get(key) ?? { owner, unownedAt: null, moves: 0 }
+      const pauseMs = clock.now - (known.unownedAt ?? clock.now)
+      if (this.hasBegun && pauseMs > maxPauseMs)
+        this.sim.fail('hand-over pauses', `${key} for ${Math.round(pauseMs)} ms`)
+      const hasMoved = this.hasBegun && owner !== known.owner
+      const member = hasMoved ? this.sim.members.find(({ name }) => name === group.clientIds.get(owner)) : undefined
+      if (member && config.warmUpMs !== null && !member.warm.has(key))
+        this.sim.fail('cold move', `${key} to ${member.name}`)
+      this.partitions.set(key, { owner, unownedAt: null, moves: known.moves + Number(hasMoved) })
+    }
+    for (const [key, known] of this.partitions) if (!owners.has(key)) known.unownedAt ??= clock.now
+  }
+
+  /** Checks, once the group has converged, that each partition has moved exactly once. */
+  checkMoves() {
+    if (!this.sim.config.movesOnce) return
+    const all = this.sim.cluster.partitions.map(({ key }) => ({ key, moves: this.partitions.get(key)?.moves ?? 0 }))
+    this.sim.log(`the deploy has made ${all.reduce((sum, { moves }) => sum + moves, 0)} moves`)
+    const wrong = all.find(({ moves }) => moves !== 1)
+    if (wrong)
+      this.sim.fail('a deploy does not move each partition once', `${wrong.key} has moved ${wrong.moves} times`)
+  }
+}
