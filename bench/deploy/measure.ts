@@ -3,7 +3,7 @@ import { fewestMoves } from '../../test/support/broker-view'
 import { GroupDriver } from '../../test/support/driver'
 import { countMoves, percentile, waitsOf } from '../../test/support/figures'
 import type { KafkaAddress } from '../../test/support/kafka'
-import { now, say } from '../../test/support/wait'
+import { now, say, until } from '../../test/support/wait'
 import type { ControlPlane } from './control-plane'
 import { Deployment, type Rollout } from './deployment'
 
@@ -55,6 +55,8 @@ export async function measure(kafka: KafkaAddress, kubernetes: ControlPlane, row
   const inBoth = <T>(action: (deployment: Deployment) => Promise<T>) => Promise.all(deployments.map(action))
   const results: Figures[][] = []
   try {
+    // A broker names the leaders of new partitions before it has created their logs.
+    await until('that records are written', () => ours.ledger.produced > 0)
     await inBoth(deployment => deployment.create(scenario))
     while (results.length < runs) {
       await inBoth(async deployment => {

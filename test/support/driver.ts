@@ -174,11 +174,11 @@ export class GroupDriver {
     return undefined
   }
 
-  /** Waits until the records of the next `ms` milliseconds, and all earlier ones, are handled. */
+  /** Waits until the producer has written for another `ms` milliseconds, and all records until then are handled. */
   async caughtUp(ms: number): Promise<void> {
     const time = now() + ms
-    const explain = () => this.describe()
-    await until('that the backlog is handled', () => now() > time && !this.backlog(time), { everyMs: 200, explain })
+    const isCaughtUp = () => this.producer.ackedAt > time && !this.backlog(time)
+    await until('that the backlog is handled', isCaughtUp, { everyMs: 200, explain: () => this.describe() })
   }
 
   /** Returns the assignments that the members have reported. */

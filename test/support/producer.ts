@@ -11,6 +11,8 @@ import { now, sleep, until } from './wait'
 export class SteadyProducer {
   /** The records that the broker has acknowledged, by `recordKey`. */
   readonly acked = new Map<string, RecordAt & { at: number }>()
+  /** When the latest record was acknowledged, in ms of `now()`. */
+  ackedAt = 0
   private producer: Producer | undefined
   private loop: Promise<void> | undefined
   running = false
@@ -94,6 +96,7 @@ export class SteadyProducer {
       for (const i of sent.keys()) {
         const record = { topic, partition, offset: Number(baseOffset) + i, at: now() }
         this.acked.set(recordKey(record), record)
+        this.ackedAt = record.at
       }
     }
   }
