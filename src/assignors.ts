@@ -70,7 +70,7 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
   function create(argument?: AssignorOptions | AssignerConfig): Assignor | Assigner {
     if (isAssignerConfig(argument)) return consumerOf(argument, {}).assigner(strategy, {})
     const options = validateOptions(name, argument)
-    if (options.coPartitioned && !strategy.endsWith('sticky'))
+    if (options.coPartitioned?.length && !strategy.endsWith('sticky'))
       throw invalidOption(
         'coPartitioned',
         `${name}: option "coPartitioned" needs cooperativeStickyAssignor or stickyAssignor`,

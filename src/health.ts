@@ -116,8 +116,7 @@ export class Health {
       }
     if (loop.progress.longestSilenceMs > options.maxPollIntervalMs)
       return { healthy: false, reason: `a handler has made no progress for ${seconds(loop.progress.longestSilenceMs)}` }
-    if (membership.splitUnit && membership.isActive)
-      return { healthy: false, reason: `coPartitioned: ${membership.splitUnit}` }
+    if (membership.splitUnit && membership.isActive) return { healthy: false, reason: membership.splitUnit }
     // A stalled partition is named in `reason`, but the consumer stays healthy: the cause may be a broker that is down, and
     // restarting the pod would not fix that.
     return {

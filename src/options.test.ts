@@ -1,4 +1,5 @@
-import { expect, test } from '@jest/globals'
+import os from 'node:os'
+import { afterEach, expect, jest, test } from '@jest/globals'
 import pino from 'pino'
 import { cooperativeStickyAssignor } from './assignors'
 import { memberOptions, mergeOptions, validateOptions } from './options'
@@ -9,6 +10,18 @@ test.each([
   ['heartbeatIntervalMs', '20 or more, got number 19', { heartbeatIntervalMs: 19 }],
   ['groupInstanceId', 'got string "pod 1"', { groupInstanceId: 'pod 1' }],
   ['stormWatch', 'rebalances, moves, windowMs', { stormWatch: { moves: 0 } }],
+  ['coPartitioned', "such as [['orders', 'payments']]", { coPartitioned: ['a', 'b'] }],
+  [
+    'coPartitioned',
+    'b is named twice',
+    {
+      coPartitioned: [
+        ['a', 'b'],
+        ['b', 'c'],
+      ],
+    },
+  ],
+  ['version', 'got an empty string', { version: '' }],
   ['plansOnly', 'true or false, got string "1"', { plansOnly: '1' }],
   ['groupInstanceId', 'cannot work with plansOnly', { plansOnly: true, groupInstanceId: 'pod-1' }],
   ['onStop', 'cannot work with plansOnly', { plansOnly: true, onStop: 'remain' }],
@@ -33,4 +46,21 @@ test.each([
   ['maxPollIntervalMs', { plansOnly: true }, { maxPollIntervalMs: 1000 }],
 ])('a second assigner that contradicts the first about plansOnly is refused: %s', (field, first, second) => {
   expect(() => mergeOptions(first, second)).toThrow(expect.objectContaining({ field }))
+})
+
+afterEach(() => void jest.restoreAllMocks())
+
+test.each([
+  ['orders-6d4cf56db6-x7k2p', 'orders-6d4cf56db6'],
+  [`${'a'.repeat(50)}-6d4cf56x7k2p`, `${'a'.repeat(50)}-6d4cf56`],
+  ['orders-0', null],
+])('the pod %s has the version %s, even if HOSTNAME is overwritten', (name, version) => {
+  const versionIn = (env: NodeJS.ProcessEnv, hostname: string) => {
+    jest.replaceProperty(process, 'env', env)
+    jest.spyOn(os, 'hostname').mockReturnValue(hostname)
+    return memberOptions({}, { heartbeatInterval: 3000, sessionTimeout: 30_000 }).version
+  }
+  expect(versionIn({ KUBERNETES_SERVICE_HOST: 'api', HOSTNAME: name }, 'node')).toBe(version)
+  expect(versionIn({ KUBERNETES_SERVICE_HOST: 'api', HOSTNAME: '0.0.0.0' }, name)).toBe(version)
+  expect(versionIn({ HOSTNAME: name }, name)).toBeNull()
 })

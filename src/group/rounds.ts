@@ -10,7 +10,7 @@ import type { Partition } from './partitions'
 import type { Round } from './reporter'
 import { cooperativeName, holdsPartitions, strategyOf } from './subscription'
 import type { TopicWatch } from './topic-watch'
-import { findSplitUnit } from './units'
+import { reportSplitUnit } from './units'
 
 /** The reason for the JoinGroup with which a cooperative member hands its revoked partitions over. */
 const secondRound = 'revoked partitions were released'
@@ -80,7 +80,7 @@ export class Rounds {
     const assigned = subscription.subscribed(received)
     const gained = partitions.assign(assigned, generation)
     this.markAdded(gained, extension.added)
-    this.checkUnits()
+    membership.splitUnit = reportSplitUnit(subscription.coPartitioned, assigned, membership.group)
     // Remember the assignment, to claim its partitions in the next round. Exception: an empty assignment under stock kafkajs'
     // protocol may only mean "release everything and rejoin" (see `plan`). The member then claims its previous partitions again.
     if (assigned.length > 0 || protocol !== stockName) subscription.last = { generation, partitions: assigned }
@@ -124,20 +124,6 @@ export class Rounds {
         'The leader of the group sent an assignment that cannot be read in full; the rest of it is used',
       )
     return assignment
-  }
-
-  /** A leader that knows nothing of `coPartitioned` may split a unit. The service would then miss records that it joins. */
-  private checkUnits(): void {
-    const { membership } = this
-    const { subscription, partitions, cluster, reporter } = membership.group
-    const split = findSplitUnit(subscription.coPartitioned, partitions.assigned, cluster)
-    if (split && split !== membership.splitUnit)
-      reporter.error(
-        'co-partitioning-broken',
-        { split },
-        `${split}, although coPartitioned lists both topics. The leader of the group is another client, or the members' lists contradict each other`,
-      )
-    membership.splitUnit = split
   }
 
   /**

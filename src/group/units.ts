@@ -7,7 +7,7 @@ import { invalidOption } from '../option-checks'
 import { listsOf } from '../planner/claims'
 import { readCoPartitioning, topicsTogether } from '../planner/co-partitioning'
 import { partitionsOf } from '../planner/group'
-import type { Plan, PlanRequest } from '../planner/types'
+import type { PartitionList, Plan, PlanRequest } from '../planner/types'
 import type { Partition } from './partitions'
 import type { Reporter } from './reporter'
 
@@ -29,19 +29,29 @@ export function checkSubscription(lists: Lists, topics: readonly string[]): void
 export const unitOf = (lists: Lists, { topic, id }: Partition): string =>
   nameOf(lists.find(list => list.includes(topic))?.[0] ?? topic, id)
 
-/** Describes a unit of which only a part is among the `assigned` partitions; null if there is none. */
-export function findSplitUnit(
+/**
+ * A leader that knows nothing of `coPartitioned` may split a unit, and the service would then miss records that it joins. This
+ * logs an error if only a part of a unit is `assigned`, and returns its description for `status()`; otherwise null.
+ */
+export function reportSplitUnit(
   lists: Lists,
-  assigned: readonly Partition[],
-  cluster: Pick<Cluster, 'partitions'>,
+  assigned: readonly PartitionList[],
+  { cluster, reporter }: { cluster: Pick<Cluster, 'partitions'>; reporter: Reporter },
 ): string | null {
   if (lists.length === 0) return null
-  const names = new Set(assigned.map(({ name }) => name))
-  for (const { topic, id, name } of assigned) {
-    const list = lists.find(each => each.includes(topic))
-    const missing = list?.find(other => id in cluster.partitions(other) && !names.has(nameOf(other, id)))
-    if (missing !== undefined) return `${name} is assigned without ${nameOf(missing, id)}`
-  }
+  const idsOf = new Map(assigned.map(({ topic, partitions }) => [topic, new Set(partitions)]))
+  for (const { topic, partitions } of assigned)
+    for (const other of lists.find(list => list.includes(topic)) ?? []) {
+      const id = partitions.find(each => each in cluster.partitions(other) && !idsOf.get(other)?.has(each))
+      if (id === undefined) continue
+      const split = `${nameOf(topic, id)} is assigned without ${nameOf(other, id)}, although coPartitioned lists both topics`
+      reporter.error(
+        'co-partitioning-broken',
+        { topic, partition: id, missing: other },
+        `${split}. The leader of the group is another client, or the members' lists contradict each other`,
+      )
+      return split
+    }
   return null
 }
 

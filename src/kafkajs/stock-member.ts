@@ -11,7 +11,7 @@ import type { GroupPlan } from '../group/leader'
 import type { Group } from '../group/membership'
 import type { PartitionsCallbackName } from '../group/reporter'
 import { holdsPartitions, strategyOf, toBuffer } from '../group/subscription'
-import { checkSubscription } from '../group/units'
+import { checkSubscription, reportSplitUnit } from '../group/units'
 import { decodeAssignment, encodeAssignment, type PartitionList } from '../protocol'
 import { stockName } from '../report/rebalance-report'
 import { countPartitions } from '../report/topics'
@@ -30,6 +30,7 @@ export class StockMember {
   private since = 0
   private wasLost = false
   private hasJoined = false
+  private splitUnit: string | null = null
   private joined!: JoinGroupResponse & { startedAt: number; joinMs: number; sessionMs: number }
   private plan: GroupPlan | null = null
 
@@ -68,6 +69,7 @@ export class StockMember {
       since: dateOf(this.since),
       partitions: countPartitions(this.assigned),
       ready: this.hasJoined,
+      ...(this.splitUnit && { healthy: false, reason: this.splitUnit }),
     }
   }
 
@@ -145,6 +147,7 @@ export class StockMember {
     if (plan) plan.accepted()
     else leader.follow()
     subscription.last = { generation: request.generationId, partitions }
+    this.splitUnit = reportSplitUnit(subscription.coPartitioned, partitions, this.group)
     this.wasLost = false
     this.hasJoined = true
     this.enter('consuming')
