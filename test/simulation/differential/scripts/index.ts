@@ -7,6 +7,7 @@ import lifecycle from './lifecycle'
 import listeners from './listeners'
 import positions from './positions'
 import rebalances from './rebalances'
+import sinks from './sinks'
 import speed from './speed'
 import surroundings from './surroundings'
 import usage from './usage'
@@ -16,6 +17,7 @@ export const scripts: Scripts = {
   ...speed,
   ...handlers,
   ...listeners,
+  ...sinks,
   ...usage,
   ...positions,
   ...commits,
