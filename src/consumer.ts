@@ -37,7 +37,7 @@ export class Consumer {
   private readonly group: Group
   private readonly health: Health
   private readonly stockMember: StockMember
-  private readonly runs = new Runs((error, willRestart) => this.health.crashed(error, willRestart))
+  private readonly runs: Runs
   /**
    * Why this package could not take over the consume loop, usually the name of a missing kafkajs internal; null if no warning is
    * due. The initial value covers the case that kafkajs never calls the hook on `Runner.prototype.start`.
@@ -59,6 +59,7 @@ export class Consumer {
     const leader = new Leader(topics, coordinator, reporter, cluster)
     this.group = { cluster, coordinator, topics, partitions, subscription, leader, reporter }
     this.health = new Health(reporter)
+    this.runs = new Runs(logger, (error, willRestart) => this.health.crashed(error, willRestart))
     this.stockMember = new StockMember(this.group, () => this.warnOfFallback())
     void clientIdOf(kafkajs).then(clientId => {
       reporter.clientId = clientId

@@ -1,3 +1,4 @@
+import type { KafkaJSLogger } from './assigner-types'
 import type { KafkaJSCluster, Runner } from './internals'
 import type { Run } from './run'
 
@@ -6,16 +7,20 @@ const noRestart = new Error('The restart is cancelled')
 
 /**
  * A consumer has one run at a time, and its methods always reach that run. kafkajs restarts a crashed consumer without
- * looking at what the service has done since; here that restart is dropped if the service has called `run()` or
- * `disconnect()`.
+ * looking at what the service has done since; here that restart is dropped if the service has called `run()`,
+ * `stop()` or `disconnect()`. A `connect()` takes the last two back.
  */
 export class Runs {
   /** The newest run, which may have ended; null before the first. */
   latest: Run | null = null
-  /** The crash of the newest run, and the number of `disconnect()` calls since. kafkajs makes the first of them. */
-  private crash: { readonly error: unknown; disconnects: number } | null = null
+  /** The crash of the newest run, and the numbers of calls since. kafkajs itself makes the first of each kind. */
+  private crash: { readonly error: unknown; stops: number; disconnects: number } | null = null
 
-  constructor(private readonly onCrash: (error: unknown, willRestart: boolean) => void) {}
+  /** @param logger is the logger of kafkajs' consumer object. */
+  constructor(
+    private readonly logger: KafkaJSLogger,
+    private readonly onCrash: (error: unknown, willRestart: boolean) => void,
+  ) {}
 
   /** The run that is starting, running or stopping; null if there is none. */
   get live(): Run | null {
@@ -27,7 +32,7 @@ export class Runs {
     if (this.live) return Promise.resolve(this.live.takeOverCalls(runner))
     const run = create()
     if (!this.latest) {
-      this.watchConnection(runner.consumerGroup.cluster)
+      this.watchCalls(runner.consumerGroup.cluster)
       this.watchCrashEvent(runner.instrumentationEmitter)
     }
     this.latest = run
@@ -37,17 +42,24 @@ export class Runs {
 
   /** Lets kafkajs log the newest run's crash, disconnect, emit CRASH and schedule the restart. */
   async crashed(runner: Runner, error: unknown): Promise<void> {
-    this.crash = { error, disconnects: 0 }
+    this.crash = { error, stops: 0, disconnects: 0 }
     await runner.onCrash(error).catch(thrown => {
       if (thrown !== noRestart) throw thrown
     })
   }
 
-  private watchConnection(cluster: KafkaJSCluster): void {
+  private watchCalls(cluster: KafkaJSCluster): void {
     const connect = cluster.connect.bind(cluster)
     const disconnect = cluster.disconnect.bind(cluster)
+    const info = this.logger.info.bind(this.logger)
+    // After a crash kafkajs has no runner, and this log line is all that its `stop()` does.
+    this.logger.info = (message, extra) => {
+      if (this.crash && message === 'Stopped') this.crash.stops++
+      info(message, extra)
+    }
     cluster.connect = () => {
-      if (this.crash) this.crash.disconnects = Math.min(1, this.crash.disconnects)
+      const { crash } = this
+      if (crash?.disconnects) crash.stops = crash.disconnects = 1
       return connect()
     }
     cluster.disconnect = async () => {
@@ -72,7 +84,9 @@ export class Runs {
       const { crash } = this
       if (!crash || crash.error !== error) throw noRestart
       this.onCrash(error, restart)
-      if (crash.disconnects > 1) throw noRestart
+      if (!restart || Math.max(crash.stops, crash.disconnects) <= 1) return
+      this.logger.warn('The consumer is not restarted, because the application has stopped it')
+      throw noRestart
     }
   }
 }

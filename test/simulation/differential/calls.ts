@@ -98,11 +98,6 @@ class Caller {
   wish: 'running' | 'ended' | 'open' = 'ended'
   private steps: Plan['steps']
   private isFailing = false
-  /** True from the STOP event of a crash until its CRASH event. kafkajs tells nobody of a `stop()` in that time. */
-  private get isCrashing() {
-    const crashes = this.service.lines.filter(({ message }) => message.startsWith('Crash: '))
-    return crashes.length > this.service.emitted('CRASH').length
-  }
 
   constructor(
     private readonly sim: Testbed,
@@ -152,12 +147,14 @@ class Caller {
   }
 
   private call(call: Call): Promise<void> {
-    const { consumer } = this.service
+    const { consumer, lines } = this.service
     if (call === 'subscribe') return consumer.subscribe({ topic, fromBeginning: true })
     if (call === 'run') return this.run()
-    if (call === 'disconnect') this.wish = 'ended'
-    else if (this.isCrashing && (call === 'stop' || this.wish === 'ended')) this.wish = 'open'
-    else if (call === 'stop') this.wish = 'ended'
+    // In a crash, a stop() from a STOP listener merges with kafkajs' own, and a connect() takes an earlier stop back.
+    const crashes = lines.filter(({ message }) => message.startsWith('Crash: '))
+    if (call === 'connect') {
+      if (this.wish === 'ended' && crashes.length > this.service.emitted('CRASH').length) this.wish = 'open'
+    } else this.wish = call === 'stop' && lines.at(-1) === crashes.at(-1) ? 'open' : 'ended'
     return consumer[call]()
   }
 

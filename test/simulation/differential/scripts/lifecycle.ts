@@ -114,6 +114,14 @@ const scripts: Scripts = {
     ...crashes({ on: 'restartOnFailure', afterMs: 100, actions: ['disconnect'] }, { decisionMs: 1000 }),
     stockFails: true,
   },
+  'disconnect() in a DISCONNECT listener ends a crashed consumer': {
+    ...crashes({ on: 'DISCONNECT', actions: ['disconnect'] }),
+    stockFails: true,
+  },
+  'stop() while restartOnFailure decides ends the consumer': {
+    ...crashes({ on: 'restartOnFailure', afterMs: 100, actions: ['stop'] }, { decisionMs: 1000 }),
+    stockFails: true,
+  },
 
   'a consumer starts although its first sign-in takes 6 s': signsInSlowly(6000, 1),
   'a consumer starts although every sign-in takes 6 s': signsInSlowly(6000, Number.POSITIVE_INFINITY),
