@@ -8,6 +8,7 @@ import listeners from './listeners'
 import positions from './positions'
 import rebalances from './rebalances'
 import sinks from './sinks'
+import scale from './scale'
 import speed from './speed'
 import surroundings from './surroundings'
 import usage from './usage'
@@ -15,6 +16,7 @@ import usage from './usage'
 /** The hand-written differential tests, by name. */
 export const scripts: Scripts = {
   ...speed,
+  ...scale,
   ...handlers,
   ...listeners,
   ...sinks,
