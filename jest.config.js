@@ -1,4 +1,3 @@
-// @ts-check
 'use strict'
 
 /** @type {import('jest').Config['transform']} */

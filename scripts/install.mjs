@@ -1,4 +1,3 @@
-// @ts-check
 // Installs the packages of the lock file if they are missing, or were installed before the lock file last changed. This
 // file is JavaScript because it runs on a fresh clone, before tsx is there.
 import { spawnSync } from 'node:child_process'

@@ -21,6 +21,7 @@ jobs:
           node-version: 24
       - name: The tag is the version
         run: test "v$(node --print 'require("./package.json").version')" = "$GITHUB_REF_NAME"
+      - run: sudo apt-get update
       - run: npm run verify
       - run: npx tsx scripts/release.ts "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - run: npm sbom --sbom-format cyclonedx --sbom-type library --omit dev --package-lock-only > sbom.cdx.json

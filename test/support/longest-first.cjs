@@ -1,4 +1,3 @@
-// @ts-check
 // This file is JavaScript because jest loads it without a transform.
 'use strict'
 

@@ -2,10 +2,11 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { root } from '../../support/root'
 import { createRandom, mix } from '../runtime/random'
 import { type Config, defaults, type Milestone, type Scenario, type Step } from './scenario'
 
-const folder = `${__dirname}/../scenarios/`
+const folder = `${root}/test/simulation/scenarios/`
 
 type SavedStep = Step & { within?: number; times?: number; everyMs?: number }
 

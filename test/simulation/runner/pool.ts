@@ -1,4 +1,5 @@
 import { type ChildProcess, fork } from 'node:child_process'
+import { compile } from '../../support/compile'
 import type { Result, Task } from './tasks'
 
 interface PoolOptions {
@@ -11,7 +12,7 @@ interface PoolOptions {
 
 // Each worker process keeps one CPU core busy. V8's background threads would take CPU time from the other workers, so they are
 // turned off. The larger young generation (64 MB) makes garbage collections rarer.
-const execArgv = [...process.execArgv, '--max-semi-space-size=64', '--single-threaded']
+const execArgv = ['--max-semi-space-size=64', '--single-threaded']
 
 /**
  * Runs `tasks` (an iterable; see tasks.ts) in `jobs` worker processes, and calls `onResult(task, result)` after each task.
@@ -24,7 +25,7 @@ export async function runAll(tasks: Task[] | Generator<Task>, { module, jobs, on
     let worker: ChildProcess | undefined
     for (const task of queue) {
       if (shouldStop()) break
-      if (!worker || worker.signalCode) worker = fork(require.resolve('./worker'), { execArgv })
+      if (!worker || worker.signalCode) worker = fork(compile('test/simulation/runner/worker.ts'), { execArgv })
       onResult(task, await request(worker, { task, module }))
     }
     if (worker?.connected) worker.disconnect()

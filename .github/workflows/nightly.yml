@@ -1,0 +1,44 @@
+# What takes too long for every change. Each night has seeds of its own, and a failure names the seed that repeats it.
+name: Nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    name: ${{ matrix.name }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: new seeds
+            run: npm run simulate -- --suite --seed "$SEED" --runs 20000 --jobs 4
+          - name: chaos
+            run: npm run chaos -- --minutes 30 --seed "$SEED"
+          - name: old releases
+            run: npx tsx integration/versions/main.ts
+          - name: long tests
+            run: npm run test:full
+    env:
+      SEED: ${{ github.run_number }}00000
+      KAFKA_IMAGE: apache/kafka:4.3.1
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: sudo apt-get update
+      - run: npm run build
+      - run: ${{ matrix.run }}
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: ${{ matrix.name }}
+          path: build
