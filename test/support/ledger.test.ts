@@ -1,6 +1,6 @@
 /** Checks that `Ledger` finds lost and repeated records. Every integration test relies on that. */
 import { beforeEach, expect, test } from '@jest/globals'
-import { Ledger } from './ledger'
+import { Ledger, recordKey } from './ledger'
 
 const record = (offset: number, partition = 0) => ({ topic: 't', partition, offset })
 let ledger: Ledger
@@ -15,7 +15,7 @@ function handle(member: string, offset: number, start: number, end?: number): vo
 }
 
 test('a record is lost unless a handler has finished it', async () => {
-  for (const each of [record(0), record(1), record(0, 7)]) ledger.acknowledged(each)
+  for (const each of [record(0), record(1), record(0, 7)]) ledger.acked.set(recordKey(each), { ...each, at: 0 })
   handle('a', 0, 1, 2)
   handle('a', 1, 2)
   await expect(ledger.nothingLost(0)).rejects.toThrow('Not handled: t-0@1,t-7@0')

@@ -4,7 +4,7 @@
  */
 import { check, type Violation } from './checker'
 import { type Handling, type LogEntry, partitionKey, type RecordAt, recordKey } from './history'
-import { now, until } from './wait'
+import { until } from './wait'
 
 export { type Handling, partitionKey, type RecordAt, recordKey }
 
@@ -34,10 +34,6 @@ export class Ledger {
 
   /** @param acked the records that the broker has acknowledged, by `recordKey`. Ledgers of several groups can share it. */
   constructor(readonly acked = new Map<string, RecordAt & { at: number }>()) {}
-
-  acknowledged(record: RecordAt, at = now()): void {
-    this.acked.set(recordKey(record), { ...record, at })
-  }
 
   /** Notes that a member's handler has started on a record. Pass the returned call to `ended()` when the handler returns. */
   started(member: string, { topic, partition, offset }: RecordAt, start: number): Handling {
