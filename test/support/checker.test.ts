@@ -52,6 +52,13 @@ test.each<[string, ...Event[]]>([
   ['the same offset committed by the next owner', assigned('b', 3), commit(1, 4), handles('b', 1, 5)],
   ['a seek back, with its commit', seek(0, 3), commit(0, 4), handles('a', 0, 5), handles('a', 1, 6)],
   ['a seek past a record', seek(2, 3), commit(2, 4)],
+  ['a seek past a record that has failed', throws('a', 1, 3), seek(2, 4), commit(2, 5)],
+  [
+    'a call while its partition is revoked and comes back',
+    handles('a', 1, 3, 6),
+    assigned('a', 4, []),
+    assigned('a', 5),
+  ],
   ['a batch that goes on after a seek', seek(0, 1.2), { ...second, calledAt: 1 }, handles('a', 0, 4)],
   ['a record of a deleted topic', { type: 'deleted', topic: 't', at: 3 }],
 ])('%s is correct', (_, ...later) => expect(broken(later)).toEqual([]))
