@@ -50,7 +50,10 @@ export class Rewinds {
       !seeks.recent.has(state.name) && (state.hasUncommitted || (seeks.wasCalled && state.partition.phase === 'active'))
     for (const state of states) state.awaitsEvents = true
     seeks.recent.clear()
-    const open = states.filter(isOpen)
+    // If a transaction has covered all handled records, a listener has nothing left to commit.
+    const open = states.filter(
+      state => isOpen(state) && (seeks.wasCalled || commits.committedOffset(state) !== state.position),
+    )
     // `emit` has emitted REBALANCING when it returns. Up to here, a listener may commit `uncommittedOffsets()`.
     const emitted = emit()
     for (const state of states) state.isRewindDue = !run.service.autoCommit

@@ -71,7 +71,7 @@ function generated(seed: number, trace?: Trace): Test<Observed> {
     name: 'the service',
     run: sim => runPhases(sim, structuredClone(spec)),
     findings: (stock, ours) => compare({ spec, stock, ours }),
-    figures: ({ phases }) => phases,
+    figures: ({ phases }) => Object.fromEntries([...phases].map(([phase, { ms }]) => [phase, ms])),
   }
 }
 

@@ -1,6 +1,6 @@
 // Tests of offset commits: automatic ones, manual ones, and those in a producer's transaction.
 import { errors } from '../../kafka/protocol'
-import { at, atLeast, atMost, below, forever, outcome, quick, sleep, topic } from '../helpers'
+import { at, atLeast, atMost, below, forever, longestWait, outcome, quick, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { EachBatch, EachMessage, Service } from '../service'
 import type { Testbed } from '../testbed'
@@ -183,6 +183,27 @@ export default {
       return { offsets: sim.offsets, committed: sim.committed }
     },
     expect: { committed: [1] },
+  },
+
+  'a handler that commits in a transaction is not held up by a rebalance': {
+    cluster: { partitions: 2 },
+    async run(sim) {
+      const start = () => {
+        const service = sim.service(quick)
+        const eachMessage: EachMessage = ({ partition, message }) => {
+          const partitions = [at(Number(message.offset) + 1, partition)]
+          return service.transact({ topics: [{ topic, partitions }] })
+        }
+        return service.start({ eachMessage, autoCommit: false })
+      }
+      await start()
+      sim.stream(20)
+      await sleep(2000)
+      await start()
+      await sleep(3000)
+      return { waitMs: longestWait(sim.handled.filter(({ partition }) => partition === 0)) }
+    },
+    expect: { waitMs: below(100) },
   },
 
   'uncommittedOffsets() follows transactions': {
