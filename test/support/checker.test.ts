@@ -114,6 +114,15 @@ test.each<[string, string, ...Event[]]>([
     seek(1, 4),
     handles('a', 1, 5),
   ],
+  [
+    'a replay that a rebalance cuts short',
+    'skipped',
+    second,
+    seek(0, 4),
+    handles('a', 0, 5),
+    assigned('a', 6),
+    handles('a', 2, 7),
+  ],
   ['a seek without effect', 'seekIgnored', seek(0, 2.5), second],
 ])('%s breaks the rule %s', (_, rule, ...later) => expect(broken(later)).toEqual([rule]))
 

@@ -7,7 +7,6 @@
  */
 import {
   groupBy,
-  type Handling,
   type History,
   type LogEntry,
   type Ownership,
@@ -44,7 +43,14 @@ export interface Violation {
 
 type Entry<Type extends LogEntry['type']> = Extract<LogEntry, { type: Type }>
 type OffsetEntry = Entry<'commit' | 'reset' | 'seek'>
-type Call = Handling & { calledAt: number; ownership: Ownership | undefined }
+interface Call extends RecordAt {
+  member: string
+  start: number
+  end: number | undefined
+  failed: boolean | undefined
+  calledAt: number
+  ownership: Ownership | undefined
+}
 
 /** The history of one partition, from the creation of its topic to the deletion. Lists are sorted by time. */
 interface Partition {
@@ -96,9 +102,9 @@ function* partitionsOf(history: History, log: LogEntry[]): Iterable<Partition> {
     const ofMembers = groupBy(ownerships, ({ member }) => member)
     const everyCall = (allCalls.get(name) ?? [])
       .toSorted((a, b) => a.start - b.start)
-      .map(({ start, calledAt = start, ...call }): Call => {
-        const own = ofMembers.get(call.member)
-        return { ...call, start, calledAt, ownership: own?.findLast(({ from }) => from - toleranceMs <= calledAt) }
+      .map(({ topic, partition, offset, member, start, end, failed, calledAt = start }) => {
+        const ownership = ofMembers.get(member)?.findLast(({ from }) => from - toleranceMs <= calledAt)
+        return { topic, partition, offset, member, start, end, failed, calledAt, ownership }
       })
     for (let from = -Infinity; from < Infinity; ) {
       const deletedAt = deletions.find(({ topic, at }) => at > from && topic === records[0]?.topic)?.at ?? Infinity
@@ -202,17 +208,15 @@ function* checkUnit(partition: Partition, all: Partition[], lists: History['coPa
 function* checkCommits(partition: Partition): Iterable<Violation> {
   const { name, calls, entries, ownerships, toleranceMs } = partition
   const rank = (offset: number) => rankIn(partition, offset)
-  const causes = groupBy(
-    [
-      ...calls
-        .filter(isFinished)
-        .map(call => ({ ...call, offset: call.offset + 1, end: endOf(call), isLate: isZombie(call, partition) })),
-      ...entries
-        .filter(entry => entry.type === 'seek')
-        .map(seek => ({ ...seek, start: seek.at, end: seek.at, isLate: false })),
-    ].sort((a, b) => a.start - b.start),
-    ({ offset }) => String(rank(offset)),
-  )
+  const handled = calls.filter(isFinished).map(call => {
+    const { member, offset, start } = call
+    return { member, offset: offset + 1, start, end: endOf(call), isLate: isZombie(call, partition) }
+  })
+  const sought = entries
+    .filter(entry => entry.type === 'seek')
+    .map(({ member, offset, at }) => ({ member, offset, start: at, end: at, isLate: false }))
+  const byStart = [...handled, ...sought].sort((a, b) => a.start - b.start)
+  const causes = groupBy(byStart, ({ offset }) => String(rank(offset)))
   let previous = 0
   let previousCause: { start: number; member?: string } = { start: -Infinity }
   for (const entry of entries) {
@@ -223,10 +227,12 @@ function* checkCommits(partition: Partition): Iterable<Violation> {
     const owner = entry.member ?? ownerships[countWhile(ownerships, ({ from }) => from <= at) - 1]?.member
     const own = causes.get(String(rank(offset)))?.filter(each => each.member === owner && each.end <= at + toleranceMs)
     const cause = own?.find(({ start, isLate }) => start >= previousCause.start && !isLate)
-    const members = [owner ?? [], previousCause.member ?? []].flat()
-    const violation = { at, partition: name, members, detail: `${name} from ${previous} to ${offset}, by ${owner}` }
-    if (rank(offset) < rank(previous) && !cause) yield { rule: 'commitWentBack', ...violation }
-    if (rank(offset) > rank(previous) && !own?.length) yield { rule: 'foreignCommit', ...violation }
+    const wentBack = rank(offset) < rank(previous) && !cause
+    if (wentBack || (rank(offset) > rank(previous) && !own?.length)) {
+      const members = [owner ?? [], previousCause.member ?? []].flat()
+      const detail = `${name} from ${previous} to ${offset}, by ${owner}`
+      yield { rule: wentBack ? 'commitWentBack' : 'foreignCommit', at, partition: name, members, detail }
+    }
     previous = offset
     previousCause = cause ?? previousCause
   }
@@ -277,11 +283,15 @@ function* checkOrder(
 
     // The member has started to read anew, and has looked up the commit at some time since `startedAt`.
     const atStart = stored[countWhile(stored, ({ at }) => at < startedAt - toleranceMs) - 1]?.offset ?? 0
-    const committed = Math.min(atStart, ...between(stored, startedAt - toleranceMs, calledAt).map(each => each.offset))
+    const offsets = [atStart, ...between(stored, startedAt - toleranceMs, calledAt).map(({ offset }) => offset)]
+    const committed = Math.min(...offsets)
     if (call.offset < committed && calledAt < deletedAt)
       return blame('repeatedAfterCommit', call, `, committed ${committed}`)
     if (rank(call) > finished && !between(jumps, -Infinity, calledAt).some(jump => rank(jump) >= rank(call)))
       return differs(finished)
+    // A killed member may not have reported its last commit, so the reader may also start where that member had got to.
+    const furthest = Math.max(latest?.due ?? 0, rank({ offset: Math.max(...offsets) }))
+    if (rank(call) > furthest && calledAt < deletedAt) return differs(furthest)
     if (!latest || rank(call) >= latest.due || isZombie(call, partition) || calledAt > deletedAt) return undefined
     const { last } = latest
     const { expelledAt, cannotCommit } = last.ownership ?? {}
