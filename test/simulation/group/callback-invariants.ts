@@ -17,7 +17,7 @@ export class CallbackInvariants {
 
   /** Returns the three callbacks for a member's assignor options. `onAssigned` is called with each new partition. */
   of(member: MemberFacts, onAssigned: (key: string) => void): AssignorOptions {
-    const owned = new Set<string>()
+    const owned = this.owned.get(member) ?? new Set<string>()
     this.owned.set(member, owned)
     const callback = (what: Kind) => async (event: PartitionsEvent) => {
       const keys = keysOf(event)

@@ -81,7 +81,11 @@ class GroupSimulation extends World<Member> {
     const { clock, config, cluster, records, group, groupInvariants, members } = this
     const { durationMs, minRecords = 0 } = config
     this.observeCoordinator()
-    for (const step of steps) clock.at(step.at, null, 3, () => takeStep(this, step))
+    for (const step of steps) {
+      const run = () => clock.at(clock.now + step.at, null, 3, () => takeStep(this, step))
+      if (step.after) this.triggers.add({ pattern: step.after, run })
+      else run()
+    }
     clock.at(500, null, 11, () => this.checkPeriodically())
     await clock.runUntil(durationMs)
     await clock.runUntil(durationMs + 600_000, () => !this.deploys.isRunning)

@@ -162,7 +162,9 @@ export interface StepParameters {
 }
 
 export type StepKind = keyof StepParameters
-export type Step<Kind extends StepKind = StepKind> = { [K in Kind]: { at: number; do: K } & StepParameters[K] }[Kind]
+/** With `after`, a regular expression, the time `at` counts from the first fact that matches it. */
+type Timing = { at: number; after?: string }
+export type Step<Kind extends StepKind = StepKind> = { [K in Kind]: Timing & { do: K } & StepParameters[K] }[Kind]
 
 /** A regular expression for a fact (see `World.log`), optionally with the time by which it must have occurred. */
 export type Milestone = string | [pattern: string, by: number]

@@ -72,6 +72,8 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
   hadFault = false
   stepCount = 0
   producing = true
+  /** What to do at the first fact that matches a regular expression. */
+  protected readonly triggers = new Set<{ pattern: string; run(): void }>()
   private readonly random: Random
   private readonly withProducer = new WeakSet<object>()
 
@@ -91,6 +93,7 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
   /** Logs a fact: what a broker or a step has done, or a message on one of the package's diagnostics channels. */
   override log(text: string) {
     super.log(text)
+    for (const trigger of this.triggers) if (text.match(trigger.pattern) && this.triggers.delete(trigger)) trigger.run()
     const [next] = this.unreached
     const [pattern, by = Infinity] = typeof next === 'string' ? [next] : (next ?? [])
     if (pattern && this.clock.now <= by && text.match(pattern)) this.unreached.shift()
