@@ -149,7 +149,7 @@ export const otherCommits: Allowance<OtherCommit>[] = [
   },
 ]
 
-export const otherBatchCounts: Allowance<Measured<{ batches: number; records: number }>>[] = [
+export const otherBatchCounts: Allowance<Measured<{ batches: number; handlerMs: number }>>[] = [
   {
     name: 'prefetch',
     reason: 'a Fetch that is sent earlier may return each produced batch by itself',
@@ -160,10 +160,7 @@ export const otherBatchCounts: Allowance<Measured<{ batches: number; records: nu
     name: 'turns',
     reason: 'each turn of 100 ms has its own batch events',
     when: ({ spec }) => spec.handler === 'message',
-    ceiling: ({ spec, stock, ours }) => {
-      const turns = spec.incidents.length + ours.records * Math.min(1, spec.handlerMs / 100)
-      return { batches: stock.batches + producedBatches(spec) + turns }
-    },
+    ceiling: ({ spec, stock, ours }) => ({ batches: stock.batches + producedBatches(spec) + ours.handlerMs / 100 }),
   },
 ]
 

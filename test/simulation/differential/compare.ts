@@ -14,6 +14,7 @@ import {
 } from './allowed'
 import type { Event, Payloads } from './events'
 import type { Finding } from './finding'
+import { sum } from './helpers'
 import type { Observed } from './phases'
 import type { Service } from './service'
 
@@ -166,7 +167,7 @@ const shapeOf = (payload: unknown) =>
 function* batchCount({ spec, stock, ours }: Runs): Iterable<Finding> {
   const figures = ({ sim }: Observed) => ({
     batches: sim.emitted('START_BATCH_PROCESS').length,
-    records: sim.emitted('record').length,
+    handlerMs: sum(sim.emitted('END_BATCH_PROCESS').map(({ duration }) => duration)),
   })
   const difference = { spec, stock: figures(stock), ours: figures(ours) }
   if (mistakes(stock).length === 0 && difference.stock.batches !== difference.ours.batches)
