@@ -1,10 +1,25 @@
-# An image with the programs of examples/orders and the packages that they need. Nothing is installed or compiled here, so run
-# `npm ci && npm run build` first. .dockerignore lists the files that are copied.
+# An image with the programs of examples/orders, this package as built from the sources, and what they need to run.
 ARG NODE_IMAGE=node:20-bookworm-slim
+
+FROM ${NODE_IMAGE} AS build
+WORKDIR /app
+COPY package.json package-lock.json ./
+# Of the development dependencies, install only the compiler and what the example loads, in their locked versions.
+RUN npm pkg delete devDependencies \
+  && npm pkg set 'devDependencies.typescript=*' 'devDependencies.@types/node=*' \
+    'dependencies.kafkajs=*' 'dependencies.pino=*' 'dependencies.prom-client=*' \
+  && npm install --ignore-scripts
+COPY tsconfig.json tsconfig.build.json ./
+COPY src src
+RUN npx tsc -p tsconfig.build.json && npm prune --omit=dev --ignore-scripts
+
 FROM ${NODE_IMAGE}
 WORKDIR /app
 ENV NODE_ENV=production
-COPY . .
+COPY --from=build /app/package.json ./
+COPY --from=build /app/node_modules node_modules
+COPY --from=build /app/dist dist
+COPY examples/orders examples/orders
 USER node
 ENTRYPOINT ["node"]
 CMD ["examples/orders/consumer.js"]

@@ -1,5 +1,5 @@
 # Runs a Kafka broker, a producer, and any number of consumers that use this package. examples/README.md has a walkthrough.
-#   npm ci && npm run build && docker compose up -d --build --scale consumer=3
+#   docker compose up -d --scale consumer=3
 # Needs Compose v2, or docker-compose 1.29.
 services:
   kafka:

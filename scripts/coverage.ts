@@ -10,6 +10,7 @@ const folder = join(root, 'build/verify/coverage')
 export const counting = { NODE_V8_COVERAGE: join(folder, 'counters') }
 /** The arguments with which jest writes its counters. */
 export const jestCoverage = [
+  '--collectCoverageFrom=src/**/*.ts',
   ...['--coverage', '--coverageProvider=v8', '--coverageReporters=lcovonly', `--coverageDirectory=${folder}/unit`],
 ]
 
@@ -46,7 +47,7 @@ function mergeLcov(reports: string[]) {
   const files = new Map<string, Map<number, number>>()
   for (const record of reports.flatMap(report => report.split('end_of_record'))) {
     const file = /^SF:(src\/.+)$/m.exec(record)?.[1]
-    if (!file || file.includes('/testing/')) continue
+    if (!file || /\/testing\/|\.test\.ts$/.test(file)) continue
     const hits = files.get(file) ?? new Map<number, number>()
     for (const [, line, count] of record.matchAll(/^DA:(\d+),(\d+)/gm))
       hits.set(Number(line), (hits.get(Number(line)) ?? 0) + Number(count))

@@ -3,7 +3,7 @@
 # container registry. The images are made from the machine's own JDK, Maven, Node and busybox.
 #
 #   kafka   localhost/kafka:4.3.1   replaces apache/kafka:4.3.1, with the same entry point, KAFKA_* variables, user, volumes
-#   node    localhost/node:20       replaces node:20-bookworm-slim, but has no npm
+#   node    localhost/node:20       replaces node:20-bookworm-slim; its npm installs from a copy of this machine's npm cache
 #
 # usage: build.sh [kafka|node]...   (default: both)
 # An image is rebuilt only if its inputs have changed. The names start with localhost/, so that a substitute cannot be
@@ -112,10 +112,20 @@ add_class_archives() {
   DOCKER_BUILDKIT=0 docker build -q -t "$kafka_image" "$work/archives" >/dev/null 2>&1 || fail "docker build of $kafka_image failed"
 }
 
+# add_npm ROOT: copies npm and its cache, which has the project's packages since `npm ci` has run on this machine.
+add_npm() {
+  local root=$1
+  mkdir -p "$root/usr/local/lib" "$root/root/.npm"
+  cp -rL "$(dirname "$(readlink -f "$(type -P npm)")")/.." "$root/usr/local/lib/npm"
+  ln -s ../lib/npm/bin/npm-cli.js "$root/usr/local/bin/npm"
+  ln -s ../lib/npm/bin/npx-cli.js "$root/usr/local/bin/npx"
+  cp -r "$(npm config get cache)/_cacache" "$root/root/.npm/"
+}
+
 build_node() {
   local key root node began=$SECONDS
   node=$(readlink -f "$(type -P node)")
-  key=$({ content_of; "$node" --version; } | sha256sum | cut -c1-16)
+  key=$({ content_of "$project/package-lock.json"; "$node" --version; } | sha256sum | cut -c1-16)
   if is_made_from "$node_image" "$key"; then say "$node_image is there"; return; fi
   say "building $node_image"
   work=$(mktemp -d)
@@ -123,7 +133,9 @@ build_node() {
   new_root "$root" node
   copy_program "$root" "$node"
   [ -e "$root/usr/local/bin/node" ] || ln -s "$node" "$root/usr/local/bin/node"
-  import_root "$root" "$node_image" 'ENV PATH=/usr/local/bin:/usr/bin:/usr/sbin' 'ENV LANG=C.UTF-8' \
+  add_npm "$root"
+  import_root "$root" "$node_image" 'ENV npm_config_offline=true' "ENV npm_config_registry=$(npm config get registry)" \
+    'ENV PATH=/usr/local/bin:/usr/bin:/usr/sbin' 'ENV LANG=C.UTF-8' \
     "ENV NODE_VERSION=$("$node" -p process.versions.node)" "LABEL $label=$key" 'CMD ["node"]'
   rm -rf "$work"
   say "$node_image built in $((SECONDS - began)) s"

@@ -19,8 +19,8 @@ const readme = readFileSync(join(root, 'examples/README.md'), 'utf8')
 const commands = [...readme.matchAll(/```sh\n([\s\S]*?)```/g)].flatMap(([, block]) => block!.trim().split('\n'))
 
 testWithCompose('scale to 4, kill one, and read the moves in the logs (needs an engine with compose)', async () => {
-  const [install, up3, log3, up4, log4, kill, logAfterKill, down, ...more] = commands
-  expect([install, down, more]).toEqual(['npm ci && npm run build', 'docker compose down -v', []])
+  const [up3, log3, up4, log4, kill, logAfterKill, down, ...more] = commands
+  expect([down, more]).toEqual(['docker compose down -v', []])
   const env = { ...process.env, COMPOSE_PROJECT_NAME: `walk-${process.pid}`, KAFKA_PORT: String(await freePort()) }
   removeOnExit({ label: `com.docker.compose.project=${env.COMPOSE_PROJECT_NAME}` })
   const admin = adminOf({ brokers: [`127.0.0.1:${env.KAFKA_PORT}`] })
@@ -39,6 +39,8 @@ testWithCompose('scale to 4, kill one, and read the moves in the logs (needs an 
   }
 
   try {
+    // An image of an earlier run would be used as it is.
+    await shell('docker rmi -f localhost/kafkajs-sticky-assignor-orders || true')
     await shell(up3!)
     await admin.connect()
     expect(await lastRebalance(log3!, 3)).toMatchObject({ strategy: 'cooperative-sticky', partitions: 12 })
