@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks'
-import nodeTimers from 'node:timers'
+import * as nodeTimers from 'node:timers'
 
 /** Returns the function that sinon's fake timers have replaced by `timer`, or `timer` itself if it is no such fake. */
 const unfaked = <Timer extends object>(timer: Timer, name: string): Timer => Object(timer).clock?.[`_${name}`] ?? timer

@@ -137,6 +137,6 @@ export const holdsPartitions = ({ memberMetadata }: GroupMember): boolean =>
   decodeSubscription(memberMetadata).ownedPartitions.some(({ partitions }) => partitions.length > 0)
 
 /** Wraps the bytes in a Buffer without copying them, because kafkajs' request encoder does not accept a plain Uint8Array. */
-export function toBuffer(bytes: Uint8Array<ArrayBuffer>): Buffer {
+export function toBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

@@ -35,7 +35,7 @@ export function decodeAssignment(
 export function encodeAssignment({
   partitions,
   ...extension
-}: { readonly partitions: readonly PartitionList[] } & Partial<AssignmentExtension>): Uint8Array<ArrayBuffer> {
+}: { readonly partitions: readonly PartitionList[] } & Partial<AssignmentExtension>): Uint8Array {
   const writer = new Writer()
   writer.int16(3)
   writer.topicPartitions(canonicalPartitions(partitions))

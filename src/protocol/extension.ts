@@ -39,7 +39,7 @@ export const noAssignmentExtension: AssignmentExtension = { added: [], waiting: 
  * Appends the extension to a subscription's userData. It is followed by its length and the marker, so that it can be found from
  * the end. Other clients read the standard bytes at the start, and ignore the rest.
  */
-export function extendUserData(standard: Uint8Array, extension: SubscriptionExtension): Uint8Array<ArrayBuffer> {
+export function extendUserData(standard: Uint8Array, extension: SubscriptionExtension): Uint8Array {
   const writer = new Writer()
   writer.int16(version)
   writer.int16(flagsOf(extension.waiting, extension.leaving, extension.warmsUp))

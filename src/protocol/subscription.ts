@@ -43,7 +43,7 @@ export function encodeSubscription({
   ownedPartitions = [],
   generationId = null,
   rackId = null,
-}: SubscriptionFields): Uint8Array<ArrayBuffer> {
+}: SubscriptionFields): Uint8Array {
   const writer = new Writer()
   writer.int16(3)
   writer.strings(canonicalTopics(topics))

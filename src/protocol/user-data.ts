@@ -32,10 +32,7 @@ export function decodeStickyUserData(bytes: Uint8Array | null | undefined, names
 }
 
 /** Encodes a member's previous assignment, sorted, as the userData of Java's StickyAssignor. A null generation becomes -1. */
-export function encodeStickyUserData(
-  partitions: readonly PartitionList[],
-  generation: number | null,
-): Uint8Array<ArrayBuffer> {
+export function encodeStickyUserData(partitions: readonly PartitionList[], generation: number | null): Uint8Array {
   const writer = new Writer()
   writer.topicPartitions(canonicalPartitions(partitions))
   writer.int32(generation ?? -1)
@@ -49,7 +46,7 @@ export function decodeCooperativeUserData(bytes: Uint8Array | null | undefined):
 }
 
 /** Encodes the userData of `cooperative-sticky`: the generation of the member's last assignment, or -1 for null. */
-export function encodeCooperativeUserData(generation: number | null): Uint8Array<ArrayBuffer> {
+export function encodeCooperativeUserData(generation: number | null): Uint8Array {
   const writer = new Writer()
   writer.int32(generation ?? -1)
   return writer.written

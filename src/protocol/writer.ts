@@ -8,7 +8,7 @@ export class Writer {
   private view = new DataView(this.bytes.buffer)
   private offset = 0
 
-  get written(): Uint8Array<ArrayBuffer> {
+  get written(): Uint8Array {
     return this.bytes.slice(0, this.offset)
   }
 
