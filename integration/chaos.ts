@@ -1,4 +1,4 @@
-/** `npm run chaos`: makes members, network links and brokers fail at random, and checks the groups. See docs/faults.md. */
+/** `npm run chaos`: makes members, network links and brokers fail at random, and checks the groups (docs/benchmarks.md). */
 import { parseArgs } from 'node:util'
 import { origin } from '../bench/live/page'
 import { clusterOptions } from '../test/support/chaos/cluster'
@@ -14,7 +14,7 @@ const kinds = [...Object.keys(faults), 'long-freeze']
 const usage = `usage: npm run chaos -- [--minutes 20] [--seed 1] [--rate 40] [--secure] [--only ${kinds.join('|')}] [--alone]
   [--recovery-seconds 120]`
 
-/** @returns the exit status: 1 if the group that uses this package has broken a rule of docs/faults.md, 2 for wrong arguments. */
+/** @returns the exit status: 1 if the group that uses this package has broken a rule, 2 for wrong arguments. */
 async function main(args: string[]): Promise<number> {
   const { values } = parseArgs({
     args,

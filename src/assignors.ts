@@ -10,7 +10,7 @@ import { mergeByTopic } from './report/topics'
 /** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
 export interface Assignor {
   (config: AssignerConfig): Assigner
-  /** The status of the newest consumer that uses this assigner, for health probes (docs/health.md). */
+  /** The status of the newest consumer that uses this assigner, for health probes (docs/observability.md). */
   status(): ConsumerStatus
   /**
    * Call this at SIGTERM, before `consumer.disconnect()`. The consumer goes on until successors have taken all its partitions,

@@ -12,7 +12,7 @@ const checkEveryMs = 1000
 /** The minimum time between two warnings with the same reason. */
 const warnEveryMs = 600_000
 
-/** The result of `status()`. See docs/health.md. */
+/** The result of `status()`. See docs/api.md. */
 export interface ConsumerStatus {
   readonly state: MemberState
   /** When the consumer entered `state`; null if it was never started. */

@@ -1,18 +1,21 @@
-/** Checks that docs/report.md, metrics.md and operations.md name exactly the existing fields, metrics and log lines. */
+/** Checks that the docs name exactly the existing options, exports, fields, metrics and log lines. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import * as client from 'prom-client'
 import { ReportedGroup } from '../src/group/testing/reported-group'
+import { notStarted } from '../src/health'
 import { prometheusMetrics } from '../src/report/prometheus'
 
 const page = (name: string) => readFileSync(join(__dirname, '../docs', name), 'utf8')
+const source = (name: string) => page(`../src/${name}`)
+const found = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, name]) => name!).sort()
 
-/** Finds the Markdown table under `heading` in `text`, and returns the names in backticks in column `index` (from 0). */
-function column(text: string, heading: string, index: number): string[] {
-  const section = text.split(`## ${heading}`)[1]!.split('\n## ')[0]!
+/** Finds the Markdown table under `heading` in `text`, and returns the names in backticks in its first column. */
+function column(text: string, heading: string): string[] {
+  const section = text.split(`## ${heading}\n`)[1]!.split('\n##')[0]!
   const rows = section.split('\n').filter(line => line.startsWith('| `'))
-  return rows.flatMap(row => [...row.split(' | ')[index]!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!))
+  return rows.flatMap(row => [...row.split(' | ')[0]!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!))
 }
 
 /** Returns a fake group that has produced the reports and log lines of three rebalances: `a` starts, `b` joins, `b` leaves. */
@@ -24,6 +27,31 @@ function observe(): ReportedGroup {
   return group
 }
 
+test('every option has a section in docs/api.md that starts with its default, and nothing else has', () => {
+  const options = found(source('options.ts'), /^ {2}readonly (\w+)\?:/gm)
+  expect(options).toContain('plansOnly')
+  expect(found(page('api.md'), /^### `(\w+)`\n+Default: /gm)).toEqual(options)
+})
+
+test('every export is named in docs/api.md', () => {
+  const entries = ['index.ts', 'planner-entry.ts', 'metrics-entry.ts'].map(source).join('')
+  const exported = [
+    ...found(entries, /^export (?:type )?\{(.*?)\}/gms).flatMap(list => found(list, /(?:type )?(\w+)/g)),
+    ...found(source('planner/types.ts'), /^export \w+ (\w+)/gm),
+  ]
+  expect(exported).toEqual(expect.arrayContaining(['stickyAssignor', 'HandOverResult', 'plan', 'PlanMember']))
+  const named = found(page('api.md'), /`(\w+)[`(]/g)
+  expect(exported.filter(name => !named.includes(name))).toEqual([])
+})
+
+test('the tables of docs/api.md have the error codes, the outcomes of handOver() and the fields of status()', () => {
+  const named = (heading: string) => column(page('api.md'), heading).sort()
+  expect(named('Errors')).toEqual(found(source('errors.ts'), /'(STICKY_\w+)'/g))
+  const [outcomes] = found(source('group/hand-over.ts'), /readonly outcome:(.*?)\/\*/gs)
+  expect(named('`assignor.handOver()`')).toEqual(found(outcomes!, /'(.+?)'/g))
+  expect(named('`assignor.status()`')).toEqual(Object.keys(notStarted).sort())
+})
+
 const headings = ['On every member', 'On the leader: `finished`', 'On the leader: `plan`']
 
 test('every field of the report is in the tables, and every name of the tables is a field', () => {
@@ -33,18 +61,18 @@ test('every field of the report is in the tables, and every name of the tables i
     Object.keys(report.finished!),
     Object.keys(report.plan!),
   ]
-  const text = page('report.md')
-  expect(headings.map(heading => column(text, heading, 0).sort())).toEqual(expected.map(names => names.sort()))
+  const text = page('api.md')
+  expect(headings.map(heading => column(text, heading).sort())).toEqual(expected.map(names => names.sort()))
 })
 
 test('every field of the log lines is in the tables', () => {
-  const text = page('report.md')
-  const named = headings.flatMap(heading => [0, 2].flatMap(i => column(text, heading, i)))
+  const text = page('api.md')
+  const named = headings.flatMap(heading => column(text, heading))
   for (const { fields } of observe().lines)
     for (const field of Object.keys(fields)) if (field !== 'event') expect(named).toContain(field)
 })
 
-test('every event that is logged is in the table of docs/operations.md, and nothing else is', () => {
+test('every event that is logged is in the table of docs/observability.md, and nothing else is', () => {
   const src = join(__dirname, '../src')
   const files = readdirSync(src, { recursive: true, encoding: 'utf8' }).filter(file => /(?<!\.test)\.ts$/.test(file))
   const code = files.map(file => readFileSync(join(src, file), 'utf8')).join('\n')
@@ -52,7 +80,7 @@ test('every event that is logged is in the table of docs/operations.md, and noth
     /(?:\bevent: |reporter\.(?:warn|warnOnce|error)\(\s*|this\.(?:warn|error)\(\s*)'([a-z-]+)'/g,
   )
   const logged = new Set([...events].map(([, name]) => name))
-  const [, ...named] = column(page('operations.md'), 'Log lines', 0)
+  const named = column(page('observability.md'), 'Log lines')
   expect(named.sort()).toEqual([...logged].sort())
 })
 
@@ -65,12 +93,12 @@ test('alert rules and dashboard query only existing metrics', async () => {
       expect(known).toContain(name!.replace(/_(bucket|count|sum)$/, ''))
 })
 
-test('every metric is in the tables of docs/metrics.md, with its labels, and nothing else is', async () => {
+test('every metric is in the tables of docs/observability.md, with its labels, and nothing else is', async () => {
   const registry = new client.Registry()
   prometheusMetrics({ client, registry })
   const metrics = await registry.getMetricsAsJSON()
-  const text = page('metrics.md')
-  const named = ['Of every member', 'Of the leader'].flatMap(heading => column(text, heading, 0))
+  const text = page('observability.md')
+  const named = ['Of every member', 'Of the leader'].flatMap(heading => column(text, heading))
   expect(named.sort()).toEqual(metrics.map(({ name }) => name).sort())
   for (const { name } of metrics) {
     const { labelNames } = registry.getSingleMetric(name) as unknown as { labelNames: string[] }

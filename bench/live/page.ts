@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
 import markdownTable from 'markdown-table'
@@ -17,20 +17,13 @@ export const whole = (value: number | undefined): string =>
 /** Formats a value with three significant digits, because measurements on a real broker are not more precise than that. */
 export const figure = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
 
-/** Returns the first paragraph of a result page, which names the command, commit, date, machine and versions of the measurement. */
+/** Returns the paragraph above a result table, which names the command, commit, date, machine and versions of the measurement. */
 export function origin(script: string, argv: string[]): string {
   const { version } = require('kafkajs/package.json') as { version: string }
   const kafka = /<kafka\.version>(.+?)</.exec(readFileSync(join(root, 'test/support/kafka/pom.xml'), 'utf8'))![1]
   const commit = execFileSync('git', ['describe', '--always', '--dirty'], { cwd: root, encoding: 'utf8' }).trim()
   return `Measured by \`${['npm run', script, ...(argv.length > 0 ? ['--'] : []), ...argv].join(' ')}\` at commit ${commit} on ${new Date().toISOString().slice(0, 10)}.
 Broker, producer and consumers share ${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GB. Kafka ${kafka}, kafkajs ${version} on Node ${process.versions.node}.`
-}
-
-/** Writes `results` into the file docs/`page`, replacing all text between the title and the hand-written section "Method". */
-export function writeResults(page: string, results: string): void {
-  const file = join(root, 'docs', page)
-  const text = readFileSync(file, 'utf8')
-  writeFileSync(file, [text.split('\n')[0], results, text.slice(text.indexOf('## Method'))].join('\n\n'))
 }
 
 export function select<T>(all: Record<string, T>, names = Object.keys(all)): [string, T][] {

@@ -1,7 +1,6 @@
-/** `npm run bench:planner` compares this package's planner with Java's and franz-go's. docs/bench-planner.md has the method. */
+/** `npm run bench:planner` compares this package's planner with Java's and franz-go's. See docs/benchmarks.md. */
 import { deepEqual, ok } from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
@@ -13,7 +12,7 @@ import { root } from '../../test/support/root'
 import { runMain } from '../../test/support/run-main'
 import { now, say } from '../../test/support/wait'
 import { spawnWatched, temporaryDirectory } from '../../test/support/watchdog'
-import { figure, select, table, whole, writeResults } from '../live/page'
+import { figure, origin, select, table, whole } from '../live/page'
 import { buildGroup, cases, type Group } from './cases'
 
 type Assignment = Record<string, Record<string, number[]>>
@@ -35,8 +34,7 @@ const builders = {
 }
 
 async function main(args: string[]) {
-  const { values, positionals } = parseArgs({ args, allowPositionals: true, options: { write: { type: 'boolean' } } })
-  if (values.write && positionals.length > 0) throw new Error('--write needs all cases')
+  const { positionals } = parseArgs({ args, allowPositionals: true })
   const chosen = select(cases, positionals.length > 0 ? positionals : undefined)
   const commands = new Map<string, string[]>()
   for (const [name, build] of Object.entries(builders))
@@ -63,7 +61,7 @@ async function main(args: string[]) {
   }
 
   const page = [
-    `Written by \`npm run bench:planner -- ${args.join(' ')}\`. ${availableParallelism()} cores, Node ${process.versions.node}.`,
+    origin('bench:planner', args),
     '## Time of a plan',
     table(['case', 'group', ...names, ...names.with(0, 'first call: ours')], rows.times),
     '## Plans',
@@ -72,7 +70,6 @@ async function main(args: string[]) {
     table(['case', 'time', 'event loop blocked', 'worst of 7'], rows.leader),
   ].join('\n\n')
   console.log(page)
-  if (values.write) writeResults('bench-planner.md', page)
   return 0
 }
 

@@ -1,8 +1,7 @@
-/** npx tsx integration/versions/main.ts: runs each scenario on several Kafka releases, and writes docs/versions.md. */
+/** npx tsx integration/versions/main.ts: runs each scenario on several Kafka releases, and prints a table. */
 import { deepEqual } from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import markdownTable from 'markdown-table'
-import { writeResults } from '../../bench/live/page'
 import { GroupDriver } from '../../test/support/driver'
 import { startKafka } from '../../test/support/kafka'
 import { needsZooKeeper } from '../../test/support/kafka/process'
@@ -19,10 +18,7 @@ async function main(args: string[]): Promise<number> {
   for (const version of chosen)
     rows.push([version, needsZooKeeper(version) ? 'ZooKeeper' : 'KRaft', ...(await runOn(version))])
   const heads = ['Kafka', 'with', ...Object.keys(scenarios)]
-  const table = markdownTable([heads, ...rows])
-  console.log(table)
-  const origin = `Written by \`npx tsx integration/versions/main.ts\`, with kafkajs ${require('kafkajs/package.json').version} on Node ${process.versions.node}.`
-  if (!only) writeResults('versions.md', `${origin}\n\n${table}`)
+  console.log(markdownTable([heads, ...rows]))
   return rows.flat().includes('failed') ? 1 : 0
 }
 

@@ -1,5 +1,5 @@
 /**
- * The scenarios that `npx tsx integration/versions/main.ts` runs on each Kafka release; docs/versions.md describes them. Each scenario gets a new
+ * The scenarios that `npx tsx integration/versions/main.ts` runs on each Kafka release. Each scenario gets a new
  * consumer group and a topic with twelve partitions.
  */
 import { deepEqual, equal } from 'node:assert/strict'

@@ -97,7 +97,7 @@ export class Reporter {
     this.log.error({ event, groupId: this.groupId, ...fields }, message)
   }
 
-  /** Logs a warning. `event` names its kind, and must be listed in the log table of docs/operations.md; a test checks that. */
+  /** Logs a warning. `event` names its kind, and must be listed in docs/observability.md; a test checks that. */
   warn(event: string, fields: LogFields, message: string): void {
     this.log.warn({ event, groupId: this.groupId, ...fields }, message)
   }

@@ -21,7 +21,7 @@ import type { KafkaJSCluster } from './internals'
 type State = 'out' | 'joining' | 'consuming'
 
 /**
- * The fallback for a consumer that this package does not take over (see "Is it the package?" in docs/differences.md).
+ * The fallback for a consumer that this package does not take over (see "Falling back" in docs/operations.md).
  * kafkajs then joins, fetches and commits by itself. This class observes kafkajs' group requests, so that the member can
  * still claim its partitions in the next round, and the service still gets its partition callbacks and rebalance reports.
  */

@@ -83,7 +83,7 @@ const checks: Record<keyof PrometheusOptions, Check> = {
 
 /**
  * Registers rebalance metrics with prom-client. Pass the result as an assignor's `metrics` option. Several consumers
- * can share the result, and several calls can share a registry. Names, units and alert rules: docs/metrics.md.
+ * can share the result, and several calls can share a registry. docs/observability.md lists the metrics.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown, wrong or missing.
  */

@@ -113,7 +113,7 @@ describe('every entry point', () => {
     // Node10 resolution ignores "exports" in package.json, so it finds the types through "typesVersions". It is tested
     // because it is the default for CommonJS before TypeScript 6, and common in NestJS projects.
     { module: 'CommonJS', moduleResolution: 'Node10', type: 'commonjs' },
-  ])('has types for module $module resolved as $moduleResolution', ({ type, ...resolution }) => {
+  ])('has types that fit the README, for module $module resolved as $moduleResolution', ({ type, ...resolution }) => {
     const project = join(app, resolution.moduleResolution)
     mkdirSync(project)
     writeFileSync(join(project, 'package.json'), JSON.stringify({ type }))
@@ -123,10 +123,14 @@ describe('every entry point', () => {
       join(project, 'use.ts'),
       `${imports.join('')}export const names: string[][] = [${names.join(', ')}]\n`,
     )
+    writeFileSync(
+      join(project, 'readme.ts'),
+      /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'README.md'), 'utf8'))![1]!,
+    )
     // Let the test project find @types/node. Real projects have that package too, because kafkajs' own types need it.
     const typeRoots = [join(root, 'node_modules/@types')]
     const compilerOptions = { ...resolution, target: 'ES2022', strict: true, noEmit: true, types: [], typeRoots }
-    writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['use.ts'] }))
+    writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['use.ts', 'readme.ts'] }))
     // TypeScript 7 has no Node10 resolution any more, but attw brings TypeScript 5 along.
     const home = type === 'commonjs' ? '@arethetypeswrong/core/node_modules/typescript' : 'typescript'
     run(process.execPath, [bin(`${home}/bin/tsc`), '-p', project], project)

@@ -1,4 +1,4 @@
-# Recommended alert rules. docs/metrics.md describes the metrics, and docs/operations.md the matching log lines.
+# Recommended alert rules. docs/observability.md describes the metrics and the matching log lines.
 groups:
   - name: kafkajs-sticky-assignor
     rules:

@@ -1,4 +1,4 @@
-/** Tests the migration of docs/leaving-kafkajs.md: a rolling deploy from kafkajs to another client and back, under traffic. */
+/** Tests "Leaving kafkajs" of docs/migrating.md: a rolling deploy to another client and back, under traffic. */
 import { test } from '@jest/globals'
 import type { GroupDriver } from '../../../test/support/driver'
 import { startGroup } from '../../../test/support/shared-kafka'

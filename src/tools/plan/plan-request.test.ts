@@ -6,8 +6,8 @@ import { planFromJson } from './plan-request'
 
 const base64 = (bytes: Uint8Array) => Buffer.from(bytes).toString('base64')
 
-test('the example request in docs/dry-run.md gets the documented response', () => {
-  const page = readFileSync(join(__dirname, '../../../docs/dry-run.md'), 'utf8')
+test('the example request in docs/cli.md gets the documented response', () => {
+  const page = readFileSync(join(__dirname, '../../../docs/cli.md'), 'utf8')
   const [request, response] = [...page.matchAll(/```json(.*?)```/gs)].map(([, json]) => JSON.parse(json!))
   expect(planFromJson(request)).toMatchObject({ ...response, planMs: expect.any(Number) })
   expect(planFromJson(request)).not.toHaveProperty('reasons')

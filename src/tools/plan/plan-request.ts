@@ -5,7 +5,7 @@ import { parseJson } from '../fields'
 import { fewestMoves, planAny } from '../strategies'
 import { type DryRunRequest, type MetadataProblem, readRequest } from './read-request'
 
-/** The result of `planFromJson`, which the `plan` command prints as JSON. docs/dry-run.md shows an example. */
+/** The result of `planFromJson`, which the `plan` command prints as JSON. docs/cli.md shows an example. */
 export interface PlanAnswer extends Omit<PlanReport, 'members' | 'partitions' | 'withheld' | 'handOver' | 'changes'> {
   /**
    * The fewest partitions that must be moved or withheld to reach the best balance. A strategy that leaves the group
@@ -35,7 +35,7 @@ export interface PlanAnswer extends Omit<PlanReport, 'members' | 'partitions' | 
  * Computes an assignment without a broker, like the command `kafkajs-sticky-assignor plan`.
  *
  * @param request `{ strategy, topics, members }`, as an object or as JSON text. Each member has either fields such as
- *   `topics` and `owned`, or `metadata`: the base64 of the bytes that it sends in JoinGroup. docs/dry-run.md describes
+ *   `topics` and `owned`, or `metadata`: the base64 of the bytes that it sends in JoinGroup. docs/cli.md describes
  *   the request and the response.
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST and the name of the invalid field.
  */
