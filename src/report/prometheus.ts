@@ -61,6 +61,7 @@ const callbacks = [
   'onWarmUp',
 ] as const
 const handOverWaits: readonly HandOverWait[] = ['predecessor', 'warm-up', 'successor']
+const handOverStates: readonly HandOverState[] = ['waiting', 'warming-up', 'leaving']
 const reasons: readonly RejectedClaimReason[] = [
   'unknown-topic',
   'invalid-partition',
@@ -218,6 +219,7 @@ class PrometheusMetrics implements RebalanceMetrics {
     const { callbackErrors, rejected, memberChanges, topicChanges } = this.metrics
     for (const callback of callbacks) callbackErrors.inc({ ...labels, callback }, 0)
     for (const waiting_for of handOverWaits) this.metrics.handOverTimeouts.inc({ ...labels, waiting_for }, 0)
+    for (const state of handOverStates) this.metrics.handOvers.inc({ ...labels, state }, 0)
     for (const reason of reasons) rejected.inc({ ...labels, reason }, 0)
     for (const change of ['joined', 'left', 'resubscribed']) memberChanges.inc({ ...labels, change }, 0)
     for (const change of ['appeared', 'grown', 'vanished']) topicChanges.inc({ ...labels, change }, 0)
