@@ -13,6 +13,7 @@ test.each([
   ['an added partition joins its unit', 't=2 u=2 | A: *: t-1 | B: *: t-0 u-0', { A: 't-1 u-1', B: 't-0 u-0' }],
   ['a unit waits for its last part', 't=2 u=2 | A: *: t-0 u-0 u-1 | B: *:', { A: 't-0 u-0', B: '' }],
   ['a split unit is revoked from both members', 't=2 u=2 | A: *: t-0 u-0 t-1 | B: *: u-1', { A: 't-0 u-0', B: '' }],
+  ['also if one of them has missed a round', 't=2 u=2 | A: *: t-0 @2 | B: *: u-0 t-1 u-1', { A: '', B: 't-1 u-1' }],
   ['a subscriber of one topic gets no part of a unit', 't=2 u=2 | A: *: t-0 u-0 | B: t: t-1', { A: 't-0 u-0', B: '' }],
   ['a list that nobody subscribes to in full is ignored', 't=1 u=1 | A: t: | B: u:', { A: 't-0', B: 'u-0' }],
   ['a missing topic holds nothing up', 't=2 | A: t u: | B: t u:', { A: 't-0', B: 't-1' }],

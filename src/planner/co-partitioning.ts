@@ -83,6 +83,10 @@ export function withholdingUnits(
   unfold: ReturnType<typeof unfolding>,
 ): Claims {
   const holders = unitOwners.map((m, unit) => (isWithheld(onUnits, unit, m) ? onUnits.holder[unit]! : m))
+  // Of a split unit, the member with the newer generation is the owner, but the other member still consumes its part.
+  unfold(unitOwners.map((_, unit) => unit)).forEach((unit, p) => {
+    if (isWithheld(claims, p, unitOwners[unit]!)) holders[unit] = onUnits.holder[unit]!
+  })
   return { ...claims, holder: unfold(holders), ownerMustWait: claims.ownerMustWait.map(() => 1) }
 }
 
