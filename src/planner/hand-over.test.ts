@@ -44,6 +44,12 @@ test.each<[string, Record<string, Partial<PlanMember>>, Record<string, string>, 
     {},
   ],
   [
+    'but not those that were revoked for a new member of another client',
+    { a: old('t-0..1'), b: old('t-2..3'), java: {}, n: fresh },
+    { a: 't-0,1', b: 't-2,3', java: 't-4,5', n: '' },
+    {},
+  ],
+  [
     "a leaving member gets none of a dead member's partitions",
     { a: leaving('t-0..1'), b: old('t-2..3') },
     { a: 't-0,1', b: 't-2,3,4,5' },

@@ -137,8 +137,13 @@ class Succession {
     const averageShare = (this.owner.length - unowned.length) / this.shares.size
     const departed = this.shares.size === 0 ? this.free.size : Math.round(unowned.length / averageShare)
     const topics = [...new Set(unowned.map(p => this.topicOf[p]!))]
-    const able = [...this.free].filter(m => this.members[m]!.waiting && topics.some(t => this.topicsOf[m]!.has(t)))
-    for (const m of able.slice(0, departed)) this.free.delete(m)
+    const able = [...this.free].filter(m => topics.some(t => this.topicsOf[m]!.has(t)))
+    // Another client has no version, and does not say what was revoked for it. Those partitions have no owner now either.
+    const takers = new Set([
+      ...able.filter(m => !this.members[m]!.version),
+      ...able.filter(m => this.members[m]!.waiting),
+    ])
+    for (const m of [...takers].slice(0, departed)) this.free.delete(m)
   }
 
   /**
