@@ -63,6 +63,17 @@ test('a member whose extension is corrupted keeps its partitions', () => {
   expect(problems).toBeGreaterThan(100)
 })
 
+test('lists that name a topic twice are refused, because merging thousands of them would block the leader', () => {
+  const coPartitioned = ['u', 'v'].map(topic => ['t', topic])
+  const claims = read(extendUserData(encodeCooperativeUserData(7), { ...extension, coPartitioned }))
+  expect(claims).toEqual({
+    owned,
+    released: [],
+    generation: 7,
+    problem: expect.objectContaining({ reason: 'repeated' }),
+  })
+})
+
 test('an assignment has userData only while there is something to tell, and survives a corrupted one', () => {
   const nothing = { added: [], waiting: false, leaving: false, incoming: [] }
   expect(strictAssignment(encodeAssignment({ partitions: owned, ...nothing })).userData).toBeNull()

@@ -82,6 +82,8 @@ export function splitUserData(
       reader.array('extension.coPartitioned', 2, () => reader.string('extension.coPartitioned')),
     ),
   }
+  const listed = extension.coPartitioned.flat()
+  if (new Set(listed).size < listed.length) reader.fail('extension.coPartitioned', 'repeated', end - length)
   const { problem } = reader
   return { standard: userData.subarray(0, end - length), extension: problem ? null : extension, problem }
 }

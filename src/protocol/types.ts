@@ -12,6 +12,7 @@ const descriptions = {
   oversized: 'its count or length is larger than the bytes left',
   negative: 'its version, count or length is negative',
   null: 'it is null',
+  repeated: 'it names a topic twice',
   'unknown-layout': 'its layout is not known',
   'negative-partition': 'a partition id is negative',
 }
