@@ -19,9 +19,11 @@ export function planAny({ strategy, ...group }: ToolRequest): Plan {
 }
 
 /**
- * Returns the fewest moves that bring the group to the best balance. A plan that is proven optimal has that number in
- * its report. Otherwise the moves of a `sticky` plan are counted, as that strategy never moves more than necessary.
+ * Returns the fewest moves that bring the group to the best balance. A sticky plan has that number in its report,
+ * for this round of a hand-over too. Otherwise the moves of a `sticky` plan are counted, as that strategy never moves more than necessary.
  */
 export function fewestMoves(request: ToolRequest, { report }: Plan): number {
-  return report.spread.proven ? report.minimumMoves : plan({ ...request, strategy: 'sticky' }).report.moved
+  return report.spread.proven || report.handOver
+    ? report.minimumMoves
+    : plan({ ...request, strategy: 'sticky' }).report.moved
 }

@@ -33,6 +33,19 @@ test('cooperative-sticky withholds what another member still holds, and lists wh
   })
 })
 
+test('minimumMoves gives no share to a member that waits or leaves', () => {
+  const response = planFromJson({
+    strategy: 'cooperative-sticky',
+    topics: { t: 6 },
+    members: [
+      { memberId: 'A', topics: ['t'], owned: { t: [0, 1, 2] }, generation: 1, version: '1' },
+      { memberId: 'B', topics: ['t'], owned: { t: [3, 4, 5] }, generation: 1, version: '1', leaving: true },
+      { memberId: 'C', topics: ['t'], incoming: { t: [3, 4, 5] }, generation: 1, version: '2' },
+    ],
+  })
+  expect([response.withheld, response.minimumMoves]).toEqual([{ C: { t: [3, 4, 5] } }, 3])
+})
+
 test.each(['sticky', 'cooperative-sticky', 'range', 'roundrobin', 'kafka-sticky'])('%s is a strategy', strategy => {
   const members = [{ memberId: 'A', topics: ['t', 'gone'], generation: null }]
   const response = planFromJson({ strategy, topics: { t: 2 }, members })
