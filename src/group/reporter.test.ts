@@ -88,6 +88,24 @@ describe('the log of a group', () => {
     })
   })
 
+  test('a new version that crashes while it waits is named as it comes and goes', () => {
+    const group = pair()
+    group.round([a, b, c], topics, { says: { [a]: { version: '1' }, [c]: { version: '2', waiting: true } } })
+    group.round([a, b], topics)
+    expect(group.takeLines().map(({ message }) => message.split(':')[0])).toEqual(['orders-3 joined', 'orders-3 left'])
+  })
+
+  test('the moves of a hand-over are put down to the member that hands over', () => {
+    const group = pair()
+    const incoming = { orders: [6, 7, 8, 9, 10, 11] }
+    group.round([a, b, c], topics, { says: { [b]: { leaving: true }, [c]: { waiting: true } } })
+    for (const _ of ['revoked', 'assigned'])
+      group.round([a, b, c], topics, { says: { [b]: { leaving: true }, [c]: { incoming } } })
+    expect(group.takeLines().map(({ message }) => message)).toEqual([
+      expect.stringMatching(/^orders-3 joined, orders-2 handed over: moved 6 of 12 partitions \(least possible 6\)/),
+    ])
+  })
+
   test('a leader that never saw the group stable omits noReaderMs', () => {
     const group = new ReportedGroup('sticky')
     group.round([a], topics, { leaderId: b })

@@ -15,6 +15,7 @@ const noRounds = {
   reason: '',
   joined: [] as readonly string[],
   left: [] as readonly string[],
+  handedOver: [] as readonly string[],
   /** The number of partitions that the group assigned for the first time. They do not count as moved. */
   firstAssigned: 0,
   moved: 0,
@@ -58,6 +59,7 @@ export class RebalanceTotals {
       reason: sum.reason || reasonOf(reason, plan),
       joined: [...without(sum.joined, plan.left), ...without(plan.joined, sum.left)],
       left: [...without(sum.left, plan.joined), ...without(plan.left, sum.joined)],
+      handedOver: [...new Set([...sum.handedOver, ...handingOver(plan)])],
       firstAssigned: sum.firstAssigned + firstAssigned,
       moved: sum.moved + moved,
       // `plan.minimumMoves` includes first assignments, which are not moves, and `sum.withheld`, which is counted already.
@@ -69,8 +71,9 @@ export class RebalanceTotals {
       withheld: plan.withheld,
       lastRoundAt: now,
     }
-    // The rounds in which members only announce that they wait, leave or are ready belong to the move that they prepare.
-    const isPreparing = plan.handOver !== null && total.moved + total.firstAssigned === 0
+    // The rounds in which members only announce that they leave or are ready belong to the move that they prepare.
+    const onlyAnnounces = plan.handOver && (plan.handOver.deferred > 0 || total.joined.length + total.left.length === 0)
+    const isPreparing = onlyAnnounces && total.moved + total.firstAssigned === 0
     if (plan.withheld === 0 && !isPreparing) return finished(total, plan.partitions)
     this.sum = total
     return null
@@ -88,6 +91,10 @@ function finished(total: typeof noRounds, partitions: number): FinishedRebalance
     noReaderMsIfKilled: isKnown ? sum.noReaderMsIfKilled : null,
   }
 }
+
+/** The leaving members that have to revoke partitions in this round. */
+const handingOver = ({ handOver, changes }: GroupPlanReport) =>
+  changes.filter(({ memberId, lost }) => lost > 0 && handOver?.leaving.includes(memberId)).map(each => each.memberId)
 
 const without = (members: readonly string[], others: readonly string[]) =>
   members.filter(member => !others.includes(member))

@@ -15,7 +15,9 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   const { moved, kept, minimumMoves, noReaderMs } = finished
   const joined = clients(finished.joined)
   const left = clients(finished.left)
-  const cause = [joined && `${joined} joined`, left && `${left} left`].filter(Boolean).join(', ') || finished.reason
+  const handedOver = clients(finished.handedOver)
+  const causes = [joined && `${joined} joined`, left && `${left} left`, handedOver && `${handedOver} handed over`]
+  const cause = causes.filter(Boolean).join(', ') || finished.reason
   const group = { event: 'rebalance', groupId, generation, strategy, members, partitions }
   // Stock kafkajs members do not report their previous partitions. So moves cannot be counted, and this line leaves them out.
   if (strategy === stockName)
@@ -30,7 +32,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
       kept,
       minimumMoves,
       ...(noReaderMs === null ? {} : { noReaderMs: Math.round(noReaderMs) }),
-      ...unlessEmpty({ joined, left, ...problemFields(plan, finished) }),
+      ...unlessEmpty({ joined, left, handedOver, ...problemFields(plan, finished) }),
     },
     message:
       partitions > 0 && moved + kept === 0

@@ -67,6 +67,8 @@ export interface FinishedRebalance {
   /** Ids of the members that joined, and of those that left. */
   readonly joined: readonly string[]
   readonly left: readonly string[]
+  /** Ids of the members that gave partitions to a successor, after they had called `handOver()`. */
+  readonly handedOver: readonly string[]
   /** The number of partitions that changed owner. A partition's first assignment does not count. */
   readonly moved: number
   readonly kept: number

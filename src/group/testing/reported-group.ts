@@ -1,6 +1,6 @@
 import type { AssignorOptions } from '../../options'
 import { plan } from '../../planner'
-import type { PartitionList, Strategy } from '../../planner/types'
+import type { PartitionList, PlanMember, Strategy } from '../../planner/types'
 import type { RebalanceReport } from '../../report/rebalance-report'
 import { changesSince, type PlannedGroup, plannedGroup } from '../changes'
 import { Reporter } from '../reporter'
@@ -44,6 +44,7 @@ export class ReportedGroup {
       leaderId = memberIds[0]!,
       formerLeader = '',
       protocol = this.strategy as string,
+      says = {} as Record<string, Partial<PlanMember>>,
     } = {},
   ): void {
     const own = memberIds[0]!
@@ -52,6 +53,7 @@ export class ReportedGroup {
       topics: Object.keys(topics),
       owned: this.owned.get(memberId) ?? [],
       generation: this.generation,
+      ...says[memberId],
     }))
     const planned = plan({ strategy: this.strategy, topics, members })
     const now = plannedGroup(members, new Map(Object.entries(topics).map(([topic, n]) => [topic, withoutRacks(n)])))
