@@ -108,7 +108,7 @@ export const delays: Allowance<Delay>[] = [
     ceiling: delay => {
       const { assigner, consumer, cluster } = delay.spec
       // Members learn of the second round from a heartbeat, after a quarter of the time since the first round.
-      const heartbeatMs = assigner === 'cooperativeStickyAssignor' ? Math.min(1000, delay.ours.ms / 4) : 0
+      const heartbeatMs = assigner === 'cooperative' ? Math.min(1000, delay.ours.ms / 4) : 0
       const fetchMs = consumer.minBytes ? consumer.maxWaitTimeInMs : 0
       return idleFor(heartbeatMs + fetchMs + 25 + 16 * cluster.latency, delay)
     },

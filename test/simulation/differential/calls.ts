@@ -1,9 +1,10 @@
 // Services that call connect(), subscribe(), run(), stop() and disconnect() in any order: from timers and listeners,
 // while earlier calls are pending, and around crashes and kafkajs' restarts.
+
+import type { Service } from '../driver/service'
 import { createRandom, mix } from '../runtime/random'
 import { at, outcome, quick, range, sleep, topic } from './helpers'
 import type { Script } from './script'
-import type { Service } from './service'
 import type { Testbed } from './testbed'
 
 type Call = 'connect' | 'subscribe' | 'run' | 'stop' | 'disconnect'

@@ -2,6 +2,8 @@
 import { isDeepStrictEqual as same } from 'node:util'
 import { rules } from '../../support/checker'
 import { partitionKey, recordKey } from '../../support/history'
+import type { Event, Payloads } from '../driver/events'
+import type { Service } from '../driver/service'
 import {
   type Allowance,
   allowanceFor,
@@ -12,11 +14,9 @@ import {
   otherRebalanceEvents,
   withNoise,
 } from './allowed'
-import type { Event, Payloads } from './events'
 import type { Finding } from './finding'
 import { sum } from './helpers'
 import type { Observed } from './phases'
-import type { Service } from './service'
 
 type Runs = Measured<Observed>
 
@@ -129,7 +129,7 @@ function* durations({ spec, stock, ours }: Runs): Iterable<Finding> {
 
 /** Whether a rebalance has changed the first member's partitions. If not, the package does not report that rebalance. */
 function hasRebalanced({ sim }: Observed): boolean {
-  const assignments = sim.recorder.history({}).log.filter(entry => entry.type === 'assigned')
+  const assignments = sim.recorder.log.filter(entry => entry.type === 'assigned')
   const own = assignments.filter(({ member, partitions }) => member === 'm0' && partitions.length > 0)
   return new Set(own.map(({ partitions }) => partitions.length)).size > 1
 }

@@ -4,7 +4,7 @@ import { createRandom, mix, type Random } from '../runtime/random'
 export type Spec = ReturnType<typeof generate>
 export type PartitionSpec = Spec['partitions'][number]
 
-const eager = ['stickyAssignor', 'rangeAssignor', 'roundRobinAssignor'] as const
+const eager = ['sticky', 'range', 'roundrobin'] as const
 
 interface Batch {
   count: number
@@ -48,7 +48,7 @@ export function generate(seed: number) {
   // undo an uncommitted seek, so the expected records would depend on timing.
   const actions = ['throw', 'pause', 'pause and throw', 'slow', ...(second ? [] : ['seek', 'seek'])]
   return {
-    assigner: random.chance(0.25) ? random.pick(eager) : ('cooperativeStickyAssignor' as const),
+    assigner: random.chance(0.25) ? random.pick(eager) : ('cooperative' as const),
     cluster: { brokers: random.pick([1, 1, 2, 3]), latency: random.pick([0.3, 1, 10]), partitions: topics.orders },
     ...{ topics, partitions, handler, commits, second },
     handlerMs: random.pick([0, 1, 5, 30, 120]),

@@ -2,9 +2,9 @@
 // ends, because the test compares runs with stock kafkajs and with the package, which form different batches.
 import type { EachBatchPayload, EachMessagePayload, KafkaMessage } from 'kafkajs'
 import { partitionKey } from '../../support/history'
+import type { RunOptions, Service } from '../driver/service'
 import type { Spec } from './generate'
 import { sleep } from './helpers'
-import type { RunOptions, Service } from './service'
 import type { Workload } from './workload'
 
 type Partition = { topic: string; partition: number }
@@ -99,7 +99,7 @@ export class Handler {
     // which is delivered again after an error has its original value.
     message.value = null
     if (action.includes('throw')) throw new Error('the handler failed')
-    service.sim.recorder.finish(service.name, { topic, partition, offset })
+    service.calls.finish({ topic, partition, offset })
     workload.positions.set(key, offset + 1)
     if (action === 'seek') workload.seek(service.consumer, key, offset - back)
   }

@@ -1,11 +1,11 @@
 // Runs a generated service through these phases, and measures each: starting, reading a backlog, reading live traffic, reading
 // again after a seek (`rewind`), receiving single records (`wait`), and stopping.
 import { check, type Violation } from '../../support/checker'
+import type { Service } from '../driver/service'
 import type { BatchOptions } from '../kafka/log'
 import type { PartitionSpec, Spec } from './generate'
 import { Handler } from './handler'
 import { sleep } from './helpers'
-import type { Service } from './service'
 import type { Testbed } from './testbed'
 import { Workload } from './workload'
 
@@ -37,7 +37,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   const phases = new Map<Phase, Duration>()
   const observed = () => {
     // Each of these services commits before its handler returns, so no hand-over may repeat a record.
-    const history = sim.recorder.history({ readsAll: true, readUncommitted: spec.consumer.readUncommitted })
+    const history = sim.recorder.history(() => true, spec.consumer.readUncommitted)
     return { sim, phases, violations: check({ ...history, mayLeaveUncommitted: () => false }) }
   }
 

@@ -1,6 +1,6 @@
 // A differential test: runs one service with stock kafkajs and with the package, and compares the results.
 import { check } from '../../support/checker'
-import type { Modules, Trace } from '../kafka/simulation'
+import type { Modules, Trace } from '../driver/simulation'
 import type { DifferentialTask, Result } from '../runner/tasks'
 import { mix } from '../runtime/random'
 import { randomCalls } from './calls'
@@ -41,7 +41,7 @@ async function runTwice<Outcome extends object>(
   const sims: Testbed[] = []
   const outcomes: Outcome[] = []
   const findings: Finding[] = []
-  for (const assigner of ['stock', test.assigner ?? 'cooperativeStickyAssignor'] as const) {
+  for (const assigner of ['stock', test.assigner ?? 'cooperative'] as const) {
     trace?.(`---- ${assigner}`)
     const sim = new Testbed({ ...test.cluster, seed, assigner, modules, trace })
     sims.push(sim)
@@ -79,7 +79,7 @@ function scripted(name: string, script: Script): Test<Figures> {
   return {
     ...script,
     name,
-    findings: (stock, ours, sim) => judge(name, script, { stock, ours, violations: check(sim.recorder.history({})) }),
+    findings: (stock, ours, sim) => judge(name, script, { stock, ours, violations: check(sim.recorder.history()) }),
     figures: figures => figures,
   }
 }

@@ -1,9 +1,9 @@
 // A script is a hand-written differential test: one service, and what it must measure.
 import { isDeepStrictEqual as same } from 'node:util'
 import type { Violation } from '../../support/checker'
+import type { Assigner } from '../driver/service'
 import type { Deliberate } from './allowed'
 import { type Finding, show } from './finding'
-import type { Factory } from './service'
 import type { ClusterOptions, Testbed } from './testbed'
 
 export type Figures = Record<string, unknown>
@@ -15,8 +15,8 @@ export interface Script {
   /** Returns measurements. It is called twice: once with stock kafkajs, and once with the package. */
   run(sim: Testbed): Promise<Figures>
   cluster?: ClusterOptions
-  /** The package's factory to use. The default is 'cooperativeStickyAssignor'. */
-  assigner?: Factory
+  /** The package's factory to use. The default is 'cooperative'. */
+  assigner?: Assigner
   /**
    * For a measurement, its value, or a predicate for the package's number. A measurement that is not listed must be
    * equal in both runs. Stock kafkajs must produce the listed values too, unless one of the next two fields is set.

@@ -1,13 +1,13 @@
 // The environment for one of the two runs of a differential test: a simulated cluster with the topic `orders`, and consumer
 // services that use stock kafkajs in one run and the package in the other. Scripts receive it as `sim`.
+
+import type { Payloads } from '../driver/events'
+import { outsider } from '../driver/recorder'
+import { type Assigner, type RunOptions, Service, type ServiceOptions } from '../driver/service'
+import { Simulation, type SimulationOptions } from '../driver/simulation'
 import type { BatchOptions } from '../kafka/log'
-import type { Commit } from '../kafka/offsets'
-import { Simulation, type SimulationOptions } from '../kafka/simulation'
 import { sleep } from '../runtime/clock'
-import type { Payloads } from './events'
 import { range, sum, topic } from './helpers'
-import { outsider, Recorder } from './recorder'
-import { type Handled, type Host, type RunOptions, Service, type ServiceOptions } from './service'
 
 export interface ClusterOptions {
   brokers?: number
@@ -17,15 +17,12 @@ export interface ClusterOptions {
   /** The one-way latency of the network, in ms. */
   latency?: number
 }
-type Options = ClusterOptions & Pick<SimulationOptions, 'seed' | 'modules' | 'trace'> & Pick<Host, 'assigner'>
+type Options = ClusterOptions & Pick<SimulationOptions, 'seed' | 'modules' | 'trace'> & { assigner: Assigner }
 
-export class Testbed extends Simulation implements Host {
+export class Testbed extends Simulation {
   /** What the services that are created from now on use: stock kafkajs, or one of the package's factories. */
-  assigner: Host['assigner']
+  assigner: Assigner
   readonly services: Service[] = []
-  /** One entry for each completed eachMessage. */
-  readonly handled: Handled[] = []
-  readonly recorder = new Recorder(this)
 
   constructor({ assigner, brokers = 1, partitions = 1, latency = 1, ...options }: Options) {
     super({ ...options, brokers, latency: [latency * 0.9, latency * 1.1] })
@@ -34,10 +31,6 @@ export class Testbed extends Simulation implements Host {
     this.network.spikeProbability = 0
     if (this.trace) this.cluster.onFetch = fetch => fetch.log(fetch.describe())
     this.createTopic(topic, partitions)
-  }
-
-  override onCommit(commit: Commit) {
-    this.recorder.committed(commit)
   }
 
   get now() {
@@ -92,7 +85,9 @@ export class Testbed extends Simulation implements Host {
   }
 
   service(options?: ServiceOptions): Service {
-    const service = new Service(this, this.services.length, options)
+    const service = new Service(this, this.services.length, [this.assigner], options)
+    service.recordEvents()
+    if (this.assigner === 'stock' || options?.plansOnly) this.recorder.mayLeaveUncommitted.add(service.name)
     this.services.push(service)
     return service
   }

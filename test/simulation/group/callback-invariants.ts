@@ -2,8 +2,8 @@
 // revoked or lost, a member's callbacks must not overlap, and a partition must not be assigned to two members at once.
 import type { AssignorOptions, PartitionsEvent } from '../../../src'
 import { partitionKey, recordKey } from '../../support/history'
+import type { Call } from '../driver/recorder'
 import { sleep } from '../runtime/clock'
-import type { Call } from './records'
 import type { MemberFacts, World } from './world'
 
 type Kind = 'assigned' | 'revoked' | 'lost'
@@ -50,7 +50,7 @@ export class CallbackInvariants {
     for (const key of keys) {
       const owners = [...this.owned].flatMap(([owner, owned]) => (owned.has(key) ? owner : []))
       if (what === 'assigned' && owners.includes(member)) fail(`${key} is assigned twice`)
-      if (what === 'revoked' && sim.records.runningOn(key).some(call => call.member === member.name))
+      if (what === 'revoked' && sim.recorder.runningOn(key).some(call => call.member === member.name))
         fail(`${key} is revoked while a handler works on it`)
       if (sim.mayBeZombie(member)) continue
       if (what !== 'assigned' && !owners.includes(member)) fail(`${key} is ${what} and had not been assigned`)

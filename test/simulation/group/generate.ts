@@ -1,15 +1,8 @@
 // Generates a random scenario from a seed: its settings, and a list of timed steps such as starting a member or killing a broker.
 // The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
+import type { Assigner } from '../driver/service'
 import { createRandom, mix, type Random } from '../runtime/random'
-import {
-  type Assigner,
-  type Config,
-  defaults,
-  type MemberSpec,
-  type Scenario,
-  type Step,
-  type StepKind,
-} from './scenario'
+import { type Config, defaults, type MemberSpec, type Scenario, type Step, type StepKind } from './scenario'
 
 export interface RandomOptions {
   assigner: Config['assigner']

@@ -46,14 +46,14 @@ export class GroupInvariants {
 
   /** Whether all records are handled, all members are in the group, and every partition has one owner. */
   hasConverged() {
-    const { group, cluster, records, members } = this.sim
+    const { group, cluster, recorder, members } = this.sim
     return (
       members.every(m => m.gone || !(m.stopping || m.isHandingOver || m.handOverSince >= 0)) &&
       group.state === 'stable' &&
       group.members.size === this.sim.working().length &&
       this.sim.working().every(m => this.sim.inGroup(m)) &&
       this.assignmentProblem() === null &&
-      cluster.partitions.every(partition => records.isComplete(partition) || !this.sim.readers(partition.topic).length)
+      cluster.partitions.every(partition => recorder.isComplete(partition) || !this.sim.readers(partition.topic).length)
     )
   }
 
@@ -155,12 +155,12 @@ export class GroupInvariants {
 
   /** Reports a violation if a partition has unhandled records, is not paused, and no handler has worked on it for too long. */
   private checkProgress({ topic, key, end }: Partition) {
-    const { clock, records, config, group, members, faultAt } = this.sim
-    const finishers = records.finishedBy(key)
+    const { clock, recorder, config, group, members, faultAt } = this.sim
+    const finishers = recorder.finishedBy(key)
     const handled = finishers.length
     const known = this.progress.get(key)
     const readers = this.sim.readers(topic)
-    const busy = records.runningOn(key).length || readers.some(m => m.paused.has(key))
+    const busy = recorder.runningOn(key).length || readers.some(m => m.paused.has(key))
     if (!known || known.handled !== handled || handled >= end || busy || !readers.length) {
       const by = members.find(({ name }) => name === finishers.at(-1))
       if (by && known?.isKept && handled > known.handled && by === known.by)
@@ -170,7 +170,7 @@ export class GroupInvariants {
     }
     known.isKept &&= known.by === undefined || group.loading || this.sim.owns(known.by, key)
     const reader = readers.find(member => this.sim.owns(member, key))
-    for (const call of records.running) {
+    for (const call of recorder.running) {
       if (call.member === known.by?.name) known.idleSince = clock.now
       if (call.member !== reader?.name) continue
       // A partition may have to wait for one batch of each other partition of its owner, however long those take.

@@ -30,26 +30,26 @@ export class Handlers {
 
   private async work({ topic, partition }: TopicPartition, message: KafkaMessage, calledAt: number) {
     const { random, member } = this
-    const { config, records } = this.sim
+    const { config, recorder } = this.sim
     if (member.gone) member.wasActiveAfterStop = true
-    const call = records.started(member, { topic, partition, offset: Number(message.offset) }, calledAt)
+    const call = recorder.started(member, { topic, partition, offset: Number(message.offset) }, calledAt)
     this.callbacks.handlerStarted(member, call)
     await sleep(random.chance(config.slowProbability) ? config.slowMs : config.handlerMs * (0.5 + random.next()))
     const fails = this.throwNext
     this.throwNext = false
-    records.ended(call, fails)
+    recorder.ended(call, fails)
     if (!fails) return
     this.hasSkippedCommit = !config.autoCommit && config.each === 'batch'
-    if (this.hasSkippedCommit) records.note('cannotCommit', member)
+    if (this.hasSkippedCommit) recorder.note('cannotCommit', member)
     throw new Error('the handler failed')
   }
 
   private async message({ topic, partition, message }: EachMessagePayload, consumer: Consumer) {
-    const { config, records } = this.sim
-    await this.work({ topic, partition }, message, records.now())
+    const { config, recorder } = this.sim
+    await this.work({ topic, partition }, message, recorder.now())
     if (config.autoCommit) return
     // kafkajs ignores commitOffsets() after stop().
-    if (this.member.stopping) records.note('cannotCommit', this.member)
+    if (this.member.stopping) recorder.note('cannotCommit', this.member)
     const offset = after(message)
     const offsets = { topics: [{ topic, partitions: [{ partition, offset }] }] }
     await this.commit(offsets, () => consumer.commitOffsets([{ topic, partition, offset }]))
@@ -59,7 +59,7 @@ export class Handlers {
     const { batch, resolveOffset, heartbeat, isRunning, isStale, commitOffsetsIfNecessary } = payload
     const { topic, partition } = batch
     const { autoCommit, autoResolve, commitsIfNecessary, commitsUncommitted, transactions } = this.sim.config
-    const calledAt = this.sim.records.now()
+    const calledAt = this.sim.recorder.now()
     let last: KafkaMessage | undefined
     for (const message of batch.messages) {
       // Leave the batch early only without eachBatchAutoResolve. With that option, stock kafkajs would resolve the whole batch
@@ -88,7 +88,7 @@ export class Handlers {
   /** Awaits `send()`, which commits `offsets`, and then checks that the coordinator has stored them or newer ones. */
   private async commit({ topics }: Offsets, send: () => Promise<void>) {
     const { sim, member } = this
-    const began = sim.records.now()
+    const began = sim.recorder.now()
     await send()
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
@@ -97,7 +97,7 @@ export class Handlers {
         if (offset === '0' || member.stopping || !sim.exists(key) || !sim.owns(member, key)) continue
         if (
           sim.group.offsets.get(key) >= Number(offset) ||
-          sim.records.hasCommitted(member, key, ({ at }) => at > began)
+          sim.recorder.hasCommitted(member, key, ({ at }) => at > began)
         )
           continue
         sim.fail('commit resolved too early', `${member.name} is told that ${key}@${offset} is committed`, member)
@@ -108,7 +108,7 @@ export class Handlers {
   private sendOffsets({ topics }: Offsets) {
     const { sim, sharedOffsets } = this
     const entry = sim.inGroup(this.member)
-    if (!entry) return sim.records.note('cannotCommit', this.member)
+    if (!entry) return sim.recorder.note('cannotCommit', this.member)
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
         sim.group.offsets.commit(entry.id, [{ topic, partitions: [{ partition, offset: Number(offset) }] }])

@@ -1,20 +1,20 @@
-// One member of a scenario's group: a simulated process that runs a real kafkajs consumer with the assigners under test.
+// One member of a scenario's group: a service that the steps start, disturb and stop, and the checks of its events.
 import type { Cluster, Consumer, LogEntry, PartitionAssigner } from 'kafkajs'
-import type { Assignor, WarmUpEvent } from '../../../src'
+import type { AssignorOptions, WarmUpEvent } from '../../../src'
 import { partitionKey } from '../../support/history'
+import { Service } from '../driver/service'
 import type { Partition } from '../kafka/cluster'
-import { Process, sleep } from '../runtime/clock'
+import { type Process, sleep } from '../runtime/clock'
 import type { CallbackInvariants } from './callback-invariants'
 import { Handlers } from './handlers'
-import type { Assigner, MemberSpec } from './scenario'
+import type { MemberSpec } from './scenario'
 import { MemberFacts, type World } from './world'
 
 export class Member extends MemberFacts {
   readonly process: Process
   readonly handlers: Handlers
-  /** The consumer is created by the first event of the member's process. */
-  private consumer!: Consumer
-  private assignor: Assignor | undefined
+  private readonly service: Service
+  private readonly consumer: Consumer
   private runCalled = false
 
   constructor(
@@ -23,10 +23,13 @@ export class Member extends MemberFacts {
     spec: MemberSpec,
   ) {
     super(spec, sim.config, sim.clock.now)
-    this.process = new Process(spec.who + 1, this.name)
+    this.handlers = new Handlers(sim, this, callbacks)
+    this.service = this.create()
+    this.consumer = this.service.consumer
+    this.process = this.service.process
     this.process.cost = sim.config.cost
     this.process.member = this
-    this.handlers = new Handlers(sim, this, callbacks)
+    this.listen()
     this.log('starts')
     this.process.run(() =>
       this.start().catch(error => {
@@ -42,8 +45,7 @@ export class Member extends MemberFacts {
 
   private async start() {
     const { config, cluster } = this.sim
-    const consumer = (this.consumer = this.create())
-    this.listen(consumer)
+    const { consumer } = this
     // Retry until the cluster is reachable, as a real service would.
     for (let ready = false; !ready; ) {
       try {
@@ -75,14 +77,15 @@ export class Member extends MemberFacts {
 
   private create() {
     const { config, modules } = this.sim
-    const kafka = this.sim.createClient(this.process, {
+    const client = {
       retry: { retries: config.retries },
       logLevel: modules.kafkajs.logLevel[config.logLevel],
-      logCreator: () => entry => this.logged(entry),
-    })
-    return kafka.consumer({
-      groupId: 'group',
-      partitionAssigners: this.assigners.map(name => this.sharingOffsets(this.assigner(name))),
+      logCreator: () => (entry: LogEntry) => this.logged(entry),
+    }
+    return new Service(this.sim, this.spec.who, this.assigners, {
+      client,
+      assignor: this.assigners.every(name => name === 'stock' || name === 'foreign') ? {} : this.assignorOptions(),
+      wrap: factory => this.sharingOffsets(factory),
       ...(this.spec.rack && { rackId: this.spec.rack }),
       sessionTimeout: config.sessionTimeout,
       rebalanceTimeout: config.rebalanceTimeout,
@@ -92,13 +95,12 @@ export class Member extends MemberFacts {
     })
   }
 
-  private listen(consumer: Consumer) {
-    const { sim, name } = this
-    const { config, records } = sim
+  private listen() {
+    const { sim, name, consumer } = this
+    const { config, recorder } = sim
     consumer.on('consumer.crash', ({ payload: { error, restart } }) => {
       this.log(`CRASH restart=${restart} ${error.name}: ${error.message}`)
       this.crashed = { restart, error }
-      records.note('restart', this)
       if (!this.mayCrash)
         sim.fail('crash without a cause', `${name}: ${error.message}`, { isStock: this.usesStockLoop })
       if ('code' in error && error.code === 'STICKY_ERR_FENCED_INSTANCE_ID' && this.mayCrash && !restart) this.stop()
@@ -108,14 +110,14 @@ export class Member extends MemberFacts {
     consumer.on('consumer.end_batch_process', ({ payload: { batchSize, lastOffset, ...batch } }) => {
       // kafkajs' own consume loop reports the whole batch even if a stop or a seek has cut the batch short.
       if (config.each !== 'message' || batchSize === 0 || this.usesStockLoop) return
-      if (!records.finishedBy(partitionKey(batch))[Number(lastOffset)])
+      if (!recorder.finishedBy(partitionKey(batch))[Number(lastOffset)])
         sim.fail('END_BATCH_PROCESS too early', `${name} reports ${partitionKey(batch)}@${lastOffset}`)
     })
     consumer.on('consumer.commit_offsets', ({ payload: { topics } }) => {
       for (const { topic, partitions } of topics)
         for (const { partition, offset } of partitions) {
           const key = `${topic}-${partition}`
-          if (!records.hasCommitted(this, key, commit => commit.offset === Number(offset)))
+          if (!recorder.hasCommitted(this, key, commit => commit.offset === Number(offset)))
             sim.fail('COMMIT_OFFSETS too early', `${name} reports ${key}@${offset}`, this)
         }
     })
@@ -135,18 +137,9 @@ export class Member extends MemberFacts {
     }
   }
 
-  private assigner(name: Assigner): PartitionAssigner {
-    const { config, modules } = this.sim
-    const { roundRobin } = modules.kafkajs.PartitionAssigners
-    if (name === 'stock') return roundRobin
-    if (name === 'foreign') return config => ({ ...roundRobin(config), name: 'Foreign' })
-    const factories = {
-      cooperative: modules.plugin.cooperativeStickyAssignor,
-      sticky: modules.plugin.stickyAssignor,
-      range: modules.plugin.rangeAssignor,
-      roundrobin: modules.plugin.roundRobinAssignor,
-    }
-    const assignor = factories[name]({
+  private assignorOptions(): AssignorOptions {
+    const { config } = this.sim
+    return {
       ...(config.callbacks && this.callbacks.of(this, key => config.seeksBack && this.seekBack(key))),
       rackId: this.spec.rack,
       groupInstanceId: this.instance,
@@ -154,9 +147,7 @@ export class Member extends MemberFacts {
       version: this.spec.version,
       ...(config.warmUpMs !== null && { onWarmUp: (event: WarmUpEvent) => this.warmUp(event) }),
       ...config.options,
-    })
-    this.assignor = assignor
-    return assignor
+    }
   }
 
   private async warmUp({ partitions, signal }: WarmUpEvent) {
@@ -187,8 +178,8 @@ export class Member extends MemberFacts {
     if (more.event !== 'partitions-lost') return
     // The member has noticed its eviction. From now on it must not start records of partitions that others own.
     sim.lostSession(this, more.reason)
-    sim.records.note('noticed', this)
-    this.lostAt = sim.records.now()
+    sim.recorder.note('noticed', this)
+    this.lostAt = sim.recorder.now()
     this.mayBeEvictedUntil = Math.min(this.mayBeEvictedUntil, sim.clock.now)
   }
 
@@ -232,7 +223,6 @@ export class Member extends MemberFacts {
     if (!this.ran || this.stopping) return
     this.callConsumer(`seeks ${key}@${offset}`, () => {
       this.consumer.seek({ topic, partition: id, offset: String(offset) })
-      this.sim.records.sought(this, key, offset)
     })
   }
 
@@ -270,7 +260,7 @@ export class Member extends MemberFacts {
     this.isHandingOver = true
     this.process.run(async () => {
       const dueAt = clock.now + (config.options.handOverTimeoutMs ?? 20_000)
-      const { outcome, remaining } = (await this.assignor?.handOver()) ?? { outcome: 'stock', remaining: {} }
+      const { outcome, remaining } = (await this.service.assignor?.handOver()) ?? { outcome: 'stock', remaining: {} }
       this.log(`handOver(): ${outcome}`)
       if (clock.now > Math.max(dueAt, this.troubledUntil) + 2 * (config.cost?.[1] ?? 1))
         this.sim.fail('handOver() returns late', `${this.name}, due at ${Math.round(dueAt)}`)
@@ -292,10 +282,10 @@ export class Member extends MemberFacts {
   }
 
   private async end() {
-    const { clock, records } = this.sim
+    const { clock, recorder } = this.sim
     this.log('stops')
     this.stopAt = clock.now
-    if (this.troubledUntil >= clock.now) records.note('cannotCommit', this)
+    if (this.troubledUntil >= clock.now) recorder.note('cannotCommit', this)
     await this.consumer.disconnect().catch(error => this.log(`disconnect() failed: ${error.message}`))
     this.log('has stopped')
     this.stoppedAt = clock.now
@@ -309,7 +299,7 @@ export class Member extends MemberFacts {
     const timers = [...process.timers].filter(timer => !timer.isUnrefed)
     const open = [...network.links].filter(link => link.process === process && !link.socket.ended)
     this.callbacks.ended(this)
-    const status = sim.hadFault ? undefined : this.assignor?.status()
+    const status = sim.hadFault ? undefined : this.service.assignor?.status()
     if (status?.healthy === false) sim.fail('unhealthy after a stop', `${name}: ${status.reason}`, this)
     if (timers.length + open.length === 0) return
     // After a fault or an unfinished start, kafkajs' own retries of unreachable brokers can outlast disconnect(). That is not a
@@ -331,6 +321,6 @@ export class Member extends MemberFacts {
     this.killed = true
     this.process.kill()
     this.sim.network.processDied(this.process)
-    this.sim.records.killed(this)
+    this.sim.recorder.killed(this)
   }
 }

@@ -1,9 +1,8 @@
 // Runs one scenario: takes its steps, lets the group recover, stops it, and judges what has happened.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { RebalanceReport } from '../../../src'
-import type { Commit } from '../kafka/offsets'
-import { partitionsOf } from '../kafka/protocol'
-import type { Modules, Trace } from '../kafka/simulation'
+import { check } from '../../support/checker'
+import type { Modules, Trace } from '../driver/simulation'
 import { CallbackInvariants } from './callback-invariants'
 import { Deploys } from './deploy'
 import { GroupInvariants } from './group-invariants'
@@ -26,15 +25,11 @@ class GroupSimulation extends World<Member> {
     return this.members.find(({ name }) => name === this.group.clientIds.get(id))!
   }
 
-  override onCommit({ key, offset, memberId }: Commit) {
-    this.records.committed(this.memberOf(memberId), key, offset)
-  }
-
   private observeCoordinator() {
-    const { group, records } = this
+    const { group, recorder } = this
     group.observer = {
       saved: () => {
-        for (const { id, assignment } of group.all) records.assigned(this.memberOf(id), [...partitionsOf(assignment)])
+        recorder.saved()
         this.deploys.assigned()
       },
       expelled: id => {
@@ -46,7 +41,8 @@ class GroupSimulation extends World<Member> {
       generationLost: () => {
         for (const member of this.members) this.silence(member, this.config.sessionTimeout)
       },
-      commitLost: key => records.commitLost(key, group.offsets.get(key)),
+      committed: commit => recorder.committed(commit),
+      commitLost: key => recorder.commitLost(key),
     }
   }
 
@@ -59,7 +55,7 @@ class GroupSimulation extends World<Member> {
       if (!member || what !== 'member') return
       // A member that exceeds maxPollIntervalMs gives up its session.
       if (state === 'stuck') member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, this.clock.now)
-      if (member.handlers.hasSkippedCommit) this.records.note('restart', member)
+      if (member.handlers.hasSkippedCommit) this.recorder.note('restart', member)
     },
     'kafkajs-sticky-assignor:rebalance': (message: unknown) => {
       const { memberId, finished } = message as RebalanceReport
@@ -78,7 +74,7 @@ class GroupSimulation extends World<Member> {
   }
 
   async run(steps: Step[]) {
-    const { clock, config, cluster, records, group, groupInvariants, members } = this
+    const { clock, config, cluster, recorder, group, groupInvariants, members } = this
     const { durationMs, minRecords = 0 } = config
     this.observeCoordinator()
     for (const step of steps) {
@@ -89,15 +85,15 @@ class GroupSimulation extends World<Member> {
     clock.at(500, null, 11, () => this.checkPeriodically())
     await clock.runUntil(durationMs)
     await clock.runUntil(durationMs + 600_000, () => !this.deploys.isRunning)
-    if (records.count < minRecords) this.fail('too few records', `${records.count} records were handled`)
+    if (recorder.count < minRecords) this.fail('too few records', `${recorder.count} records were handled`)
     for (const { id } of cluster.brokers) cluster.start(id)
     this.producing = false
     this.log('faults end; nothing is produced any more')
     this.faultAt = Math.max(this.faultAt, clock.now)
     // Wait until the group has converged, which means that it is stable and has handled all records. Give up only when no
     // new records are being handled and the deadline for recovery has passed.
-    for (let before = -1; !this.converged && (records.distinct > before || groupInvariants.mayStillConverge()); ) {
-      before = records.distinct
+    for (let before = -1; !this.converged && (recorder.distinct > before || groupInvariants.mayStillConverge()); ) {
+      before = recorder.distinct
       await clock.runUntil(clock.now + config.sessionTimeout + 10_000 + config.slowMs, () => this.converged)
     }
     groupInvariants.checkConverged()
@@ -114,10 +110,11 @@ class GroupSimulation extends World<Member> {
     await clock.runUntil(clock.now + 60_000, () => members.every(({ gone }) => gone))
     await clock.runUntil(clock.now + 11_000)
     groupInvariants.checkStopped()
-    for (const { rule, at, detail, members: involved } of records.check(
-      topic => topics.has(topic),
-      config.options.coPartitioned,
-    )) {
+    const history = {
+      ...recorder.history(topic => topics.has(topic)),
+      coPartitioned: config.options.coPartitioned ?? [],
+    }
+    for (const { rule, at, detail, members: involved } of check(history)) {
       const isStock = members.some(member => member.isStock && involved.includes(member.name))
       this.failAt(at, isStock ? `stock kafkajs: ${rule}` : rule, `${detail}, at ${Math.round(at)}`)
     }
@@ -127,7 +124,7 @@ class GroupSimulation extends World<Member> {
 /** Runs a scenario and returns its violations and statistics. The optional function `trace` receives each log line. */
 export async function runScenario(scenario: Scenario, modules: Modules, trace?: Trace) {
   const sim = new GroupSimulation(scenario, modules, trace)
-  const { clock, violations, records, channels } = sim
+  const { clock, violations, recorder, channels } = sim
   const onRejection = (error: Error | undefined) => {
     const who = clock.running?.name ?? 'the simulation'
     sim.quote(`${who} unhandled rejection: ${error?.stack ?? error}`)
@@ -142,5 +139,5 @@ export async function runScenario(scenario: Scenario, modules: Modules, trace?: 
   await new Promise(resolve => process.nextTick(resolve))
   process.off('unhandledRejection', onRejection)
   for (const [name, listener] of Object.entries(channels)) unsubscribe(name, listener)
-  return { violations, records: records.count, events: clock.events, hash: clock.hash, hours: clock.now / 3.6e6 }
+  return { violations, records: recorder.count, events: clock.events, hash: clock.hash, hours: clock.now / 3.6e6 }
 }

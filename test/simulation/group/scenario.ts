@@ -1,10 +1,9 @@
 // A scenario is plain data: settings, and a list of timed steps. Times are in ms.
 import type { AssignorOptions } from '../../../src'
+import type { Assigner } from '../driver/service'
 import type { StopOptions } from '../kafka/cluster'
 
-/** 'stock' is kafkajs' round robin. 'foreign' is the same under another protocol name, like a third-party assigner. */
 export const assigners = ['cooperative', 'sticky', 'range', 'roundrobin', 'stock', 'foreign'] as const
-export type Assigner = (typeof assigners)[number]
 
 export interface Config {
   durationMs: number

@@ -64,8 +64,8 @@ const replace = (how: 'stop' | 'kill') =>
     return ms
   })
 
-function deleteTopic({ records, cluster }: Stage, name: string) {
-  records.topicDeleted(name)
+function deleteTopic({ recorder, cluster }: Stage, name: string) {
+  recorder.topicDeleted(name)
   cluster.deleteTopic(name)
 }
 
@@ -183,7 +183,7 @@ const steps: { [Kind in StepKind]: Action<StepParameters[Kind]> } = {
     clock.at(clock.now + ms, null, 3, () => {
       sim.log(`${name} is recreated`)
       cluster.grow(name, length)
-      sim.records.topicCreated(name)
+      sim.recorder.topicCreated(name)
       for (let id = 0; id < length; id++) cluster.produce(name, id, records)
       sim.startProducers(name)
     })

@@ -1,9 +1,10 @@
 // What the members, the steps and the checks of one run of a scenario share.
+
+import type { Assigner } from '../driver/service'
+import { type Modules, Simulation, type Trace } from '../driver/simulation'
 import { partitionsOf } from '../kafka/protocol'
-import { type Modules, Simulation, type Trace } from '../kafka/simulation'
 import { createRandom, mix, type Random } from '../runtime/random'
-import { Records } from './records'
-import type { Assigner, Config, MemberSpec, Milestone, Scenario } from './scenario'
+import type { Config, MemberSpec, Milestone, Scenario } from './scenario'
 
 /** What the checks know of a member. Times are virtual, and -1 until the event has happened. */
 export class MemberFacts {
@@ -63,7 +64,6 @@ export class MemberFacts {
 export class World<Member extends MemberFacts = MemberFacts> extends Simulation {
   readonly config: Config
   readonly members: Member[] = []
-  readonly records: Records
   readonly violations: { kind: string; text: string; at: number }[] = []
   /** The milestones of the scenario that have not been reached yet. */
   readonly unreached: Milestone[]
@@ -81,7 +81,6 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
     super({ ...config, seed, modules, trace })
     this.config = config
     this.unreached = [...reaches]
-    this.records = new Records(this.clock, this.cluster)
     this.random = createRandom(mix(seed, 7))
     for (const [topic, count] of config.topics) {
       this.cluster.grow(topic, count)
@@ -145,7 +144,7 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
   /** Notes that a member cannot reach the coordinator for `ms`. If it stops meanwhile, it may give up its last commit. */
   trouble(member: MemberFacts, ms: number) {
     member.troubledUntil = Math.max(member.troubledUntil, this.clock.now + ms)
-    if (member.stopping && !member.gone) this.records.note('cannotCommit', member)
+    if (member.stopping && !member.gone) this.recorder.note('cannotCommit', member)
   }
 
   /**
@@ -158,13 +157,13 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
     if (ms <= Math.min(config.sessionTimeout, config.rebalanceTimeout) / 2) return
     member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, clock.now + ms + config.sessionTimeout)
     clock.at(member.mayBeEvictedUntil, null, 11, () => {
-      if (clock.now >= member.mayBeEvictedUntil) this.records.note('noticed', member)
+      if (clock.now >= member.mayBeEvictedUntil) this.recorder.note('noticed', member)
     })
   }
 
   /** Notes that the member has lost its session, which needs a cause: see `silence()`. */
   lostSession(member: MemberFacts, reason: string) {
-    this.records.note('expelled', member)
+    this.recorder.note('expelled', member)
     if (member.mayBeEvictedUntil < this.clock.now)
       this.fail('session lost without a cause', `${member.name}: ${reason}`, member)
   }

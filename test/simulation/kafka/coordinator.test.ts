@@ -12,7 +12,7 @@ let clock: Clock
 let group: Coordinator
 beforeEach(() => {
   clock = new Clock(1)
-  group = new Coordinator({ clock, random: createRandom(1), log: () => {}, onCommit: () => {}, initialDelay: 0 })
+  group = new Coordinator({ clock, random: createRandom(1), log: () => {}, initialDelay: 0 })
 })
 const advance = (ms: number) => clock.runUntil(clock.now + ms)
 

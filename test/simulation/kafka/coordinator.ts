@@ -1,7 +1,7 @@
 // The simulated group coordinator. To the membership it adds offset commits, storing the group as Kafka does in
 // __consumer_offsets, and the failover to another broker.
-import { type MemberRequest, Membership, type MembershipOptions } from './membership'
-import { type Commit, Offsets, type TopicOffsets } from './offsets'
+import { type MemberRequest, Membership } from './membership'
+import { Offsets, type TopicOffsets } from './offsets'
 import { errors } from './protocol'
 import type { GroupMember } from './roster'
 
@@ -10,13 +10,8 @@ type Saved = Pick<Membership, 'generation' | 'protocol' | 'leader'> & { members:
 export class Coordinator extends Membership {
   /** True until a new coordinator has loaded the group. Meanwhile most requests get COORDINATOR_LOAD_IN_PROGRESS. */
   loading = false
-  readonly offsets: Offsets
+  readonly offsets = new Offsets(this.options.clock, commit => this.observer?.committed(commit))
   private saved: Saved = { generation: 0, protocol: null, leader: null, members: [] }
-
-  constructor(options: MembershipOptions & { onCommit(commit: Commit): void }) {
-    super(options)
-    this.offsets = new Offsets(options.clock, options.onCommit)
-  }
 
   /** As in Kafka, a coordinator that is still loading the group reports success for every heartbeat. */
   override heartbeat(request: MemberRequest) {

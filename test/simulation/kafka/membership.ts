@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../runtime/clock'
 import { Deadlines } from '../runtime/deadlines'
 import { mix, type Random } from '../runtime/random'
+import type { Commit } from './offsets'
 import { errors, noBytes } from './protocol'
 import {
   firstShared,
@@ -31,6 +32,7 @@ export interface Observer {
   saved(): void
   /** A member is removed that has not asked to leave. */
   expelled(memberId: string): void
+  committed(commit: Commit): void
   commitLost(key: string): void
   /** A new coordinator has loaded an older generation than the members know. */
   generationLost(): void

@@ -2,7 +2,7 @@ import type { Clock } from '../runtime/clock'
 
 export type TopicOffsets = { topic: string; partitions: { partition: number; offset: number }[] }
 /** One partition's new committed `offset`. `key` is `topic-partition`. */
-export type Commit = { key: string; offset: number; before: number | undefined; memberId: string }
+export type Commit = { key: string; offset: number; memberId: string }
 type Entry = { offset: number; at: number; before: Entry | undefined }
 
 export class Offsets {
@@ -24,7 +24,7 @@ export class Offsets {
       for (const { partition, offset } of partitions) {
         const key = `${topic}-${partition}`
         const before = this.values.get(key)
-        this.onCommit({ key, offset, before: before?.offset, memberId })
+        this.onCommit({ key, offset, memberId })
         this.values.set(key, { offset, at: this.clock.now, before: before && { ...before, before: undefined } })
       }
   }

@@ -5,10 +5,10 @@ import { writeSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
+import type { Modules, Trace } from '../driver/simulation'
 import { runScenario } from '../group/run'
 import { toFile } from '../group/saved'
 import { defaults, type Scenario } from '../group/scenario'
-import type { Modules, Trace } from '../kafka/simulation'
 import type { Result, Task } from './tasks'
 
 const print = (text: string) => writeSync(1, `${text}\n`)

@@ -1,8 +1,9 @@
 // Tests of offset commits: automatic ones, manual ones, and those in a producer's transaction.
+
+import type { EachBatch, EachMessage, Service } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { at, atLeast, atMost, below, forever, longestWait, outcome, quick, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { EachBatch, EachMessage, Service } from '../service'
 import type { Testbed } from '../testbed'
 
 /** Builds a test of a handler that passes `commitOffsetsIfNecessary()` an `argument` that its type does not allow. */

@@ -1,9 +1,10 @@
 // Tests of connections that break or time out, and of authentication and authorization errors.
+
+import type { ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import type { Link } from '../../runtime/network'
 import { atLeast, below, outcome, quick, range, sleep } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { ServiceOptions } from '../service'
 import type { Testbed } from '../testbed'
 
 const openSockets = (sim: Testbed) => [...sim.network.links].filter(({ socket }) => !socket.ended).length

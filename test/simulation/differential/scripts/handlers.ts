@@ -1,9 +1,9 @@
 // Tests of what handlers and listeners rely on: retries, crashes, long jobs, the async context, and events for liveness probes.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { RetryOptions } from 'kafkajs'
+import type { EachBatch, EachMessage, Service } from '../../driver/service'
 import { at, below, forever, longestWait, quick, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { EachBatch, EachMessage, Service } from '../service'
 import type { Testbed } from '../testbed'
 
 /**

@@ -1,10 +1,10 @@
 // Tests of calls that overlap with a crash, and of what a consumer needs from its service in order to connect.
 import type { Socket } from 'node:net'
 import type { ISocketFactoryArgs, KafkaConfig } from 'kafkajs'
+import type { Service } from '../../driver/service'
 import { flawless, type Plan, play } from '../calls'
 import { below, forever, outcome, quick, sleep } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { Service } from '../service'
 import type { Testbed } from '../testbed'
 
 const crashes = (step: Plan['steps'][number], plan?: Partial<Plan>): Script => ({

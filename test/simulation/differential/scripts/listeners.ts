@@ -1,7 +1,8 @@
 // Tests of services whose REBALANCING and GROUP_JOIN listeners rely on the moments at which stock kafkajs emits these events.
+
+import type { RunOptions, Service, ServiceOptions } from '../../driver/service'
 import { at, atMost, below, longestWait, quick, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { RunOptions, Service, ServiceOptions } from '../service'
 import type { Testbed } from '../testbed'
 
 /**
@@ -102,7 +103,7 @@ async function ownerAndOther(sim: Testbed, run?: RunOptions): Promise<[Service, 
  * member leaves, which causes a rebalance. After `resume()` the owner must handle `handled` records again.
  */
 const replays = (handled: number, seek: (service: Service) => unknown): Script => ({
-  assigner: 'stickyAssignor',
+  assigner: 'sticky',
   async run(sim) {
     sim.send(0, 100)
     sim.commit(0, 100)

@@ -1,7 +1,8 @@
 // Tests of the offset at which a consumer starts or continues a partition: after retention, compaction, added partitions and seeks.
+
+import type { EachBatch, EachMessage } from '../../driver/service'
 import { at, quick, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { EachBatch, EachMessage } from '../service'
 import type { Testbed } from '../testbed'
 
 const latest = { ...quick, fromBeginning: false }
@@ -198,7 +199,7 @@ export default {
       }
       const { consumer } = await sim.start({ eachMessage, autoCommitThreshold: 1, partitionsConsumedConcurrently: 2 })
       await sleep(1000)
-      const commits = sim.recorder.history({}).log.filter(entry => entry.type === 'commit')
+      const commits = sim.recorder.log.filter(entry => entry.type === 'commit')
       const highestCommit = Math.max(0, ...commits.filter(c => c.partition === 0).map(({ offset }) => offset))
       return { highestCommit, other: sim.committed[1] }
     },

@@ -1,8 +1,8 @@
 // Tests in which members join, leave or fail while handlers are running.
 import type { Batch, KafkaMessage } from 'kafkajs'
+import type { EachBatch, EachMessage, RunOptions } from '../../driver/service'
 import { atMost, below, longestWait, quick, range, sleep, topic } from '../helpers'
 import type { Expected, Script, Scripts } from '../script'
-import type { EachBatch, EachMessage, RunOptions } from '../service'
 import type { Testbed } from '../testbed'
 
 type Work = (batch: Batch, message: KafkaMessage) => Promise<unknown>
@@ -262,7 +262,7 @@ export default {
   },
 
   'a long job that calls heartbeat() does not hold up an eager rebalance': {
-    assigner: 'stickyAssignor',
+    assigner: 'sticky',
     cluster: { partitions: 2 },
     async run(sim) {
       sim.send()
@@ -300,6 +300,6 @@ export default {
       }),
       { ms: atMost(1.1) },
     ),
-    assigner: 'stickyAssignor',
+    assigner: 'sticky',
   },
 } satisfies Scripts

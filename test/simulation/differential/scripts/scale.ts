@@ -1,10 +1,10 @@
 // Tests with many partitions: the work for a record must not grow with their number, nor the retries in an outage.
 import { Session } from 'node:inspector/promises'
 import type { Consumer } from 'kafkajs'
+import type { RunOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { below, range, sleep, sum } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { RunOptions } from '../service'
 import type { Testbed } from '../testbed'
 
 /** Counts the calls of the package's functions during `action`. Unlike time, that is the same in each run. */

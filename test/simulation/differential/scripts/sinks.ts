@@ -1,8 +1,9 @@
 // Tests of sinks: services that buffer records, and whose listener of REBALANCING or GROUP_JOIN discards or writes the buffer.
+
+import type { Assigner, Service, ServiceOptions } from '../../driver/service'
 import { createRandom } from '../../runtime/random'
 import { at, atMost, quick, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { Factory, Service, ServiceOptions } from '../service'
 import type { Testbed } from '../testbed'
 
 interface Sink {
@@ -114,7 +115,7 @@ const joinsInMidBatch: Play = async (sim, start) => {
 }
 
 /** Stock kafkajs does not wait for such a listener, so its commit is in time only if the round is slow. */
-const writesAtRebalancing = (assigner: Factory): Script => ({
+const writesAtRebalancing = (assigner: Assigner): Script => ({
   ...repeatsNoMore(joinsInTraffic, { listener: 'flushes', writeMs: 100 }),
   assigner,
   difference: 'rebalance',
@@ -210,10 +211,9 @@ export default {
     expect: { received: 20, committed: [-1, -1] },
   },
   'a sink that commits at REBALANCING repeats nothing': repeatsNoMore(joinsInTraffic, { listener: 'flushes' }),
-  'a sink that writes and then commits at REBALANCING repeats nothing':
-    writesAtRebalancing('cooperativeStickyAssignor'),
+  'a sink that writes and then commits at REBALANCING repeats nothing': writesAtRebalancing('cooperative'),
   'a sink that writes and then commits at REBALANCING repeats nothing in an eager rebalance':
-    writesAtRebalancing('stickyAssignor'),
+    writesAtRebalancing('sticky'),
   'a sink repeats no more than with stock when pods join in quick succession': repeatsNoMore(async (sim, start) => {
     sim.fill(100)
     for (const _ of range(4)) await Promise.any([start().then(() => sleep(800)), sleep(800)])

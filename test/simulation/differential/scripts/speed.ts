@@ -1,8 +1,8 @@
 // Tests that compare throughput, latency and the number of requests with those of stock kafkajs.
 import type { EachBatchPayload } from 'kafkajs'
+import type { EachBatch, EachMessage, RunOptions, ServiceOptions } from '../../driver/service'
 import { atLeast, atMost, below, longestWait, range, sleep, sum, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { EachBatch, EachMessage, RunOptions, ServiceOptions } from '../service'
 import type { Testbed } from '../testbed'
 
 /** Starts a consumer whose eachBatch takes `ms` for a batch of any size. Returns a growing array of the batch sizes. */

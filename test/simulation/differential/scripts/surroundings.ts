@@ -1,9 +1,9 @@
 // Tests of what surrounds a service: options that come from unset environment variables, and kafkajs' own variables.
 import { inspect } from 'node:util'
 import type { logCreator } from 'kafkajs'
+import type { RunOptions, ServiceOptions } from '../../driver/service'
 import { atMost, sleep } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { RunOptions, ServiceOptions } from '../service'
 import type { Testbed } from '../testbed'
 
 /** Reads a backlog and a later record, and disconnects. Where stock kafkajs does not manage, the package may. */

@@ -1,9 +1,9 @@
 // Usage patterns of real services. They work with stock kafkajs, and the package's consume loop could easily break them.
 import type { EachBatchPayload, EachMessagePayload } from 'kafkajs'
+import type { EachBatch, EachMessage, RunOptions, Service, ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { at, atLeast, atMost, below, forever, quick, sleep, topic } from '../helpers'
 import type { Expected, Script, Scripts } from '../script'
-import type { EachBatch, EachMessage, RunOptions, Service, ServiceOptions } from '../service'
 
 const warningCount = ({ lines }: Service) => lines.filter(({ label }) => label !== 'INFO').length
 function countBytes({ consumer }: Service) {

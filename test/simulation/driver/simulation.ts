@@ -1,13 +1,12 @@
-import type { Socket } from 'node:net'
 import type * as kafkajs from 'kafkajs'
 import type * as plugin from '../../../src'
+import { Cluster } from '../kafka/cluster'
+import { Connection } from '../kafka/connection'
+import { Coordinator } from '../kafka/coordinator'
 import { Clock } from '../runtime/clock'
-import { type Client, Network } from '../runtime/network'
+import { Network } from '../runtime/network'
 import { createRandom, mix } from '../runtime/random'
-import { Cluster } from './cluster'
-import { Connection } from './connection'
-import { Coordinator } from './coordinator'
-import type { Commit } from './offsets'
+import { Recorder } from './recorder'
 
 /** kafkajs, and the build of the package that is under test. */
 export type Modules = { kafkajs: typeof kafkajs; plugin: typeof plugin }
@@ -26,6 +25,13 @@ export interface SimulationOptions {
   initialDelay?: number | undefined
 }
 
+interface Handled {
+  partition: number
+  offset: number
+  /** The time from producing the record to the start of its handler. */
+  waitMs?: number
+}
+
 /** A virtual clock, a network and a Kafka cluster with one consumer group. The base class of scenarios and differential tests. */
 export class Simulation {
   readonly seed: number
@@ -35,13 +41,15 @@ export class Simulation {
   readonly network: Network
   readonly group: Coordinator
   readonly cluster: Cluster
+  readonly recorder: Recorder
+  /** One entry for each eachMessage of `Service.run()` that has completed. */
+  readonly handled: Handled[] = []
 
   constructor({ seed, modules, trace, latency, brokers, racks, initialDelay = 0 }: SimulationOptions) {
     const clock = new Clock(seed)
     const log = (text: string) => this.log(text)
-    const onCommit = (commit: Commit) => this.onCommit?.(commit)
     const network = new Network(clock, createRandom(mix(seed, 4)), latency)
-    const group = new Coordinator({ clock, random: createRandom(mix(seed, 5)), log, initialDelay, onCommit })
+    const group = new Coordinator({ clock, random: createRandom(mix(seed, 5)), log, initialDelay })
     this.cluster = new Cluster({
       clock,
       random: createRandom(mix(seed, 6)),
@@ -58,10 +66,8 @@ export class Simulation {
     this.clock = clock
     this.network = network
     this.group = group
+    this.recorder = new Recorder(this.cluster)
   }
-
-  /** Is called before the coordinator stores an offset. */
-  onCommit?(commit: Commit): void
 
   log(text: string) {
     const { clock } = this
@@ -69,17 +75,5 @@ export class Simulation {
     // seeds twice and compares the two hashes, to check that the simulation is deterministic.
     for (let i = 0; i < text.length; i += 7) clock.hash = mix(clock.hash, text.charCodeAt(i))
     this.trace?.(`${(clock.now / 1000).toFixed(4).padStart(9)} ${text}`)
-  }
-
-  /** Creates a kafkajs client for the simulated `process`, on the simulated network. `options` go to `new Kafka()`. */
-  createClient(process: Client, options?: Partial<kafkajs.KafkaConfig>) {
-    const connect: (address: kafkajs.ISocketFactoryArgs) => unknown = this.network.factory(process)
-    return new this.modules.kafkajs.Kafka({
-      clientId: process.name,
-      brokers: this.cluster.brokers.map(({ host, port }) => `${host}:${port}`),
-      // The simulated socket has only the part of net.Socket that kafkajs uses.
-      socketFactory: address => connect(address) as Socket,
-      ...options,
-    })
   }
 }

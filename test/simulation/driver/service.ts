@@ -1,29 +1,23 @@
-// A simulated process with one kafkajs consumer. It records the consumer's events, log lines and requests for tests to inspect.
+// A simulated process with one real kafkajs consumer. Scenarios and differential tests both run their groups with it.
+import type { Socket } from 'node:net'
 import type * as kafkajs from 'kafkajs'
 import type { Assignor, AssignorOptions, ConsumerStatus } from '../../../src'
-import type { Simulation } from '../kafka/simulation'
 import { Process } from '../runtime/clock'
 import type { Client, Link } from '../runtime/network'
 import { type ConsumerEvent, type Event, isRecorded, type Payloads } from './events'
-import type { Recorder } from './recorder'
+import { HandlerCalls } from './handler-calls'
+import type { Simulation } from './simulation'
 
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 
-export type Factory = 'cooperativeStickyAssignor' | 'stickyAssignor' | 'rangeAssignor' | 'roundRobinAssignor'
-
-export interface Handled {
-  partition: number
-  offset: number
-  /** The time from producing the record to the start of its handler. */
-  waitMs?: number
-}
-
-/** What the services of one run share. */
-export interface Host extends Simulation {
-  assigner: Factory | 'stock'
-  readonly handled: Handled[]
-  readonly recorder: Recorder
-}
+const factories = {
+  cooperative: 'cooperativeStickyAssignor',
+  sticky: 'stickyAssignor',
+  range: 'rangeAssignor',
+  roundrobin: 'roundRobinAssignor',
+} as const
+/** 'stock' is kafkajs' round robin. 'foreign' is the same under another protocol name, like a third-party assigner. */
+export type Assigner = keyof typeof factories | 'stock' | 'foreign'
 
 /** The options of `kafka.consumer()`, and those of the calls around it. */
 export interface ServiceOptions extends Partial<kafkajs.ConsumerConfig> {
@@ -31,6 +25,8 @@ export interface ServiceOptions extends Partial<kafkajs.ConsumerConfig> {
   client?: Partial<kafkajs.KafkaConfig>
   /** Options for the package's assignor factory. */
   assignor?: AssignorOptions | undefined
+  /** Wraps each entry of `partitionAssigners`. */
+  wrap?(assigner: kafkajs.PartitionAssigner): kafkajs.PartitionAssigner
   fromBeginning?: boolean
   /** Sets KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY for this consumer. */
   plansOnly?: boolean
@@ -54,17 +50,19 @@ export class Service {
   readonly process: Client
   readonly kafka: kafkajs.Kafka
   readonly consumer: kafkajs.Consumer
-  private readonly assignor: Assignor | undefined
+  readonly calls: HandlerCalls
+  /** The last of the package's assignors in `partitionAssigners`. */
+  assignor: Assignor | undefined
   private readonly fromBeginning: boolean
   private autoCommit = true
   private readonly producers = new Map<string, kafkajs.Producer>()
 
   constructor(
-    readonly sim: Host,
+    readonly sim: Simulation,
     index: number,
-    { client, assignor, fromBeginning = true, plansOnly = false, ...options }: ServiceOptions = {},
+    assigners: Assigner[],
+    { client, assignor, wrap, fromBeginning = true, plansOnly = false, ...options }: ServiceOptions = {},
   ) {
-    const { kafkajs, plugin } = sim.modules
     this.name = `m${index}`
     this.fromBeginning = fromBeginning
     this.process = new Process(index + 1, this.name)
@@ -72,16 +70,29 @@ export class Service {
       this.requests.push({ api, link })
       this.onRequest?.(api, link)
     }
-    this.kafka = sim.createClient(this.process, { logCreator: () => entry => this.onLog(entry), ...client })
+    this.calls = new HandlerCalls(sim.recorder, this)
+    const connect: (address: kafkajs.ISocketFactoryArgs) => unknown = sim.network.factory(this.process)
+    this.kafka = new sim.modules.kafkajs.Kafka({
+      clientId: this.name,
+      brokers: sim.cluster.brokers.map(({ host, port }) => `${host}:${port}`),
+      // The simulated socket has only the part of net.Socket that kafkajs uses.
+      socketFactory: address => connect(address) as Socket,
+      logCreator: () => entry => this.onLog(entry),
+      ...client,
+    })
     if (plansOnly) process.env[plansOnlyVariable] = '1'
-    this.assignor = sim.assigner === 'stock' ? undefined : plugin[sim.assigner](assignor)
-    const partitionAssigners = [this.assignor ?? kafkajs.PartitionAssigners.roundRobin]
+    const partitionAssigners = assigners.map(name => this.assigner(name, assignor)).map(each => wrap?.(each) ?? each)
     this.consumer = this.kafka.consumer({ groupId: 'group', partitionAssigners, ...options })
     delete process.env[plansOnlyVariable]
-    for (const type of Object.keys(this.consumer.events).filter(isRecorded))
-      this.consumer.on(this.consumer.events[type], ({ payload }) => this.record(type, payload))
-    if (sim.assigner === 'stock' || plansOnly) sim.recorder.mayLeaveUncommitted.add(this.name)
     this.watch()
+  }
+
+  private assigner(name: Assigner, options: AssignorOptions | undefined): kafkajs.PartitionAssigner {
+    const { kafkajs, plugin } = this.sim.modules
+    const { roundRobin } = kafkajs.PartitionAssigners
+    if (name === 'stock') return roundRobin
+    if (name === 'foreign') return config => ({ ...roundRobin(config), name: 'Foreign' })
+    return (this.assignor = plugin[factories[name]](options))
   }
 
   /** Tells the recorder of the calls and events that change where the consumer reads. */
@@ -95,11 +106,17 @@ export class Service {
       sim.recorder.add({ type: 'seek', member, ...target, offset })
     }
     consumer.commitOffsets = offsets => {
-      sim.recorder.commits(member, { topics: offsets.map(each => ({ topic: each.topic, partitions: [each] })) })
+      this.calls.commits({ topics: offsets.map(each => ({ topic: each.topic, partitions: [each] })) })
       return commitOffsets(offsets)
     }
     this.on('CRASH', () => sim.recorder.add({ type: 'restart', member }))
-    this.on('GROUP_JOIN', () => this.autoCommit || sim.recorder.add({ type: 'restart', member }))
+  }
+
+  /** Fills `events`. That takes listeners of the rebalance events, which the package treats as the service's own. */
+  recordEvents(): void {
+    for (const type of Object.keys(this.consumer.events).filter(isRecorded))
+      this.on(type, payload => this.record(type, payload))
+    this.on('GROUP_JOIN', () => this.autoCommit || this.sim.recorder.note('restart', this))
   }
 
   on<T extends ConsumerEvent>(type: T, listener: (payload: Payloads[T]) => unknown): this {
@@ -161,12 +178,12 @@ export class Service {
     for (const { key, topic, id, end } of startsAtEnd ? sim.cluster.partitions : [])
       if (sim.group.offsets.get(key) < 0) sim.recorder.add({ type: 'reset', topic, partition: id, offset: end })
     const handler: kafkajs.ConsumerRunConfig = {}
-    if (eachBatch) handler.eachBatch = payload => sim.recorder.eachBatch(name, payload, eachBatchAutoResolve, eachBatch)
+    if (eachBatch) handler.eachBatch = payload => this.calls.eachBatch(payload, eachBatchAutoResolve, eachBatch)
     else
       handler.eachMessage = async payload => {
         const { partition, message } = payload
         const waitMs = Date.now() - Number(message.timestamp)
-        await sim.recorder.eachMessage(name, payload, () => eachMessage?.(payload))
+        await this.calls.eachMessage(payload, () => eachMessage?.(payload))
         sim.handled.push({ partition, offset: Number(message.offset), waitMs })
       }
     return this.consumer.run(Object.freeze({ ...options, ...handler }))
@@ -175,7 +192,7 @@ export class Service {
   /** Commits offsets in a transaction. A producer runs one transaction at a time, so each `id` gets its own producer. */
   async transact({ topics }: kafkajs.Offsets, { id = '0', outcome = 'commit' }: Transaction = {}): Promise<void> {
     const createPartitioner = this.sim.modules.kafkajs.Partitioners.DefaultPartitioner
-    this.sim.recorder.commits(this.name, { topics })
+    this.calls.commits({ topics })
     let producer = this.producers.get(id)
     if (!producer) {
       producer = this.kafka.producer({ transactionalId: `${this.name}-${id}`, createPartitioner })
