@@ -78,7 +78,7 @@ export async function play(sim: Testbed, plan: Plan): Promise<typeof flawless> {
 
   const ends = range(2).map(id => Math.max(-1, ...sim.handled.filter(r => r.partition === id).map(r => r.offset + 1)))
   const flaws = {
-    unread: caller.wish === 'running' ? sim.sent - (sim.handled.length - sim.duplicates) : 0,
+    unread: caller.wish === 'running' ? sim.unhandled : 0,
     uncommitted: caller.wish === 'running' ? ends.filter((end, id) => end > sim.committed[id]!).length : 0,
     unwanted: caller.wish === 'ended' ? sim.handled.length - handledBefore + sim.group.all.length : 0,
     extraMembers: Math.max(0, sim.group.all.length - 1),
@@ -86,8 +86,7 @@ export async function play(sim: Testbed, plan: Plan): Promise<typeof flawless> {
   await sim.time(caller.act(['disconnect']), 15_000)
   const requests = service.requests.length
   await sleep(20_000)
-  const sockets = [...sim.network.links].filter(({ socket }) => !socket.ended).length
-  const leftovers = sockets + service.process.timers.size + service.requests.length - requests
+  const leftovers = sim.openSockets + service.process.timers.size + service.requests.length - requests
   return { ...flaws, pendingCalls: caller.pending.length, leftovers }
 }
 
@@ -138,12 +137,11 @@ class Caller {
     for (const action of actions) {
       this.sim.log(`the service: ${action}`)
       if (action === 'fail') this.isFailing = true
-      else if (action === 'outage') await this.outage()
-      else {
+      else if (action !== 'outage') {
         this.pending.push(action)
         await outcome(this.call(action))
         this.pending.splice(this.pending.indexOf(action), 1)
-      }
+      } else if (this.sim.cluster.broker(1).up) await this.sim.outage(3000)
     }
   }
 
@@ -174,13 +172,5 @@ class Caller {
     const isRefused = /already running/.test(service.lines.at(-1)?.message ?? '')
     if (!isRefused || !this.pending.some(call => call === 'stop' || call === 'disconnect')) this.wish = 'running'
     return running
-  }
-
-  private async outage(): Promise<void> {
-    const broker = this.sim.cluster.brokers[0]!
-    if (!broker.up) return
-    this.sim.cluster.kill(broker)
-    await sleep(3000)
-    this.sim.cluster.start(broker.id)
   }
 }

@@ -7,6 +7,7 @@ import { type Assigner, type RunOptions, Service, type ServiceOptions } from '..
 import { Simulation, type SimulationOptions } from '../driver/simulation'
 import type { BatchOptions } from '../kafka/log'
 import { sleep } from '../runtime/clock'
+import type { Link } from '../runtime/network'
 import { range, sum, topic } from './helpers'
 
 export interface ClusterOptions {
@@ -46,6 +47,15 @@ export class Testbed extends Simulation {
   get duplicates() {
     return this.handled.length - new Set(this.handled.map(r => `${r.partition}@${r.offset}`)).size
   }
+  get unhandled() {
+    return this.sent - this.handled.length + this.duplicates
+  }
+  get crashes() {
+    return this.emitted('CRASH').length
+  }
+  get openSockets() {
+    return [...this.network.links].filter(({ socket }) => !socket.ended).length
+  }
   emitted<T extends keyof Payloads>(type: T) {
     return this.services.flatMap(service => service.emitted(type))
   }
@@ -82,6 +92,21 @@ export class Testbed extends Simulation {
   }
   get sent() {
     return sum(this.cluster.partitions.map(({ end }) => end))
+  }
+
+  /** Kills the first broker, and starts it again after `ms`. */
+  async outage(ms: number) {
+    this.cluster.kill(this.cluster.broker(1))
+    await sleep(ms)
+    this.cluster.start(1)
+  }
+
+  /** Holds the next response on a connection back for `ms`. */
+  delayResponse(link: Link, ms: number) {
+    link.respond = bytes => {
+      link.respond = Object.getPrototypeOf(link).respond
+      this.clock.at(this.now + ms, null, link.id, () => Object.getPrototypeOf(link).respond.call(link, bytes))
+    }
   }
 
   service(options?: ServiceOptions): Service {

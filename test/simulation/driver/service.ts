@@ -123,6 +123,14 @@ export class Service {
     this.consumer.on(this.consumer.events[type], ({ payload }) => listener(payload))
     return this
   }
+  /** Calls `action` when the service's next request of the type `api` has reached a broker. */
+  atNext(api: string, action: (link: Link) => unknown): void {
+    this.onRequest = (sent, link) => {
+      if (sent !== api) return
+      this.onRequest = null
+      action(link)
+    }
+  }
   record<T extends keyof Payloads>(type: T, payload: Payloads[T]): void {
     // TypeScript does not see that a generic `type` and its `payload` make one member of the union.
     this.events.push({ type, payload, at: this.sim.clock.now } as Event)

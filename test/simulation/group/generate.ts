@@ -2,7 +2,7 @@
 // The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
 import type { Assigner } from '../driver/service'
 import { createRandom, mix, type Random } from '../runtime/random'
-import { type Config, defaults, type MemberSpec, type Scenario, type Step, type StepKind } from './scenario'
+import { Config, type MemberSpec, type Scenario, type Step, type StepKind } from './scenario'
 
 export interface RandomOptions {
   assigner: Config['assigner']
@@ -135,7 +135,7 @@ function settings(random: Random, assigner: Config['assigner'], ms: number | und
   const topics = Array.from({ length: random.int(1, 3) }, (_, i): [string, number] => [`t${i}`, random.int(1, 8)])
   const partitions = topics.reduce((n, [, count]) => n + count, 0)
   return {
-    ...defaults,
+    ...new Config(),
     assigner,
     brokers,
     topics,

@@ -104,8 +104,6 @@ export class Member extends MemberFacts {
       if (!this.mayCrash)
         sim.fail('crash without a cause', `${name}: ${error.message}`, { isStock: this.usesStockLoop })
       if ('code' in error && error.code === 'STICKY_ERR_FENCED_INSTANCE_ID' && this.mayCrash && !restart) this.stop()
-      // `end()` calls disconnect() inside this listener, whereas `stop()` would schedule that as a later event.
-      if (config.stopsOnCrash && !this.stopping) void this.end()
     })
     consumer.on('consumer.end_batch_process', ({ payload: { batchSize, lastOffset, ...batch } }) => {
       // kafkajs' own consume loop reports the whole batch even if a stop or a seek has cut the batch short.

@@ -4,7 +4,7 @@ import { basename } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { root } from '../../support/root'
 import { createRandom, mix } from '../runtime/random'
-import { type Config, defaults, type Milestone, type Scenario, type Step } from './scenario'
+import { Config, type Milestone, type Scenario, type Step } from './scenario'
 
 const folder = `${root}/test/simulation/scenarios/`
 
@@ -30,7 +30,13 @@ export function loadScenarios(file: string): Scenario[] {
       .flatMap(repeat)
       .map(step => ({ ...step, at: step.at + Math.round(between(0, step.within ?? 0)) }))
       .sort((a, b) => a.at - b.at)
-    return { name: basename(file, '.json'), seed: seed + i, config: { ...defaults, ...config }, steps: timed, reaches }
+    return {
+      name: basename(file, '.json'),
+      seed: seed + i,
+      config: { ...new Config(), ...config },
+      steps: timed,
+      reaches,
+    }
   })
 }
 
@@ -45,7 +51,7 @@ function repeat(step: SavedStep): SavedStep[] {
 }
 
 export function toFile({ seed, config, steps }: Scenario): ScenarioFile {
-  const usual = new Map(Object.entries(defaults))
+  const usual = new Map(Object.entries(new Config()))
   const changed = Object.entries(config).filter(([key, value]) => !isDeepStrictEqual(value, usual.get(key)))
   return { about: '', seed, config: Object.fromEntries(changed), steps, reaches: [] }
 }

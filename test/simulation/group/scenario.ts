@@ -5,56 +5,55 @@ import type { StopOptions } from '../kafka/cluster'
 
 export const assigners = ['cooperative', 'sticky', 'range', 'roundrobin', 'stock', 'foreign'] as const
 
-export interface Config {
-  durationMs: number
-  brokers: number
-  topics: [name: string, partitions: number][]
-  racks: number
+/** The settings of a scenario, with the values that a saved one may omit. */
+export class Config {
+  durationMs = 12_000
+  brokers = 1
+  topics: [name: string, partitions: number][] = [['t0', 4]]
+  racks = 0
   /** The broker setting group.initial.rebalance.delay.ms. */
-  initialDelay: number
+  initialDelay = 0
   /** The one-way network latency. */
-  latency: [min: number, max: number]
+  latency: [min: number, max: number] = [0.5, 1]
   /** The approximate interval between two batches produced to one partition. */
-  producedEveryMs: number
-  maxMembers: number
+  producedEveryMs = 500
+  maxMembers = 6
   /** With 'mixed' and 'changeover', each `start` step lists its member's assigners. */
-  assigner: Assigner | 'mixed' | 'changeover'
-  options: AssignorOptions
-  sessionTimeout: number
-  rebalanceTimeout: number
-  heartbeatInterval: number
-  maxWait: number
-  metadataMaxAge: number
-  retries: number
-  logLevel: 'INFO' | 'DEBUG'
+  assigner: Assigner | 'mixed' | 'changeover' = 'cooperative'
+  options: AssignorOptions = {}
+  sessionTimeout = 10_000
+  rebalanceTimeout = 10_000
+  heartbeatInterval = 500
+  maxWait = 500
+  metadataMaxAge = 300_000
+  retries = 5
+  logLevel: 'INFO' | 'DEBUG' = 'INFO'
   /** The handler: eachMessage or eachBatch. */
-  each: 'message' | 'batch'
-  autoCommit: boolean
-  autoCommitInterval: number | null
-  autoCommitThreshold: number | null
-  autoResolve: boolean
-  concurrency: number
+  each: 'message' | 'batch' = 'message'
+  autoCommit = true
+  autoCommitInterval: number | null = null
+  autoCommitThreshold: number | null = null
+  autoResolve = true
+  concurrency = 1
   /** Whether eachBatch commits all of uncommittedOffsets() instead of only its partition. */
-  commitsUncommitted: boolean
+  commitsUncommitted = false
   /** Whether eachBatch commits only by commitOffsetsIfNecessary() without an argument. */
-  commitsIfNecessary: boolean
+  commitsIfNecessary = false
   /** Whether eachBatch commits in a transaction. 'elsewhere': with a producer from another `Kafka` instance. */
-  transactions: boolean | 'elsewhere'
-  handlerMs: number
+  transactions: boolean | 'elsewhere' = false
+  handlerMs = 5
   /** The probability that handling a record takes `slowMs` instead of about `handlerMs`. */
-  slowProbability: number
-  slowMs: number
+  slowProbability = 0
+  slowMs = 0
   /** Whether members have onPartitionsAssigned, -Revoked and -Lost callbacks, which take `callbackMs`. */
-  callbacks: boolean
-  callbackMs: number
+  callbacks = false
+  callbackMs = 1
   /** Whether onPartitionsAssigned seeks to three records before the committed offset. */
-  seeksBack: boolean
-  /** Whether each member calls disconnect() in its listener for kafkajs' CRASH event. */
-  stopsOnCrash: boolean
+  seeksBack = false
   /** The simulated CPU time of the members: see `Process.cost` in runtime/clock.ts. */
-  cost: [usual: number, rare: number] | null
+  cost: [usual: number, rare: number] | null = null
   /** How long onWarmUp takes; null if members have none. */
-  warmUpMs: number | null
+  warmUpMs: number | null = null
   /** Whether the deploy must move each partition exactly once, to a member that has warmed up, and without a timeout. */
   movesOnce?: boolean
   /** The longest pause of a partition that stays with its member. */
@@ -63,45 +62,6 @@ export interface Config {
   maxStopMs?: number
   /** How many records must be handled by `durationMs`. */
   minRecords?: number
-}
-
-/** The settings that a saved scenario may omit. */
-export const defaults: Config = {
-  durationMs: 12_000,
-  brokers: 1,
-  topics: [['t0', 4]],
-  racks: 0,
-  initialDelay: 0,
-  latency: [0.5, 1],
-  producedEveryMs: 500,
-  maxMembers: 6,
-  assigner: 'cooperative',
-  options: {},
-  sessionTimeout: 10_000,
-  rebalanceTimeout: 10_000,
-  heartbeatInterval: 500,
-  maxWait: 500,
-  metadataMaxAge: 300_000,
-  retries: 5,
-  logLevel: 'INFO',
-  each: 'message',
-  autoCommit: true,
-  autoCommitInterval: null,
-  autoCommitThreshold: null,
-  autoResolve: true,
-  concurrency: 1,
-  commitsUncommitted: false,
-  commitsIfNecessary: false,
-  transactions: false,
-  handlerMs: 5,
-  slowProbability: 0,
-  slowMs: 0,
-  callbacks: false,
-  callbackMs: 1,
-  seeksBack: false,
-  stopsOnCrash: false,
-  cost: null,
-  warmUpMs: null,
 }
 
 export interface MemberSpec {

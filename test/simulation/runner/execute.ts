@@ -8,7 +8,7 @@ import { runDifferential } from '../differential/run'
 import type { Modules, Trace } from '../driver/simulation'
 import { runScenario } from '../group/run'
 import { toFile } from '../group/saved'
-import { defaults, type Scenario } from '../group/scenario'
+import { Config, type Scenario } from '../group/scenario'
 import type { Result, Task } from './tasks'
 
 const print = (text: string) => writeSync(1, `${text}\n`)
@@ -59,7 +59,7 @@ export async function shrink(scenario: Scenario, module: string, kind: string) {
     for (let from = best.steps.length - size; from > -size; from -= size)
       await keepIfFailing(best.steps.filter((_, i) => i < from || i >= from + size))
   const { config: changed } = toFile(best)
-  for (const [key, value] of Object.entries(defaults))
+  for (const [key, value] of Object.entries(new Config()))
     if (key in changed) await keepIfFailing(best.steps, { [key]: value })
   print(JSON.stringify(toFile(best)))
   return true

@@ -30,7 +30,7 @@ const treatsProbe = (unknownJoin: Cluster['unknownJoin']): Script => ({
     return {
       missing: sim.sent - sim.handled.length,
       duplicates: sim.duplicates,
-      crashes: sim.emitted('CRASH').length,
+      crashes: sim.crashes,
       members: sim.group.all.length,
       warnings: first.lines.filter(({ event }) => event === 'not-cooperative').length,
     }

@@ -114,9 +114,7 @@ export default {
       sim.send()
       await sim.start({ eachMessage: () => sleep(4000) }, { ...quick, sessionTimeout: 20_000 })
       await sleep(1000)
-      sim.cluster.kill(sim.cluster.brokers[0]!)
-      await sleep(10_000)
-      sim.cluster.start(1)
+      await sim.outage(10_000)
       await sleep(30_000)
       return { offsets: sim.offsets, committed: sim.committed }
     },
@@ -129,7 +127,7 @@ export default {
       await sleep(1000)
       sim.cluster.refusals.commit = errors.invalidCommitOffsetSize
       const result = await outcome(consumer.commitOffsets([at(0)]))
-      return { result, events: sim.emitted('COMMIT_OFFSETS').length, crashes: sim.emitted('CRASH').length }
+      return { result, events: sim.emitted('COMMIT_OFFSETS').length, crashes: sim.crashes }
     },
     expect: { result: 'rejects', events: 0, crashes: 0 },
   },
@@ -143,7 +141,7 @@ export default {
       const events = sim.emitted('COMMIT_OFFSETS').length
       sim.cluster.refusals.commit = 0
       await consumer.disconnect()
-      return { events, isSilentlyLost: sim.committed[0] !== 1 && sim.emitted('CRASH').length === 0 }
+      return { events, isSilentlyLost: sim.committed[0] !== 1 && sim.crashes === 0 }
     },
     expect: { events: 0, isSilentlyLost: false },
   },
@@ -296,8 +294,7 @@ export default {
     async run(sim) {
       const [{ consumer }] = await Promise.all([sim.start(), sim.start()])
       await sleep(7300)
-      sim.cluster.kill(sim.cluster.brokers[0]!)
-      setTimeout(() => sim.cluster.start(1), 6000)
+      sim.outage(6000)
       await sleep(5500)
       await consumer.disconnect()
       await sleep(1000)

@@ -2,12 +2,9 @@
 
 import type { ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
-import type { Link } from '../../runtime/network'
 import { atLeast, below, outcome, quick, range, sleep } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
-
-const openSockets = (sim: Testbed) => [...sim.network.links].filter(({ socket }) => !socket.ended).length
 
 const withPassword = (): ServiceOptions => ({
   ...quick,
@@ -34,7 +31,7 @@ const blackholes = (api: string): Script => ({
     await sleep(1000)
     const ms = await timeToCommit(sim)
     await sleep(40_000)
-    return { ms, offsets: sim.offsets, crashes: sim.emitted('CRASH').length, members: sim.group.all.length }
+    return { ms, offsets: sim.offsets, crashes: sim.crashes, members: sim.group.all.length }
   },
   expect: { ms: below(15_000), offsets: [0, 1], crashes: 0, members: 1 },
 })
@@ -57,14 +54,10 @@ const refuses = (subject: string, what: Refused, error: number, reason: RegExp):
   [`${subject} that stays refused ends in a CRASH with the reason`]: {
     async run(sim) {
       await startAndRefuse(sim, what, error)
-      const ms = await sim.until(() => sim.emitted('CRASH').length > 0)
+      const ms = await sim.until(() => sim.crashes > 0)
       const [crash] = sim.emitted('CRASH')
-      return {
-        ms,
-        name: crash?.error.name,
-        restart: crash?.restart,
-        hasReason: reason.test(crash?.error.message ?? ''),
-      }
+      const hasReason = reason.test(crash?.error.message ?? '')
+      return { ms, name: crash?.error.name, restart: crash?.restart, hasReason }
     },
     expect: { ms: below(30_000), hasReason: true },
   },
@@ -74,7 +67,7 @@ const refuses = (subject: string, what: Refused, error: number, reason: RegExp):
       await startAndRefuse(sim, what, error)
       await sleep(3000)
       sim.cluster.refusals[what] = 0
-      return { ms: await timeToCommit(sim), offsets: sim.offsets, crashes: sim.emitted('CRASH').length }
+      return { ms: await timeToCommit(sim), offsets: sim.offsets, crashes: sim.crashes }
     },
     expect: { ms: below(5000), offsets: [0, 1, 2], crashes: 0 },
   },
@@ -90,11 +83,7 @@ const respondsLate = (delayOf: () => number): Script => ({
     const service = await sim.start()
     sim.stream(100)
     await sleep(5000)
-    service.onRequest = (_, link) => {
-      const ms = delayOf()
-      const respond = Object.getPrototypeOf(link).respond.bind(link)
-      link.respond = bytes => sim.clock.at(sim.now + ms, null, link.id, () => respond(bytes))
-    }
+    service.onRequest = (_, link) => sim.delayResponse(link, delayOf())
     await sleep(300_000)
     return { handled: sim.handled.length, duplicates: sim.duplicates, joins: sim.emitted('GROUP_JOIN').length }
   },
@@ -115,17 +104,11 @@ export default {
     difference: 'broker failures',
     async run(sim) {
       const service = await sim.start()
-      const atNextCommit = (action: (link: Link) => unknown) => {
-        service.onRequest = (api, link) => {
-          if (api !== 'OffsetCommit') return
-          service.onRequest = null
-          action(link)
-        }
-        sim.send()
-      }
-      atNextCommit(() => (sim.clock.now += 12_000))
+      service.atNext('OffsetCommit', () => (sim.clock.now += 12_000))
+      sim.send()
       await sleep(60_000)
-      atNextCommit(link => (link.isBlackholed = true))
+      service.atNext('OffsetCommit', link => (link.isBlackholed = true))
+      sim.send()
       await sleep(1000)
       return { ms: await timeToCommit(sim) }
     },
@@ -165,7 +148,7 @@ export default {
         await sleep(3000)
         ms = Math.max(ms, await timeToCommit(sim))
       }
-      return { ms, crashes: sim.emitted('CRASH').length }
+      return { ms, crashes: sim.crashes }
     },
     expect: { ms: below(1000), crashes: 0 },
   },
@@ -181,7 +164,7 @@ export default {
       sim.cluster.saslLifetime = 11_000
       await sim.start({}, { ...quick, client: { sasl: { mechanism: 'oauthbearer', oauthBearerProvider } } })
       await sleep(8000)
-      return { ms: await timeToCommit(sim), crashes: sim.emitted('CRASH').length }
+      return { ms: await timeToCommit(sim), crashes: sim.crashes }
     },
     expect: { ms: below(3000), crashes: 0 },
   },
@@ -215,7 +198,7 @@ export default {
       const { length } = service.requests
       sim.cluster.start(1)
       await sleep(60_000)
-      return { requests: service.requests.length - length, open: openSockets(sim) }
+      return { requests: service.requests.length - length, open: sim.openSockets }
     },
     expect: { requests: 0, open: 0 },
   },
@@ -231,7 +214,7 @@ export default {
       service.on('STOP', () => outcome(service.consumer.describeGroup()))
       await service.consumer.disconnect()
       await sleep(10_000)
-      return { open: openSockets(sim) }
+      return { open: sim.openSockets }
     },
     expect: { open: 0 },
   },
@@ -243,13 +226,12 @@ export default {
     async run(sim) {
       const service = sim.service()
       await service.subscribe()
-      service.onRequest = (_, link) => {
-        service.onRequest = null
+      service.atNext('DescribeGroups', link => {
         link.respond = bytes => {
           link.toClient(() => link.socket.receive(bytes.subarray(0, 10)))
           link.reset(false)
         }
-      }
+      })
       await outcome(service.consumer.describeGroup())
       await sleep(1000)
       return { next: await outcome(service.consumer.describeGroup()) }
@@ -281,15 +263,11 @@ export default {
     async run(sim) {
       const service = sim.service()
       await service.subscribe()
-      service.onRequest = (api, link) => {
-        if (api !== 'DescribeGroups') return
-        service.onRequest = null
-        link.reset(false)
-      }
+      service.atNext('DescribeGroups', link => link.reset(false))
       const outcomes = await Promise.all(range(3).map(() => outcome(service.consumer.describeGroup())))
       await sleep(2000)
       await service.consumer.disconnect()
-      return { outcomes, open: openSockets(sim), hasTimedOut: service.hasLogged(/Connection timeout/) }
+      return { outcomes, open: sim.openSockets, hasTimedOut: service.hasLogged(/Connection timeout/) }
     },
     expect: { outcomes: ['resolves', 'resolves', 'resolves'], open: 0, hasTimedOut: false },
   },
@@ -313,10 +291,8 @@ export default {
     async run(sim) {
       await sim.start()
       await timeToCommit(sim)
-      sim.cluster.kill(sim.cluster.brokers[0]!)
-      await sleep(180_000)
-      sim.cluster.start(1)
-      return { ms: await timeToCommit(sim), offsets: sim.offsets, crashes: sim.emitted('CRASH').length }
+      await sim.outage(180_000)
+      return { ms: await timeToCommit(sim), offsets: sim.offsets, crashes: sim.crashes }
     },
     expect: { ms: below(15_000), offsets: [0, 1], crashes: 0 },
   },

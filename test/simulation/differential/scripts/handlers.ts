@@ -62,7 +62,7 @@ const outlastsOutage = (partitions: number): Script => ({
       partition === 0 && sim.now < 18_000 && Promise.reject(new Error('the database is down'))
     await sim.start({ eachMessage })
     await sleep(35_000)
-    return { hasRecovered: sim.committed[0]! > 0, crashes: sim.emitted('CRASH').length }
+    return { hasRecovered: sim.committed[0]! > 0, crashes: sim.crashes }
   },
   expect: { hasRecovered: true, crashes: 0 },
 })
@@ -147,7 +147,7 @@ export default {
       sim.fill(3)
       await sim.start({ eachMessage: ({ message }) => message.offset === '1' && Promise.reject() })
       await sleep(30_000)
-      return { offsets: sim.offsets, committed: sim.committed, hasCrashed: sim.emitted('CRASH').length > 0 }
+      return { offsets: sim.offsets, committed: sim.committed, hasCrashed: sim.crashes > 0 }
     },
     expect: { offsets: [0], committed: [1], hasCrashed: true },
   },
@@ -163,7 +163,7 @@ export default {
       await sleep(1000)
       sim.stream(700)
       await sleep(60_000)
-      return { crashes: sim.emitted('CRASH').length, waitMs: longestWait(sim.handled.filter(r => r.partition === 1)) }
+      return { crashes: sim.crashes, waitMs: longestWait(sim.handled.filter(r => r.partition === 1)) }
     },
     expect: { crashes: 0, waitMs: below(50) },
   },

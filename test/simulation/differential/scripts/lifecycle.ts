@@ -1,7 +1,6 @@
 // Tests of calls that overlap with a crash, and of what a consumer needs from its service in order to connect.
 import type { Socket } from 'node:net'
 import type { ISocketFactoryArgs, KafkaConfig } from 'kafkajs'
-import type { Service } from '../../driver/service'
 import { flawless, type Plan, play } from '../calls'
 import { below, forever, outcome, quick, sleep } from '../helpers'
 import type { Script, Scripts } from '../script'
@@ -15,19 +14,6 @@ const crashes = (step: Plan['steps'][number], plan?: Partial<Plan>): Script => (
 
 const sasl = { mechanism: 'plain', username: 'alice', password: 'secret' } as const
 
-/** Makes the brokers take `ms` for the first `count` sign-ins of the service. */
-function delaySignIns(sim: Testbed, service: Service, ms: number, count: number): void {
-  let left = count
-  service.onRequest = (api, link) => {
-    if (api !== 'SaslAuthenticate' || left-- <= 0) return
-    const respond = link.respond.bind(link)
-    link.respond = bytes => {
-      link.respond = respond
-      sim.clock.at(sim.now + ms, null, link.id, () => respond(bytes))
-    }
-  }
-}
-
 const signsInSlowly = (ms: number, count: number, by: 'broker' | 'provider' = 'broker'): Script => ({
   async run(sim) {
     sim.fill(1)
@@ -35,10 +21,11 @@ const signsInSlowly = (ms: number, count: number, by: 'broker' | 'provider' = 'b
     const service = sim.service({
       client: { sasl: by === 'broker' ? sasl : { mechanism: 'oauthbearer', oauthBearerProvider } },
     })
-    if (by === 'broker') delaySignIns(sim, service, ms, count)
+    let left = by === 'broker' ? count : 0
+    service.onRequest = (api, link) => api === 'SaslAuthenticate' && left-- > 0 && sim.delayResponse(link, ms)
     await service.start()
     await sim.until(() => sim.committed[0] === 1, 120_000)
-    return { offsets: sim.offsets, crashes: sim.emitted('CRASH').length }
+    return { offsets: sim.offsets, crashes: sim.crashes }
   },
   expect: { offsets: [0], crashes: 0 },
 })
@@ -81,15 +68,12 @@ const failsInOutage = (name: string, fault: string, isRestarting: boolean): Scri
       (...args) =>
         isOutage ? (faults[fault]!() as never) : usual(...args)
     const service = sim.service({ ...quick, retry: { retries: 1 }, client: functions[name]!(during, sim) })
-    const eachMessage = () =>
-      isRestarting && sim.emitted('CRASH').length === 0 && Promise.reject(new Error('no database'))
+    const eachMessage = () => isRestarting && sim.crashes === 0 && Promise.reject(new Error('no database'))
     await service.start({ eachMessage })
     sim.send()
-    await sim.until(() => sim.committed[0] === 1 || sim.emitted('CRASH').length > 0)
+    await sim.until(() => sim.committed[0] === 1 || sim.crashes > 0)
     isOutage = true
-    sim.cluster.kill(sim.cluster.brokers[0]!)
-    await sleep(20_000)
-    sim.cluster.start(1)
+    await sim.outage(20_000)
     await sleep(20_000)
     isOutage = false
     sim.send()
@@ -116,6 +100,10 @@ const scripts: Scripts = {
   },
   'disconnect() in a DISCONNECT listener ends a crashed consumer': {
     ...crashes({ on: 'DISCONNECT', actions: ['disconnect'] }),
+    stockFails: true,
+  },
+  'disconnect() in a CRASH listener ends the consumer': {
+    ...crashes({ on: 'CRASH', actions: ['disconnect'] }),
     stockFails: true,
   },
   'stop() while restartOnFailure decides ends the consumer': {

@@ -20,8 +20,7 @@ const rebalances = (setUp: (service: Service) => RunOptions | undefined, options
     }
     end()
     await sleep(10_000)
-    const { duplicates, sent, handled } = sim
-    return { duplicates, lost: sent - handled.length + duplicates, crashes: sim.emitted('CRASH').length }
+    return { duplicates: sim.duplicates, lost: sim.unhandled, crashes: sim.crashes }
   },
   expect: { duplicates: 0, lost: 0, crashes: 0 },
 })

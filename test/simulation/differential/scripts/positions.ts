@@ -1,6 +1,6 @@
 // Tests of the offset at which a consumer starts or continues a partition: after retention, compaction, added partitions and seeks.
 
-import type { EachBatch, EachMessage } from '../../driver/service'
+import type { EachBatch, EachMessage, Service } from '../../driver/service'
 import { at, quick, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
@@ -88,6 +88,20 @@ const grows = (afterwards?: (start: () => unknown, sim: Testbed) => unknown): Sc
   expect: { handled: 12, committed: [7, 7, 2, 2, 2, 2] },
 })
 
+/** A member is evicted during its first record, of 20 s. What happens `meanwhile` must make it go on at offset 8. */
+const isEvicted = (meanwhile: (service: Service, sim: Testbed) => unknown): Script => ({
+  async run(sim) {
+    sim.fill(10)
+    const service = await sim.start({ eachMessage: () => sim.now < 1000 && sleep(20_000) }, quick)
+    await sleep(1000)
+    sim.network.cuts.set(service.name, 10_000)
+    meanwhile(service, sim)
+    await sleep(32_000)
+    return { offsets: sim.offsets }
+  },
+  expect: { offsets: [0, 8, 9] },
+})
+
 export default {
   'a consumer whose committed offset retention has deleted continues at the oldest record and logs it': {
     difference: 'no skipped records',
@@ -100,18 +114,6 @@ export default {
       return { offsets: sim.offsets, isLogged: service.hasLogged(/out of range|retention/i) }
     },
     expect: { offsets: [1, 2], isLogged: true },
-  },
-
-  'a batch that compaction has emptied is skipped': {
-    difference: 'no skipped records',
-    async run(sim) {
-      sim.fill(1, { batches: 3, size: 900 })
-      sim.partition().compact(offset => offset === 0, { keepsEmpty: true })
-      await sim.start({}, { maxBytesPerPartition: 1000 })
-      await sleep(1000)
-      return { offsets: sim.offsets }
-    },
-    expect: { offsets: [1, 2] },
   },
 
   'new partitions begin at their first record': grows(),
@@ -153,35 +155,17 @@ export default {
   'seek() at GROUP_JOIN after a query repeats no long job': seeksAtJoin({ queryMs: 3, handlerMs: 3000, records: 3 }),
   'seek() at GROUP_JOIN after a query repeats no record': seeksAtJoin({ queryMs: 3, handlerMs: 2, records: 1500 }),
 
-  'seek() takes effect when its partition was lost and regained under a running handler': {
-    async run(sim) {
-      sim.fill(10)
-      const eachMessage = () => sim.now < 1000 && sleep(20_000)
-      const { consumer, name } = await sim.start({ eachMessage }, quick)
-      await sleep(1000)
-      sim.network.cuts.set(name, 10_000)
-      await sleep(17_000)
-      consumer.seek(at(8))
-      await sleep(15_000)
-      return { offsets: sim.offsets }
-    },
-    expect: { offsets: [0, 8, 9] },
-  },
+  'seek() takes effect when its partition was lost and regained under a running handler': isEvicted(({ consumer }) =>
+    sleep(17_000).then(() => consumer.seek(at(8))),
+  ),
 
   'a pending seek() is dropped when its partition is lost': {
-    stockFails: true,
-    async run(sim) {
-      sim.fill(10)
-      const { consumer, name } = await sim.start({ eachMessage: () => sim.now < 1000 && sleep(20_000) }, quick)
-      await sleep(1000)
+    ...isEvicted(({ consumer }, sim) => {
       consumer.seek(at(2))
-      sim.network.cuts.set(name, 10_000)
       // Commit offset 8, as if another member had consumed the partition while this one was cut off and evicted.
       sim.commit(0, 8)
-      await sleep(30_000)
-      return { offsets: sim.offsets }
-    },
-    expect: { offsets: [0, 8, 9] },
+    }),
+    stockFails: true,
   },
 
   'a record whose handler seeks back to it is not committed': {

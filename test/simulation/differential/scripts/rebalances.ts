@@ -1,6 +1,6 @@
 // Tests in which members join, leave or fail while handlers are running.
 import type { Batch, KafkaMessage } from 'kafkajs'
-import type { EachBatch, EachMessage, RunOptions } from '../../driver/service'
+import type { EachBatch, EachMessage, RunOptions, ServiceOptions } from '../../driver/service'
 import { atMost, below, longestWait, quick, range, sleep, topic } from '../helpers'
 import type { Expected, Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
@@ -22,9 +22,7 @@ const handsOver = (handler: (work: Work) => RunOptions, expect: Expected): Scrip
     const options = { ...quick, sessionTimeout: 30_000 }
     await sim.start(run, options)
     await sleep(1000)
-    const second = sim.service(options)
-    second.start(run)
-    const ms = await sim.until(() => second.assigned.length === 1)
+    const ms = await timeToAssignment(sim, options, run)
     await sleep(25_000)
     return { ms, handled: sim.handled.length, duplicates: sim.duplicates, committed: sim.committed }
   },
@@ -44,6 +42,13 @@ function moves({ services }: Testbed, since: number) {
       owners[partition] = name
     }
   return count
+}
+
+/** Starts another member, and resolves to the ms until it has a partition. */
+function timeToAssignment(sim: Testbed, options?: ServiceOptions, run?: RunOptions) {
+  const service = sim.service(options)
+  service.start(run)
+  return sim.until(() => service.assigned.length > 0)
 }
 
 export default {
@@ -79,11 +84,8 @@ export default {
     async run(sim) {
       // When the second member joins, the planner moves the highest partition, 1. So that partition gets the batch that takes 15 s.
       const eachBatch: EachBatch = async ({ batch: { partition, messages } }) => {
-        sim.handled.push({
-          partition,
-          offset: Number(messages[0]!.offset),
-          waitMs: Date.now() - Number(messages[0]!.timestamp),
-        })
+        const { offset, timestamp } = messages[0]!
+        sim.handled.push({ partition, offset: Number(offset), waitMs: Date.now() - Number(timestamp) })
         if (partition === 1) await sleep(15_000)
       }
       const run = { eachBatch, partitionsConsumedConcurrently: 2 }
@@ -104,9 +106,7 @@ export default {
       sim.send(3)
       await sim.start({ eachMessage: () => sleep(15_000) })
       await sleep(1000)
-      const second = sim.service()
-      second.start()
-      return { ms: await sim.until(() => second.assigned.length > 0) }
+      return { ms: await timeToAssignment(sim) }
     },
     expect: { ms: below(3000) },
   },
@@ -154,9 +154,7 @@ export default {
     async run(sim) {
       const first = await sim.start({}, { ...quick, assignor: { onPartitionsRevoked: () => sleep(2000) } })
       first.consumer.disconnect()
-      const second = sim.service(quick)
-      second.start()
-      return { ms: await sim.until(() => second.assigned.length > 0) }
+      return { ms: await timeToAssignment(sim, quick) }
     },
     expect: { ms: (ours, stock) => ours >= 2000 && stock < 2000 },
   },
@@ -177,7 +175,7 @@ export default {
       return {
         moves: moves(sim, from),
         joins: sim.services.flatMap(service => service.emitted('GROUP_JOIN', from)).length,
-        unhandled: sim.sent - sim.handled.length + sim.duplicates,
+        unhandled: sim.unhandled,
         namesCause: sim.services.every(service => service.hasLogged(/the database is down/)),
       }
     },
@@ -219,7 +217,7 @@ export default {
         if (service.requests.length > length) stillActive++
         service.process.kill()
       }
-      return { ms, stillActive, crashes: sim.emitted('CRASH').length }
+      return { ms, stillActive, crashes: sim.crashes }
     },
     expect: { ms: below(1000), stillActive: 0, crashes: 0 },
   },
@@ -240,25 +238,9 @@ export default {
       }
       end()
       await sleep(2000)
-      const { duplicates, sent, handled } = sim
-      return {
-        shares: [...shares],
-        duplicates,
-        unhandled: sent - handled.length + duplicates,
-        crashes: sim.emitted('CRASH').length,
-      }
+      return { shares: [...shares], duplicates: sim.duplicates, unhandled: sim.unhandled, crashes: sim.crashes }
     },
     expect: { shares: [2], duplicates: 0, unhandled: 0, crashes: 0 },
-  },
-
-  'with KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY records and events are exactly those of stock kafkajs': {
-    cluster: { partitions: 2 },
-    async run(sim) {
-      sim.fill(5)
-      const service = await sim.start({ eachMessage: () => sleep(200) }, { plansOnly: true })
-      await sleep(10_000)
-      return { offsets: sim.offsets, events: service.events.map(({ type }) => type) }
-    },
   },
 
   'a long job that calls heartbeat() does not hold up an eager rebalance': {

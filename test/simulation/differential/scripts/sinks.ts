@@ -74,7 +74,7 @@ const losesNothing = (play: Play, sink: Sink | ((sim: Testbed) => Sink) = {}): S
     const settings = typeof sink === 'function' ? sink(sim) : sink
     await play(sim, () => startSink(sim, written, settings))
     await sim.until(() => written.size === sim.sent)
-    return { lost: sim.sent - written.size, crashes: sim.emitted('CRASH').length }
+    return { lost: sim.sent - written.size, crashes: sim.crashes }
   },
   expect: { lost: 0, crashes: 0 },
 })

@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import type { logCreator } from 'kafkajs'
 import type { RunOptions, ServiceOptions } from '../../driver/service'
 import { atMost, sleep } from '../helpers'
-import type { Script, Scripts } from '../script'
+import type { Expected, Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
 
 /** Reads a backlog and a later record, and disconnects. Where stock kafkajs does not manage, the package may. */
@@ -15,11 +15,11 @@ async function consume(sim: Testbed, options: ServiceOptions, run: RunOptions = 
   sim.send()
   await sim.until(() => sim.committed[0] === 5, 3000)
   const { consumer } = sim.services[0] ?? {}
-  const crashes = sim.emitted('CRASH').length
+  const crashes = sim.crashes
   const stalls = Number(!error && crashes === 0 && sim.handled.length === 0)
   await sim.time(consumer?.disconnect() ?? sleep(0), 10_000)
   const uncommitted = sim.sent - sim.committed.reduce((sum, offset) => sum + Math.max(0, offset), 0)
-  return { error, crashes, stalls, unread: sim.sent - sim.handled.length + sim.duplicates, uncommitted }
+  return { error, crashes, stalls, unread: sim.unhandled, uncommitted }
 }
 
 const noWorse = { crashes: atMost(1), stalls: atMost(1), unread: atMost(1), uncommitted: atMost(1) }
@@ -96,6 +96,19 @@ const isRefused = (field: string, options: ServiceOptions, run?: RunOptions): Sc
   stockFails: true,
 })
 
+/** With kafkajs' own consume loop, the records, events and heartbeats must be exactly those of stock kafkajs. */
+const plansOnly = (options: ServiceOptions, expect: Expected): Script => ({
+  cluster,
+  async run(sim) {
+    const figures = await consume(sim, options, { eachMessage: () => sleep(200) })
+    const [service] = sim.services
+    const events = service!.events.map(({ type }) => type)
+    const warnings = service!.lines.filter(({ label }) => label === 'WARN').length
+    return { ...figures, offsets: sim.offsets, events, heartbeats: service!.sent('Heartbeat').length, warnings }
+  },
+  expect: { unread: 0, ...expect },
+})
+
 const scripts: Scripts = {
   'records are consumed with KAFKAJS_LOG_LEVEL=debug': withVariables({ KAFKAJS_LOG_LEVEL: 'debug' }),
   'records are consumed while kafkajs logs its protocol buffers': withVariables({
@@ -109,20 +122,17 @@ const scripts: Scripts = {
     { partitionsConsumedConcurrently: 0 },
   ),
   'run() fails at once with sessionTimeout NaN': isRefused('sessionTimeout', { sessionTimeout: Number.NaN }),
-  'with the option plansOnly, events and requests are those of stock kafkajs, and no warning is logged': {
-    cluster,
-    async run(sim) {
-      const figures = await consume(sim, { assignor: { plansOnly: true } })
-      const { events, lines } = sim.services[0]!
-      const warnings = lines.filter(({ label }) => label === 'WARN').length
-      return {
-        ...figures,
-        events: events.map(({ type }) => type),
-        heartbeats: sim.services[0]!.sent('Heartbeat').length,
-        warnings,
-      }
-    },
-    expect: { unread: 0, warnings: 0 },
+  'with the option plansOnly, all is as with stock kafkajs, and no warning is logged': plansOnly(
+    { assignor: { plansOnly: true } },
+    { warnings: 0 },
+  ),
+  'with KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY, all is as with stock kafkajs': plansOnly(
+    { plansOnly: true },
+    { warnings: atMost(0, 1) },
+  ),
+  'records are consumed with maxBytesPerPartition 0': {
+    run: sim => consume(sim, { maxBytesPerPartition: 0 }),
+    expect: { unread: 0 },
   },
 }
 for (const [place, examples] of Object.entries(options))

@@ -164,7 +164,7 @@ export default {
         },
       })
       await sleep(120_000)
-      return { lost: 300 - written.size, committed: sim.committed, crashes: sim.emitted('CRASH').length }
+      return { lost: 300 - written.size, committed: sim.committed, crashes: sim.crashes }
     },
     expect: { lost: below(6), crashes: atLeast(0.5) },
   },
@@ -263,15 +263,6 @@ export default {
       return { handled: sim.handled.length - sim.duplicates }
     },
     expect: { handled: 5 },
-  },
-  'records are consumed with maxBytesPerPartition 0': {
-    async run(sim) {
-      sim.fill(2, { batches: 3 })
-      await sim.start({}, { maxBytesPerPartition: 0 })
-      await sleep(40_000)
-      return { handled: sim.handled.length }
-    },
-    expect: { handled: 6 },
   },
   'an added partition is not replayed at each restart': {
     async run(sim) {
