@@ -6,7 +6,7 @@ import { countPartitions } from '../report/topics'
 import { plan } from './index'
 import { expectValid } from './testing/expect-best-plan'
 import { assignments, nextRequest, text } from './testing/notation'
-import { type Member, type OracleGroup, readOracleGroup } from './testing/oracle-group'
+import { type OracleGroup, type OracleMember, readOracleGroup } from './testing/oracle-group'
 import { forAllRequests, requestsUpTo } from './testing/random-requests'
 import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest } from './types'
 
@@ -87,7 +87,7 @@ test('a cooperative group is stable after two rounds and never assigns a partiti
  * A naive sticky planner for a single topic, against which the real planner's tie-breaking is checked. It sets each member's
  * target count, takes away what a member owns beyond it, and gives each free partition to the least loaded member with room.
  */
-function referencePlan({ members, partitions }: OracleGroup): Member[] {
+function referencePlan({ members, partitions }: OracleGroup): OracleMember[] {
   const states = members
     .filter(({ topics }) => topics.size > 0)
     .sort((a, b) => (a.memberId < b.memberId ? -1 : 1))

@@ -3,9 +3,9 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { root } from '../support/root'
-import { loadScenarios } from './group/saved'
 import { runAll } from './runner/pool'
 import { Summary } from './runner/summary'
+import { loadScenarios } from './scenarios/harness/saved'
 
 interface Mutant {
   what: string

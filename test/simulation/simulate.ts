@@ -2,12 +2,12 @@
 // invariant, or differs from stock kafkajs in a way that is not allowed.
 import { parseArgs } from 'node:util'
 import { root } from '../support/root'
-import { randomScenario } from './group/generate'
-import { loadScenarios, savedFiles } from './group/saved'
-import { assigners } from './group/scenario'
 import { runAll } from './runner/pool'
 import { Summary } from './runner/summary'
 import { matchingScripts, randomCalls, randomService, seeds, type Task } from './runner/tasks'
+import { randomScenario } from './scenarios/harness/generate'
+import { loadScenarios, savedFiles } from './scenarios/harness/saved'
+import { assigners } from './scenarios/harness/scenario'
 
 const { values } = parseArgs({
   options: {

@@ -7,18 +7,18 @@ import type { PlanMember, PlanRequest, TopicSpec } from '../types'
 export interface Partition {
   readonly topic: string
   readonly id: number
-  readonly subscribers: readonly Member[]
+  readonly subscribers: readonly OracleMember[]
   /** Of the subscribers that report this partition as theirs, the one with the newest generation. Null if none, or on a tie. */
-  readonly owner: Member | null
+  readonly owner: OracleMember | null
   /** The members that list this partition as `owned`, and so may still be consuming it. */
-  readonly holders: readonly Member[]
+  readonly holders: readonly OracleMember[]
   /** Whether `owner` gets the partition only in the next rebalance, because another member may still be consuming it. */
   readonly ownerMustWait: boolean
   /** The racks of this partition's replicas. An empty string stands for a replica whose rack is unknown. */
   readonly racks: ReadonlySet<string>
 }
 
-export interface Member {
+export interface OracleMember {
   readonly memberId: string
   /** The existing topics that the member subscribes to. */
   readonly topics: ReadonlySet<string>
@@ -26,7 +26,7 @@ export interface Member {
 }
 
 export interface OracleGroup {
-  readonly members: readonly Member[]
+  readonly members: readonly OracleMember[]
   /** The partitions of subscribed topics, ascending by topic and id. */
   readonly partitions: readonly Partition[]
   /** Whether racks affect the plan: some member's rack holds a replica, and partitions differ in their racks (KIP-881). */
@@ -37,7 +37,7 @@ export interface OracleGroup {
 
 export function readOracleGroup(request: PlanRequest): OracleGroup {
   const topics = new Map(Object.entries(request.topics).map(([topic, spec]) => [topic, racksByPartition(spec)]))
-  const members = new Map<PlanMember, Member>()
+  const members = new Map<PlanMember, OracleMember>()
   for (const member of request.members) {
     const existing = member.topics.filter(topic => (topics.get(topic)?.length ?? 0) > 0)
     members.set(member, { memberId: member.memberId, topics: new Set(existing), rackId: member.rackId || null })
@@ -98,19 +98,22 @@ function racksByPartition(spec: TopicSpec): Set<string>[] {
   return spec.map(racks => new Set(racks.length === 0 ? [''] : racks.map(rack => rack ?? '')))
 }
 
-function newestClaimant(claimants: readonly Member[], generationOf: (member: Member) => number): Member | null {
+function newestClaimant(
+  claimants: readonly OracleMember[],
+  generationOf: (member: OracleMember) => number,
+): OracleMember | null {
   const highest = Math.max(...claimants.map(generationOf))
   const newest = claimants.filter(member => generationOf(member) === highest)
   return newest.length === 1 ? newest[0]! : null
 }
 
-function doRacksMatter(members: readonly Member[], partitions: readonly Partition[]): boolean {
+function doRacksMatter(members: readonly OracleMember[], partitions: readonly Partition[]): boolean {
   const all = new Set(partitions.flatMap(({ racks }) => [...racks]))
   const someMemberIsThere = members.some(({ rackId, topics }) => rackId !== null && topics.size > 0 && all.has(rackId))
   return someMemberIsThere && partitions.some(({ racks }) => racks.size < all.size)
 }
 
 /** Whether the member would fetch the partition from another rack. False if the member's or any replica's rack is unknown. */
-export function isMismatch(group: OracleGroup, { racks }: Partition, { rackId }: Member): boolean {
+export function isMismatch(group: OracleGroup, { racks }: Partition, { rackId }: OracleMember): boolean {
   return group.racksMatter && rackId !== null && !racks.has('') && !racks.has(rackId)
 }

@@ -5,10 +5,10 @@
  * the partitions of one topic whose replicas are in the same racks. A *cell* is one member's part of one topic. Each edge has a
  * cost, and the plan is optimal if no cycle of partition transfers lowers the total cost (Klein, 1967).
  */
-import { isMismatch, type Member, type OracleGroup, type Partition } from './oracle-group'
+import { isMismatch, type OracleGroup, type OracleMember, type Partition } from './oracle-group'
 
 /** The member that gets each partition, in the order of `OracleGroup.partitions`. */
-export type Solution = readonly Member[]
+export type Solution = readonly OracleMember[]
 
 interface Edge {
   readonly from: number
@@ -26,7 +26,7 @@ export function findFlaws(group: OracleGroup, solution: Solution): string[] {
   const sink = nodeOf('sink')
   const members = group.members.filter(({ topics }) => topics.size > 0)
   const rowOf = ({ topic, racks }: Partition) => JSON.stringify([topic, ...[...racks].sort()])
-  const load = new Map<Member, number>(members.map(member => [member, 0]))
+  const load = new Map<OracleMember, number>(members.map(member => [member, 0]))
   for (const member of solution) load.set(member, load.get(member)! + 1)
   // The goals, by priority, are balance, racks, few moves and evenly spread topics. Each goal's weight exceeds what one cycle can
   // save in all later goals. A cycle visits each member and row at most once, so `longest` bounds its length.
@@ -84,7 +84,7 @@ export function findFlaws(group: OracleGroup, solution: Solution): string[] {
 
 interface Cell {
   readonly node: number
-  readonly member: Member
+  readonly member: OracleMember
   count: number
   readonly rows: Map<number, { count: number; own: number; kept: number; readonly offRack: number }>
 }

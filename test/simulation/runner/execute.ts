@@ -6,9 +6,9 @@ import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
 import type { Modules, Trace } from '../driver/simulation'
-import { runScenario } from '../group/run'
-import { toFile } from '../group/saved'
-import { Config, type Scenario } from '../group/scenario'
+import { runScenario } from '../scenarios/harness/run'
+import { toFile } from '../scenarios/harness/saved'
+import { Config, type Scenario } from '../scenarios/harness/scenario'
 import type { Result, Task } from './tasks'
 
 const print = (text: string) => writeSync(1, `${text}\n`)

@@ -1,7 +1,7 @@
 // A task describes one simulation run as plain data, so that it can be sent to a worker process.
 // The results of tasks with the same `name` are printed as one summary.
 import { scripts } from '../differential/scripts/index'
-import type { Scenario } from '../group/scenario'
+import type { Scenario } from '../scenarios/harness/scenario'
 
 export type DifferentialTask = { name: string; seed: number; script?: string; calls?: true }
 /** A task that runs `twice` must give the same hash both times. */

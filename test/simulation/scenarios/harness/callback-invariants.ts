@@ -1,22 +1,22 @@
 // Checks the callbacks onPartitionsAssigned, onPartitionsRevoked and onPartitionsLost. A partition must be assigned before it is
 // revoked or lost, a member's callbacks must not overlap, and a partition must not be assigned to two members at once.
-import type { AssignorOptions, PartitionsEvent } from '../../../src'
-import { partitionKey, recordKey } from '../../support/history'
-import type { Call } from '../driver/recorder'
-import { sleep } from '../runtime/clock'
-import type { MemberFacts, World } from './world'
+import type { AssignorOptions, PartitionsEvent } from '../../../../src'
+import { partitionKey, recordKey } from '../../../support/history'
+import type { Call } from '../../driver/recorder'
+import { sleep } from '../../runtime/clock'
+import type { PodFacts, World } from './world'
 
 type Kind = 'assigned' | 'revoked' | 'lost'
 
 export class CallbackInvariants {
   /** For each member with callbacks: the partitions that its callbacks have reported as its own. */
-  private readonly owned = new Map<MemberFacts, Set<string>>()
-  private readonly running = new Map<MemberFacts, { what: Kind; keys: string[] }>()
+  private readonly owned = new Map<PodFacts, Set<string>>()
+  private readonly running = new Map<PodFacts, { what: Kind; keys: string[] }>()
 
   constructor(private readonly sim: World) {}
 
   /** Returns the three callbacks for a member's assignor options. `onAssigned` is called with each new partition. */
-  of(member: MemberFacts, onAssigned: (key: string) => void): AssignorOptions {
+  of(member: PodFacts, onAssigned: (key: string) => void): AssignorOptions {
     const owned = this.owned.get(member) ?? new Set<string>()
     this.owned.set(member, owned)
     const callback = (what: Kind) => async (event: PartitionsEvent) => {
@@ -40,7 +40,7 @@ export class CallbackInvariants {
     }
   }
 
-  private check(member: MemberFacts, what: Kind, keys: string[]) {
+  private check(member: PodFacts, what: Kind, keys: string[]) {
     const { sim } = this
     sim.log(`${member.name} callback: ${what} ${keys.join(' ') || 'nothing'}`)
     if (member.gone) return
@@ -59,7 +59,7 @@ export class CallbackInvariants {
     }
   }
 
-  handlerStarted(member: MemberFacts, call: Call) {
+  handlerStarted(member: PodFacts, call: Call) {
     const { sim } = this
     const owned = this.owned.get(member)
     // A batch that was running at an eviction cannot be interrupted.
@@ -72,7 +72,7 @@ export class CallbackInvariants {
   }
 
   /** Called after a member's disconnect(). Checks that each partition assigned to the member was also revoked or lost. */
-  ended(member: MemberFacts) {
+  ended(member: PodFacts) {
     const left = [...(this.owned.get(member) ?? [])]
     if (left.length) this.sim.fail('callbacks', `${member.name} has stopped; never revoked: ${left}`, member)
   }

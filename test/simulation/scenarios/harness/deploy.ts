@@ -1,8 +1,8 @@
 // A rolling deploy as Kubernetes' Deployment controller runs it, and the checks of the hand-overs in it.
-import { partitionsOf } from '../kafka/protocol'
-import { createRandom, mix } from '../runtime/random'
-import type { Member } from './member'
-import type { MemberSpec, StepParameters } from './scenario'
+import { partitionsOf } from '../../kafka/protocol'
+import { createRandom, mix } from '../../runtime/random'
+import type { Pod } from './pod'
+import type { PodSpec, StepParameters } from './scenario'
 import type { World } from './world'
 
 const tickMs = 200
@@ -15,19 +15,19 @@ export class Deploys {
   private readonly partitions = new Map<string, { owner: string; unownedAt: number | null; moves: number }>()
   private hasBegun = false
 
-  constructor(private readonly sim: World<Member>) {}
+  constructor(private readonly sim: World<Pod>) {}
 
   get isRunning() {
     return this.current !== null
   }
 
   /** Replaces the members of other versions. A later deploy takes the place of this one, as a rollback does. */
-  begin(step: StepParameters['deploy'], start: (spec: MemberSpec) => void) {
+  begin(step: StepParameters['deploy'], start: (spec: PodSpec) => void) {
     const { sim } = this
     const { version, maxSurge, maxUnavailable, startMs, hasProbe, pausesAfter = Infinity } = step
     const random = createRandom(mix(sim.seed, step.as))
     const pods = () => sim.working().filter(member => !member.isHandingOver)
-    const isCurrent = (member: Member) => member.spec.version === version
+    const isCurrent = (member: Pod) => member.spec.version === version
     // Each new pod has the rack and the topics of an old one, but not necessarily of the one that is stopped next.
     const specs = pods().map(({ spec }) => spec)
     const replicas = specs.length

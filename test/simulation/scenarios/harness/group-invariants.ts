@@ -1,9 +1,9 @@
 // Checks the group as a whole: it must become stable and balanced, and no partition may stall or move unnecessarily.
-import { partitionKey } from '../../support/history'
-import type { Partition } from '../kafka/cluster'
-import { partitionsOf } from '../kafka/protocol'
-import type { GroupMember } from '../kafka/roster'
-import type { MemberFacts, World } from './world'
+import { partitionKey } from '../../../support/history'
+import type { Partition } from '../../kafka/cluster'
+import { partitionsOf } from '../../kafka/protocol'
+import type { GroupMember } from '../../kafka/roster'
+import type { PodFacts, World } from './world'
 
 /** A name for a group member that survives its restart if possible: the instance id of a static member, otherwise the member id. */
 const nameOf = ({ id, instanceId }: GroupMember) => instanceId ?? id
@@ -11,7 +11,7 @@ const nameOf = ({ id, instanceId }: GroupMember) => instanceId ?? id
 interface Progress {
   /** The offset after the last handled record, the member that has handled it, and since when the next one waits. */
   handled: number
-  by: MemberFacts | undefined
+  by: PodFacts | undefined
   since: number
   /** Since when `by` has run no handler. */
   idleSince: number
@@ -62,7 +62,7 @@ export class GroupInvariants {
    * stopped, and call the returned function with the member that replaces it. Returns null if a rebalance would be legitimate,
    * for example because the group is not stable.
    */
-  expectNoRebalance(member: MemberFacts) {
+  expectNoRebalance(member: PodFacts) {
     const { clock, group, config } = this.sim
     const isStable =
       group.state === 'stable' &&
@@ -75,7 +75,7 @@ export class GroupInvariants {
     const { generation } = group
     const { stepCount } = this.sim
     const [owners, goneAt] = [this.owners(), clock.now]
-    return (next: MemberFacts) => {
+    return (next: PodFacts) => {
       const check = () => {
         if (this.sim.stepCount !== stepCount || next.gone) return
         if (this.sim.members.some(m => m !== next && m.startedAt >= goneAt)) return
@@ -187,7 +187,7 @@ export class GroupInvariants {
    * Checks that a cooperative member goes on consuming the partitions that it keeps during a rebalance. Reports a violation if
    * the partition `key` has had records waiting for more than `maxKeptStallMs` while no handler of the member `by` was running.
    */
-  private checkKeptStall(key: string, by: MemberFacts, idleSince: number) {
+  private checkKeptStall(key: string, by: PodFacts, idleSince: number) {
     const { clock, config } = this.sim
     const ms = Math.round(clock.now - idleSince)
     // Stock kafkajs sleeps for maxWaitTimeInMs when all partitions of a broker are paused, and notices a resume() only

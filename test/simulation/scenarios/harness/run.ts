@@ -1,12 +1,12 @@
 // Runs one scenario: takes its steps, lets the group recover, stops it, and judges what has happened.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import type { RebalanceReport } from '../../../src'
-import { check } from '../../support/checker'
-import type { Modules, Trace } from '../driver/simulation'
+import type { RebalanceReport } from '../../../../src'
+import { check } from '../../../support/checker'
+import type { Modules, Trace } from '../../driver/simulation'
 import { CallbackInvariants } from './callback-invariants'
 import { Deploys } from './deploy'
 import { GroupInvariants } from './group-invariants'
-import type { Member } from './member'
+import type { Pod } from './pod'
 import type { Scenario, Step } from './scenario'
 import { takeStep } from './steps'
 import { World } from './world'
@@ -14,7 +14,7 @@ import { World } from './world'
 /** How long members may take to find a new coordinator. */
 const lookupMs = 5000
 
-class GroupSimulation extends World<Member> {
+class GroupSimulation extends World<Pod> {
   readonly callbacks = new CallbackInvariants(this)
   readonly groupInvariants = new GroupInvariants(this)
   readonly deploys = new Deploys(this)

@@ -1,7 +1,7 @@
 // A scenario is plain data: settings, and a list of timed steps. Times are in ms.
-import type { AssignorOptions } from '../../../src'
-import type { Assigner } from '../driver/service'
-import type { StopOptions } from '../kafka/cluster'
+import type { AssignorOptions } from '../../../../src'
+import type { Assigner } from '../../driver/service'
+import type { StopOptions } from '../../kafka/cluster'
 
 export const assigners = ['cooperative', 'sticky', 'range', 'roundrobin', 'stock', 'foreign'] as const
 
@@ -64,7 +64,7 @@ export class Config {
   minRecords?: number
 }
 
-export interface MemberSpec {
+export interface PodSpec {
   /** The member's number: 3 names it `m3`. */
   who: number
   topics?: string[]
@@ -81,7 +81,7 @@ export interface MemberSpec {
  * indexes into the running members, the partitions and the topics, and wrap around. `as` is the number of a new member.
  */
 export interface StepParameters {
-  start: MemberSpec
+  start: PodSpec
   stop: { who: number }
   /** Calls handOver(), and then disconnect(). */
   handOver: { who: number }

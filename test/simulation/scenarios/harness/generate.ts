@@ -1,8 +1,8 @@
 // Generates a random scenario from a seed: its settings, and a list of timed steps such as starting a member or killing a broker.
 // The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
-import type { Assigner } from '../driver/service'
-import { createRandom, mix, type Random } from '../runtime/random'
-import { Config, type MemberSpec, type Scenario, type Step, type StepKind } from './scenario'
+import type { Assigner } from '../../driver/service'
+import { createRandom, mix, type Random } from '../../runtime/random'
+import { Config, type PodSpec, type Scenario, type Step, type StepKind } from './scenario'
 
 export interface RandomOptions {
   assigner: Config['assigner']
@@ -61,7 +61,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   let count = 0
   const subscriptionsDiffer = !hasStock && !units && config.topics.length > 1 && random.chance(0.2)
   const start = (at: number) => {
-    const more: MemberSpec = { who: count++ }
+    const more: PodSpec = { who: count++ }
     // The first member subscribes to all topics, so that each has a consumer at the start.
     if (subscriptionsDiffer && more.who > 0)
       more.topics = config.topics.map(([name]) => name).filter(() => random.chance(0.6))

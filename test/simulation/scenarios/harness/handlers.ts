@@ -1,10 +1,10 @@
 // The eachMessage and eachBatch handlers of a scenario's consumers. They report each record's start and end.
 import type { Consumer, EachBatchPayload, EachMessagePayload, KafkaMessage, Offsets, TopicPartition } from 'kafkajs'
-import { partitionKey } from '../../support/history'
-import { sleep } from '../runtime/clock'
-import { createRandom, mix, type Random } from '../runtime/random'
+import { partitionKey } from '../../../support/history'
+import { sleep } from '../../runtime/clock'
+import { createRandom, mix, type Random } from '../../runtime/random'
 import type { CallbackInvariants } from './callback-invariants'
-import type { MemberFacts, World } from './world'
+import type { PodFacts, World } from './world'
 
 export class Handlers {
   throwNext = false
@@ -16,7 +16,7 @@ export class Handlers {
 
   constructor(
     private readonly sim: World,
-    private readonly member: MemberFacts,
+    private readonly member: PodFacts,
     private readonly callbacks: CallbackInvariants,
   ) {
     this.random = createRandom(mix(sim.seed, 100 + member.spec.who))

@@ -3,11 +3,11 @@
 import type { CallbackInvariants } from './callback-invariants'
 import type { Deploys } from './deploy'
 import type { GroupInvariants } from './group-invariants'
-import { Member } from './member'
-import type { MemberSpec, Step, StepKind, StepParameters } from './scenario'
+import { Pod } from './pod'
+import type { PodSpec, Step, StepKind, StepParameters } from './scenario'
 import type { World } from './world'
 
-export type Stage = World<Member> & {
+export type Stage = World<Pod> & {
   callbacks: CallbackInvariants
   groupInvariants: GroupInvariants
   deploys: Deploys
@@ -29,7 +29,7 @@ const at = <T>(list: T[], index: number) => list[index % list.length]
 /** Makes a step act on the running member `who`. Without running members it does nothing. */
 const onMember =
   <Parameters extends { who: number }>(
-    act: (sim: Stage, member: Member, step: Parameters) => unknown,
+    act: (sim: Stage, member: Pod, step: Parameters) => unknown,
   ): Action<Parameters> =>
   (sim, step) => {
     const member = at(sim.live(), step.who)
@@ -39,8 +39,8 @@ const topicAt = ({ cluster }: Stage, index: number) => at([...cluster.topics], i
 const ownerOf = (sim: Stage, key: string) => sim.live().find(member => sim.owns(member, key))
 
 /** Starts a member. If a running member has the same instance id, the coordinator will fence one of the two. */
-function startMember(sim: Stage, spec: MemberSpec) {
-  const member = new Member(sim, sim.callbacks, spec)
+function startMember(sim: Stage, spec: PodSpec) {
+  const member = new Pod(sim, sim.callbacks, spec)
   const duplicates = sim.members.filter(other => !other.gone && member.instance && other.instance === member.instance)
   sim.members.push(member)
   for (const duplicate of duplicates.length > 0 ? [member, ...duplicates] : []) {

@@ -1,13 +1,13 @@
 // What the members, the steps and the checks of one run of a scenario share.
 
-import type { Assigner } from '../driver/service'
-import { type Modules, Simulation, type Trace } from '../driver/simulation'
-import { partitionsOf } from '../kafka/protocol'
-import { createRandom, mix, type Random } from '../runtime/random'
-import type { Config, MemberSpec, Milestone, Scenario } from './scenario'
+import type { Assigner } from '../../driver/service'
+import { type Modules, Simulation, type Trace } from '../../driver/simulation'
+import { partitionsOf } from '../../kafka/protocol'
+import { createRandom, mix, type Random } from '../../runtime/random'
+import type { Config, Milestone, PodSpec, Scenario } from './scenario'
 
 /** What the checks know of a member. Times are virtual, and -1 until the event has happened. */
-export class MemberFacts {
+export class PodFacts {
   readonly name: string
   readonly instance: string | undefined
   readonly assigners: Assigner[]
@@ -42,7 +42,7 @@ export class MemberFacts {
   hasPaused = false
 
   constructor(
-    readonly spec: MemberSpec,
+    readonly spec: PodSpec,
     { assigner, topics }: Config,
     readonly startedAt: number,
   ) {
@@ -61,9 +61,9 @@ export class MemberFacts {
   }
 }
 
-export class World<Member extends MemberFacts = MemberFacts> extends Simulation {
+export class World<Pod extends PodFacts = PodFacts> extends Simulation {
   readonly config: Config
-  readonly members: Member[] = []
+  readonly members: Pod[] = []
   readonly violations: { kind: string; text: string; at: number }[] = []
   /** The milestones of the scenario that have not been reached yet. */
   readonly unreached: Milestone[]
@@ -104,7 +104,7 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
   }
 
   /** Notes the first violation of each `kind`. If a member to blame runs stock kafkajs, the run does not fail for it. */
-  fail(kind: string, text: string, ...blamed: (Pick<MemberFacts, 'isStock'> | undefined)[]) {
+  fail(kind: string, text: string, ...blamed: (Pick<PodFacts, 'isStock'> | undefined)[]) {
     this.failAt(this.clock.now, blamed.some(member => member?.isStock) ? `stock kafkajs: ${kind}` : kind, text)
   }
 
@@ -128,21 +128,21 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
     return this.working().filter(({ topics }) => topics.includes(topic))
   }
   /** The coordinator's entry for a member, with its member id and assignment. */
-  inGroup({ instance, name }: MemberFacts) {
+  inGroup({ instance, name }: PodFacts) {
     return this.group.all.find(({ id }) => id.startsWith(`${instance ?? name}-`))
   }
   /** Whether the member's assignment at the coordinator contains the partition `key`, a name such as `orders-3`. */
-  owns(member: MemberFacts, key: string) {
+  owns(member: PodFacts, key: string) {
     const entry = this.inGroup(member)
     return entry !== undefined && partitionsOf(entry.assignment).includes(key)
   }
   /** Whether the member may have lost its partitions without noticing. */
-  mayBeZombie(member: MemberFacts) {
+  mayBeZombie(member: PodFacts) {
     return member.gone || member.mayBeEvictedUntil >= this.clock.now
   }
 
   /** Notes that a member cannot reach the coordinator for `ms`. If it stops meanwhile, it may give up its last commit. */
-  trouble(member: MemberFacts, ms: number) {
+  trouble(member: PodFacts, ms: number) {
     member.troubledUntil = Math.max(member.troubledUntil, this.clock.now + ms)
     if (member.stopping && !member.gone) this.recorder.note('cannotCommit', member)
   }
@@ -151,7 +151,7 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
    * Notes that a member will be unresponsive for `ms`. If that is over half the session or rebalance timeout, the
    * coordinator may evict it. The member then has one more session timeout to find that out.
    */
-  silence(member: MemberFacts, ms: number) {
+  silence(member: PodFacts, ms: number) {
     const { clock, config } = this
     this.trouble(member, ms)
     if (ms <= Math.min(config.sessionTimeout, config.rebalanceTimeout) / 2) return
@@ -162,7 +162,7 @@ export class World<Member extends MemberFacts = MemberFacts> extends Simulation 
   }
 
   /** Notes that the member has lost its session, which needs a cause: see `silence()`. */
-  lostSession(member: MemberFacts, reason: string) {
+  lostSession(member: PodFacts, reason: string) {
     this.recorder.note('expelled', member)
     if (member.mayBeEvictedUntil < this.clock.now)
       this.fail('session lost without a cause', `${member.name}: ${reason}`, member)

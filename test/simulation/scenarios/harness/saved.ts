@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { root } from '../../support/root'
-import { createRandom, mix } from '../runtime/random'
+import { root } from '../../../support/root'
+import { createRandom, mix } from '../../runtime/random'
 import { Config, type Milestone, type Scenario, type Step } from './scenario'
 
 const folder = `${root}/test/simulation/scenarios/`
@@ -19,7 +19,10 @@ interface ScenarioFile {
   reaches: Milestone[]
 }
 
-export const savedFiles = () => readdirSync(folder).map(file => folder + file)
+export const savedFiles = () =>
+  readdirSync(folder)
+    .filter(file => file.endsWith('.json'))
+    .map(file => folder + file)
 
 /** Loads `variations` versions of a scenario, each with its own seed. A step is delayed at random by up to its `within` ms. */
 export function loadScenarios(file: string): Scenario[] {

@@ -1,16 +1,16 @@
-// One member of a scenario's group: a service that the steps start, disturb and stop, and the checks of its events.
+// A pod is one member of a scenario's group: a service that the steps start, disturb and stop, and the checks of it.
 import type { Cluster, Consumer, LogEntry, PartitionAssigner } from 'kafkajs'
-import type { AssignorOptions, WarmUpEvent } from '../../../src'
-import { partitionKey } from '../../support/history'
-import { Service } from '../driver/service'
-import type { Partition } from '../kafka/cluster'
-import { type Process, sleep } from '../runtime/clock'
+import type { AssignorOptions, WarmUpEvent } from '../../../../src'
+import { partitionKey } from '../../../support/history'
+import { Service } from '../../driver/service'
+import type { Partition } from '../../kafka/cluster'
+import { type Process, sleep } from '../../runtime/clock'
 import type { CallbackInvariants } from './callback-invariants'
 import { Handlers } from './handlers'
-import type { MemberSpec } from './scenario'
-import { MemberFacts, type World } from './world'
+import type { PodSpec } from './scenario'
+import { PodFacts, type World } from './world'
 
-export class Member extends MemberFacts {
+export class Pod extends PodFacts {
   readonly process: Process
   readonly handlers: Handlers
   private readonly service: Service
@@ -20,7 +20,7 @@ export class Member extends MemberFacts {
   constructor(
     private readonly sim: World,
     private readonly callbacks: CallbackInvariants,
-    spec: MemberSpec,
+    spec: PodSpec,
   ) {
     super(spec, sim.config, sim.clock.now)
     this.handlers = new Handlers(sim, this, callbacks)
