@@ -116,6 +116,18 @@ export default {
     expect: { offsets: [1, 2], isLogged: true },
   },
 
+  'a batch that compaction has emptied is skipped': {
+    difference: 'no skipped records',
+    async run(sim) {
+      sim.fill(1, { batches: 3, size: 900 })
+      sim.partition().compact(offset => offset === 0, { keepsEmpty: true })
+      await sim.start({}, { maxBytesPerPartition: 1000 })
+      await sleep(1000)
+      return { offsets: sim.offsets }
+    },
+    expect: { offsets: [1, 2] },
+  },
+
   'new partitions begin at their first record': grows(),
   'new partitions begin at their first record, also for a member that starts later': grows(start => start()),
   'new partitions begin at their first record, also when the leader leaves': grows((_, sim) =>
