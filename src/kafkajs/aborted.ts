@@ -2,26 +2,23 @@ import type { FetchedPartition } from '../cluster/requests'
 import type { DecodedMessage } from './internals'
 
 /**
- * Returns those of a partition's fetched `messages` that belong to aborted transactions. `transactions` is the list of aborted
+ * Returns those of a partition's fetched `messages` that belong to no aborted transaction. `transactions` lists the aborted
  * transactions in the same Fetch response. kafkajs' own filter is not used, because it misses records when transactions of
  * several producers overlap: it expects the list to be sorted by first offset, and takes at most one entry for each record.
  */
-export function abortedAmong(
+export function withoutAborted(
   messages: readonly DecodedMessage[],
   transactions: FetchedPartition['abortedTransactions'],
-): ReadonlySet<object> {
+): DecodedMessage[] {
   const lastFirst = transactions
     .map(({ producerId, firstOffset }) => ({ producerId, firstOffset: BigInt(firstOffset) }))
     .sort((a, b) => Number(b.firstOffset - a.firstOffset))
   const abortingProducers = new Set<string>()
-  const aborted = new Set<object>()
-  for (const message of messages) {
-    const { offset, isControlRecord, batchContext } = message
-    if (!batchContext?.inTransaction) continue
+  return messages.filter(({ offset, isControlRecord, batchContext }) => {
+    if (!batchContext?.inTransaction) return true
     while (lastFirst.length > 0 && lastFirst.at(-1)!.firstOffset <= BigInt(offset))
       abortingProducers.add(lastFirst.pop()!.producerId)
     if (isControlRecord) abortingProducers.delete(batchContext.producerId)
-    else if (abortingProducers.has(batchContext.producerId)) aborted.add(message)
-  }
-  return aborted
+    return !abortingProducers.has(batchContext.producerId)
+  })
 }

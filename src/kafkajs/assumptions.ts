@@ -60,7 +60,7 @@ export const assumptions = {
       ...['minBytes', 'maxBytes', 'maxBytesPerPartition', 'maxWaitTime', 'isolationLevel', 'rackId'],
     ],
   },
-}
+} as const
 
 type Objects = Partial<Record<keyof typeof assumptions, unknown>>
 
@@ -76,7 +76,7 @@ export function assume(objects: Objects): void {
  */
 export function failedAssumptions(objects: Objects): string[] {
   return Object.entries(objects).flatMap(([name, object]) =>
-    Object.entries(assumptions[name as keyof typeof assumptions]).flatMap(([type, paths]) =>
+    Object.entries<readonly string[]>(assumptions[name as keyof typeof assumptions]).flatMap(([type, paths]) =>
       paths.filter(path => !isOfType(valueAt(object, path), type)).map(path => `${name}.${path}`),
     ),
   )

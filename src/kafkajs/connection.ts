@@ -70,16 +70,14 @@ class Socket {
       if (this.isExpired) this.close()
     }, defaultMaxIdleMs / 2)
     .unref()
-  private readonly maxIdleMs: number
 
   constructor(
     cluster: KafkaJSCluster,
     address: Address | null,
-    { maxIdleMs, ...options }: ConnectionOptions,
+    private readonly options: ConnectionOptions,
     private readonly closeIfSilent: (connection: KafkaJSConnection) => void,
   ) {
-    this.maxIdleMs = maxIdleMs ?? defaultMaxIdleMs
-    this.broker = this.open(cluster, address, options)
+    this.broker = this.open(cluster, address)
   }
 
   get isUsable(): boolean {
@@ -87,7 +85,7 @@ class Socket {
   }
 
   private get isExpired(): boolean {
-    return this.inFlight.size === 0 && now() - this.usedAt >= this.maxIdleMs
+    return this.inFlight.size === 0 && now() - this.usedAt >= (this.options.maxIdleMs ?? defaultMaxIdleMs)
   }
 
   send<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
@@ -128,11 +126,8 @@ class Socket {
     return response
   }
 
-  private async open(
-    cluster: KafkaJSCluster,
-    address: Address | null,
-    { instanceIdOf, ...settings }: ConnectionOptions,
-  ): Promise<Broker> {
+  private async open(cluster: KafkaJSCluster, address: Address | null): Promise<Broker> {
+    const { instanceIdOf, maxIdleMs: _, ...settings } = this.options
     const connectionPool = await cluster.connectionPoolBuilder.build(address ?? undefined)
     const connection = connectionPool.pool[0]!
     if (failedAssumptions({ connection }).length === 0) this.closeIfSilent(connection)

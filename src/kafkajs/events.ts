@@ -100,11 +100,8 @@ export class Events implements RecordEvents {
   }
 
   offsetOutOfRange({ topic, id: partition, name }: Partition, offset: bigint, resetTo: bigint): void {
-    this.runner.consumerGroup.logger.error('Offset out of range, resetting to default offset', {
-      topic,
-      partition,
-      ...this.member,
-    })
+    const { logger } = this.runner.consumerGroup
+    logger.error('Offset out of range, resetting to default offset', { topic, partition, ...this.member })
     this.group.reporter.warn(
       'offset-reset',
       { topic, partition, offset: String(offset), resetTo: String(resetTo) },
@@ -115,11 +112,8 @@ export class Events implements RecordEvents {
   }
 
   readReplicaChanged({ topic, id: partition }: Partition, nodeId: number): void {
-    this.runner.consumerGroup.logger.info(`Preferred read replica is now ${nodeId}`, {
-      ...this.member,
-      topic,
-      partition,
-    })
+    const { logger } = this.runner.consumerGroup
+    logger.info(`Preferred read replica is now ${nodeId}`, { ...this.member, topic, partition })
   }
 
   private get member() {

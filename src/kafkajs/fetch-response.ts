@@ -22,28 +22,18 @@ export function readFetchResponse(bytes: Buffer, version: number) {
   const slice = (length: number) => bytes.subarray(field(Math.max(0, length)), at)
   const array = <Item>(item: () => Item): Item[] => Array.from({ length: Math.max(0, int32()) }, item)
 
-  const readPartition = (): FetchedPartition & { errorCode: number } => {
-    const partition = int32()
-    const errorCode = int16()
-    const highWatermark = int64()
-    const lastStableOffset = version >= 4 ? int64() : -1n
-    // Skip the field `log_start_offset`.
-    if (version >= 5) field(8)
-    const abortedTransactions =
-      version >= 4 ? array(() => ({ producerId: String(int64()), firstOffset: String(int64()) })) : []
-    const preferredReadReplica = version >= 11 ? int32() : -1
-    const { records, nextOffset } = wholeBatches(slice(int32()))
-    return {
-      partition,
-      errorCode,
-      highWatermark,
-      lastStableOffset,
-      abortedTransactions,
-      preferredReadReplica,
-      records,
-      nextOffset,
-    }
-  }
+  // The properties are in the order of the fields in the response.
+  const readPartition = (): FetchedPartition & { errorCode: number; logStartOffset: bigint } => ({
+    partition: int32(),
+    errorCode: int16(),
+    highWatermark: int64(),
+    lastStableOffset: version >= 4 ? int64() : -1n,
+    logStartOffset: version >= 5 ? int64() : -1n,
+    abortedTransactions:
+      version >= 4 ? array(() => ({ producerId: String(int64()), firstOffset: String(int64()) })) : [],
+    preferredReadReplica: version >= 11 ? int32() : -1,
+    ...wholeBatches(slice(int32())),
+  })
 
   const throttleTime = version >= 1 ? int32() : 0
   // Skip the error code (2 bytes) and the id (4 bytes) of the fetch session. kafkajs never opens a fetch session.

@@ -2,15 +2,18 @@ import type { Broker, MetadataResponse, Offsets } from '../cluster/requests'
 import type { PartitionList } from '../protocol'
 import type { Batch } from '../records/service'
 import type { KafkaJSLogger } from './assigner-types'
+import type { assumptions } from './assumptions'
 
 // The parts of kafkajs 2.2 that this package touches and that kafkajs' own types leave out. assumptions.ts checks them.
-// The service's options are `unknown`: settings.ts reads them.
+
+/** The service's options, as `assumptions` lists them. They are `unknown`: settings.ts reads them. */
+type Options<Owner extends 'runner' | 'consumerGroup'> = Record<(typeof assumptions)[Owner]['option'][number], unknown>
 
 /**
  * kafkajs' class that runs the consume loop. kafkajs makes a new instance for each `consumer.run()` and each restart after
  * a crash. The public consumer object calls only its methods `start`, `stop` and `commitOffsets`.
  */
-export interface Runner {
+export interface Runner extends Options<'runner'> {
   start(): Promise<void>
   stop(): Promise<void>
   commitOffsets(offsets: Offsets): Promise<void>
@@ -19,9 +22,6 @@ export interface Runner {
   retrier(attempt: () => Promise<void>): Promise<void>
   eachMessage: ((payload: object) => unknown) | null
   eachBatch: ((payload: object) => unknown) | null
-  eachBatchAutoResolve: unknown
-  autoCommit: unknown
-  heartbeatInterval: unknown
   logger: KafkaJSLogger
   instrumentationEmitter: {
     emit(event: string, payload?: object): void
@@ -36,23 +36,14 @@ export interface Runner {
 }
 
 /** kafkajs' internal class that holds the consumer's options. The public `seek()`, `pause()` and `resume()` delegate to it. */
-export interface ConsumerGroup {
+export interface ConsumerGroup extends Options<'consumerGroup'> {
   groupId: string
-  sessionTimeout: unknown
-  rebalanceTimeout: unknown
   cluster: KafkaJSCluster
   logger: KafkaJSLogger
   assigners: { name: string }[]
   topicsSubscribed: string[]
   topicConfigurations: Record<string, { fromBeginning?: unknown }>
-  maxBytesPerPartition: unknown
-  minBytes: unknown
-  maxBytes: unknown
-  maxWaitTime: unknown
   isolationLevel: number
-  rackId: unknown
-  autoCommitInterval: unknown
-  autoCommitThreshold: unknown
   subscriptionState: { assign(partitions: PartitionList[]): void; isPaused(topic: string, id: number): boolean }
   getNodeIds(): string[]
   seek(target: { topic: string; partition: number; offset: string }): void

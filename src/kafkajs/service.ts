@@ -1,5 +1,5 @@
 import type { Batch, RecordEvents, Service } from '../records/service'
-import { abortedAmong } from './aborted'
+import { withoutAborted } from './aborted'
 import type { KafkaJSBatch, Modules, Runner } from './internals'
 import { decodeRecords } from './record-batches'
 import type { Settings } from './settings'
@@ -40,15 +40,14 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
       })
       // A broker returns whole batches, so the first records may lie before `fetchOffset`. kafkajs' `Batch` constructor would
       // drop them by parsing every record's offset. Finding the first record to keep is faster, so the lists are filled here.
-      const first = messages.findIndex(({ offset }) => BigInt(offset) >= fetchOffset)
-      const withinOffset = first < 0 ? [] : messages.slice(first)
-      batch.rawMessages = messages
-      batch.messagesWithinOffset = withinOffset
-      batch.messages = withinOffset.filter(({ isControlRecord }) => !isControlRecord)
-      if (abortedTransactions.length > 0) {
-        const aborted = abortedAmong(messages, abortedTransactions)
-        batch.messages = batch.messages.filter(message => !aborted.has(message))
+      const withinOffset = (all: typeof messages) => {
+        const first = all.findIndex(({ offset }) => BigInt(offset) >= fetchOffset)
+        return first < 0 ? [] : all.slice(first)
       }
+      const committed = abortedTransactions.length > 0 ? withoutAborted(messages, abortedTransactions) : messages
+      batch.rawMessages = messages
+      batch.messagesWithinOffset = withinOffset(messages)
+      batch.messages = withinOffset(committed).filter(({ isControlRecord }) => !isControlRecord)
       return batch
     },
     join: batches => join(batches as KafkaJSBatch[]),

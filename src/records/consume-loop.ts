@@ -122,7 +122,7 @@ export class ConsumeLoop implements PartitionConsumer {
       this.run.partitions.delete(name)
       this.seeks.drop(state)
       this.commits.drop(state)
-      this.retries.drop(state)
+      this.retries.endStreak(state)
       this.workers.drop(state)
     }
     this.wake()

@@ -79,7 +79,7 @@ export class Retries {
    * Starts kafkajs' retrier at a partition's first error. The retrier wants to make each attempt itself, but only `Workers` may
    * call the handler. So the retrier gets a stand-in, `attempt`:
    * - The first call rejects with the error that has already happened.
-   * - Each later call lets a worker run the handler again. `failed()` or `succeeded()` then settles the call's promise.
+   * - Each later call lets a worker run the handler again. `failed()` or `endStreak()` then settles the call's promise.
    */
   private beginStreak(state: PartitionState, error: unknown): void {
     const streak: Streak = {
@@ -118,12 +118,9 @@ export class Retries {
     this.run.crash(error)
   }
 
-  succeeded(state: PartitionState): void {
+  /** Called when the partition's handler has succeeded, or the member has given the partition up. */
+  endStreak(state: PartitionState): void {
     this.streaks.get(state)?.attempt?.resolve()
-    this.streaks.delete(state)
-  }
-
-  drop(state: PartitionState): void {
     this.streaks.delete(state)
   }
 

@@ -114,7 +114,7 @@ export class Workers {
       const handled = await (callsEachBatch
         ? turn.eachBatch(open)
         : turn.eachMessage(open, () => this.waiting.next !== undefined))
-      this.retries.succeeded(state)
+      this.retries.endStreak(state)
       state.batchesEnded++
       service.events.batchEnded(handled, now() - startedAt)
     } catch (thrown) {
@@ -135,7 +135,7 @@ export class Workers {
       // failure in mid-batch. Otherwise the handler may have resolved records and then failed to commit its transaction. Only
       // a crash and restart of the consumer delivers those records again, so the retries must be allowed to run out.
       const countsAsProgress = service.eachMessage || (service.autoCommit && state.position < open.rest.nextOffset)
-      if (state.position > startOffset && countsAsProgress) this.retries.succeeded(state)
+      if (state.position > startOffset && countsAsProgress) this.retries.endStreak(state)
       this.retries.failed(state, error)
     }
   }
