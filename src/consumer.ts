@@ -142,7 +142,7 @@ export class Consumer {
       started: () => this.health.started(),
       crashed: error => this.runs.crashed(runner, error),
     })
-    this.health.watch(run)
+    this.health.watch({ membership: run.membership, records: run.records, progress: run.loop.progress })
     return run
   }
 

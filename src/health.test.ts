@@ -6,7 +6,7 @@ import { withFakeTimers } from './group/testing/fake-timers'
 import { ReportedGroup } from './group/testing/reported-group'
 import { Health } from './health'
 import { memberOptions } from './options'
-import type { Obstacle } from './records/consume-loop'
+import type { Obstacle } from './records/progress'
 
 withFakeTimers({ now: 1_800_000_000_000 })
 afterEach(() => {
@@ -26,7 +26,7 @@ function start(obstacleOf: () => Obstacle | null) {
   )
   membership.enter('consuming')
   const health = new Health(reporter)
-  health.watch({ membership, loop: { obstacleOf, handledAt: 0, progress: { longestSilenceMs: 0 } } })
+  health.watch({ membership, records: { handledAt: 0 }, progress: { obstacleOf, longestSilenceMs: 0 } })
   health.started()
   return { health, membership, partitions, messages: () => lines.map(({ message }) => message) }
 }

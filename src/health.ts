@@ -3,8 +3,8 @@ import { describeError } from './errors'
 import type { MemberState, Membership } from './group/membership'
 import type { Partition } from './group/partitions'
 import type { Reporter } from './group/reporter'
-import type { ConsumeLoop, Obstacle } from './records/consume-loop'
-import type { Progress } from './records/progress'
+import type { Obstacle, Progress } from './records/progress'
+import type { RunState } from './records/state'
 import type { HandOverState } from './report/rebalance-report'
 import { dateOf, now, timers } from './timing'
 
@@ -53,7 +53,8 @@ export const notStarted: ConsumerStatus = {
 
 interface Watched {
   readonly membership: Membership
-  readonly loop: Pick<ConsumeLoop, 'obstacleOf' | 'handledAt'> & { progress: Pick<Progress, 'longestSilenceMs'> }
+  readonly records: Pick<RunState, 'handledAt'>
+  readonly progress: Pick<Progress, 'obstacleOf' | 'longestSilenceMs'>
 }
 
 interface Standstill extends Obstacle {
@@ -92,21 +93,24 @@ export class Health {
 
   status(): ConsumerStatus {
     if (!this.run) return notStarted
-    const { membership, loop } = this.run
+    const { membership, records } = this.run
     const [longest] = this.longestFirst
     return {
       state: membership.state,
       since: dateOf(membership.since),
       handOver: membership.handOver,
       partitions: membership.group.partitions.assigned.length,
-      lastHandledAt: dateOf(loop.handledAt),
+      lastHandledAt: dateOf(records.handledAt),
       standstillMs: longest ? now() - longest.since : 0,
       ready: membership.isActive && membership.lastRound !== null,
       ...this.liveness(this.run, longest),
     }
   }
 
-  private liveness({ membership, loop }: Watched, longest?: Standstill): Pick<ConsumerStatus, 'healthy' | 'reason'> {
+  private liveness(
+    { membership, progress }: Watched,
+    longest?: Standstill,
+  ): Pick<ConsumerStatus, 'healthy' | 'reason'> {
     const { state, options, config } = membership
     if (this.failure) return { healthy: false, reason: describeError(this.failure) }
     if (state === 'stuck')
@@ -114,8 +118,8 @@ export class Health {
         healthy: false,
         reason: `no progress for ${options.maxPollIntervalMs} ms: the consumer has left the group`,
       }
-    if (loop.progress.longestSilenceMs > options.maxPollIntervalMs)
-      return { healthy: false, reason: `a handler has made no progress for ${seconds(loop.progress.longestSilenceMs)}` }
+    if (progress.longestSilenceMs > options.maxPollIntervalMs)
+      return { healthy: false, reason: `a handler has made no progress for ${seconds(progress.longestSilenceMs)}` }
     if (membership.splitUnit && membership.isActive) return { healthy: false, reason: membership.splitUnit }
     // A stalled partition is named in `reason`, but the consumer stays healthy: the cause may be a broker that is down, and
     // restarting the pod would not fix that.
@@ -141,12 +145,12 @@ export class Health {
    *
    * @param blockedMs how late the timer of this check fired, which is about how long the event loop was blocked
    */
-  private check({ membership, loop }: Watched, blockedMs: number): void {
+  private check({ membership, progress }: Watched, blockedMs: number): void {
     const { sessionTimeout } = membership.config
     const before = this.standstills
     this.standstills = new Map()
     for (const partition of membership.group.partitions.held) {
-      const obstacle = loop.obstacleOf(partition)
+      const obstacle = progress.obstacleOf(partition)
       if (!obstacle) continue
       const last = before.get(partition)
       this.standstills.set(partition, {

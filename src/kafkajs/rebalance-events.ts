@@ -1,6 +1,7 @@
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import type { ConsumeLoop } from '../records/consume-loop'
+import type { Rewinds } from '../records/rewinds'
+import type { RunState } from '../records/state'
 import { timers, within } from '../timing'
 import type { Events } from './events'
 
@@ -26,18 +27,19 @@ export class RebalanceEvents {
   constructor(
     private readonly events: Events,
     private readonly membership: Membership,
-    private readonly loop: ConsumeLoop,
+    private readonly records: RunState,
+    private readonly rewinds: Rewinds,
   ) {}
 
   /** Emits the first GROUP_JOIN of a run, which has no REBALANCING before it. */
   started(): void {
     this.emitGroupJoin()
-    this.loop.announced(this.told.partitions)
+    this.rewinds.announced(this.told.partitions)
   }
 
   /** Only a member that has lost its membership knows before the round that something has changed. */
   joining(reason: string): void {
-    if (!this.membership.wasLost || this.awaitsRound) return
+    if (!this.records.isRunning || !this.membership.wasLost || this.awaitsRound) return
     if (reason.includes('UNKNOWN_MEMBER_ID')) this.events.unknownMember(reason)
     this.awaitsRound = true
     this.update()
@@ -50,10 +52,12 @@ export class RebalanceEvents {
 
   /** Resolves when the partitions may be released. If they have uncommitted records, a listener may still commit those. */
   async releasing(partitions: readonly Partition[]): Promise<void> {
-    const { events, loop, membership } = this
+    const { events, records, membership } = this
+    const hasUncommitted = ({ name }: Partition) => records.partitions.get(name)?.hasUncommitted
+    if (!records.isRunning) return
     this.awaitsRound = Number.isFinite(membership.revokedAllAt)
     this.update()
-    if (this.emitting && events.hasListeners('rebalancing') && partitions.some(each => loop.hasUncommitted(each)))
+    if (this.emitting && events.hasListeners('rebalancing') && partitions.some(hasUncommitted))
       await within(this.emitting, membership.options.drainTimeoutMs)
   }
 
@@ -62,15 +66,15 @@ export class RebalanceEvents {
   }
 
   private async emitWhileDue(): Promise<void> {
-    const { events, loop, membership } = this
+    const { events, rewinds, membership } = this
     do {
       const mayDiscard =
         !membership.options.serviceKeepsUncommittedRecords &&
         (events.hasListeners('rebalancing') || events.hasListeners('group_join'))
-      if (mayDiscard && loop.rewinds.needsIdleHandlers) await loop.rewinds.finishCalls()
-      if (this.isDue) await (mayDiscard ? loop.rewinds.around(() => this.emit()) : this.emit())
+      if (mayDiscard && rewinds.needsIdleHandlers) await rewinds.finishCalls()
+      if (this.isDue) await (mayDiscard ? rewinds.around(() => this.emit()) : this.emit())
     } while (this.isDue)
-    loop.announced(this.told.partitions)
+    rewinds.announced(this.told.partitions)
     this.emitting = undefined
   }
 
@@ -93,16 +97,18 @@ export class RebalanceEvents {
   }
 
   private get isDue(): boolean {
+    if (!this.records.isRunning) return false
+    if (this.isRebalancing) return !this.awaitsRound
     const { inUse, told } = this
     const { memberId, leaderId } = this.membership.lastRound!
-    if (!this.loop.isRunning) return false
-    if (this.isRebalancing) return !this.awaitsRound
     if (memberId !== told.memberId || (leaderId === memberId) !== told.isLeader) return true
     return inUse.length !== told.partitions.size || inUse.some(partition => !told.partitions.has(partition))
   }
 
   /** The assigned partitions, and the revoked ones whose handler still runs. */
   private get inUse(): Partition[] {
-    return this.membership.group.partitions.held.filter(each => each.phase !== 'draining' || this.loop.isBusy(each))
+    return this.membership.group.partitions.held.filter(
+      each => each.phase !== 'draining' || this.records.turns.has(each.name),
+    )
   }
 }

@@ -1,5 +1,4 @@
 import { AsyncResource } from 'node:async_hooks'
-import { describeError } from '../errors'
 import type { Membership, PartitionConsumer } from '../group/membership'
 import type { Partition } from '../group/partitions'
 import { within } from '../timing'
@@ -17,14 +16,6 @@ import { Workers } from './workers'
 /** How long `consumer.run()` waits at most for the partitions' start offsets. Slower lookups continue in the background. */
 const startOffsetsMs = 1000
 
-/** Why a partition is not being read. */
-export interface Obstacle {
-  /** A phrase for the log and for `status()`. */
-  readonly reason: string
-  /** A value that changes whenever the partition makes progress. The health check compares it with the previous value. */
-  readonly progress: unknown
-}
-
 /**
  * The consume loop of one `consumer.run()`. Its stages are: look up where to start reading (`positions`), fetch records into a
  * buffer per partition (`fetcher`), and call the handler (`workers`), after which the worker has `commits` commit the offset.
@@ -37,7 +28,7 @@ export class ConsumeLoop implements PartitionConsumer {
   readonly seeks: Seeks
   readonly rewinds: Rewinds
   readonly progress: Progress
-  private readonly run: RunState
+  readonly run: RunState
   private readonly retries: Retries
   private readonly positions: Positions
   private readonly fetcher: Fetcher
@@ -53,7 +44,7 @@ export class ConsumeLoop implements PartitionConsumer {
     this.rewinds = new Rewinds(this.run, this.commits, this.seeks)
     this.positions = new Positions(this.run, this.commits, this.retries)
     this.fetcher = new Fetcher(this.run, this.retries)
-    this.progress = new Progress(this.run)
+    this.progress = new Progress(this.run, this.retries)
     this.workers = new Workers(this.run, this.commits, this.seeks, this.rewinds, this.retries)
   }
 
@@ -71,7 +62,7 @@ export class ConsumeLoop implements PartitionConsumer {
 
   start(): void {
     this.run.isRunning = true
-    this.wake()
+    this.run.wake()
   }
 
   /** Stops fetching and calling handlers. Resolves when the handlers that are still running have returned. */
@@ -80,14 +71,6 @@ export class ConsumeLoop implements PartitionConsumer {
     this.fetcher.close()
     this.commits.autoCommitIdlePartitions()
     while (this.run.turns.size > 0) await this.run.membership.changed.wait()
-  }
-
-  wake(): void {
-    this.run.wake()
-  }
-
-  pauseChanged(topic: string, ids?: readonly number[]): void {
-    this.run.pauseChanged(topic, ids)
   }
 
   private readonly update = (changed: readonly PartitionState[], isAll: boolean): void => {
@@ -125,7 +108,7 @@ export class ConsumeLoop implements PartitionConsumer {
       this.retries.endStreak(state)
       this.workers.drop(state)
     }
-    this.wake()
+    this.run.wake()
   }
 
   isBusy({ name }: Partition): boolean {
@@ -142,54 +125,5 @@ export class ConsumeLoop implements PartitionConsumer {
 
   isFailing(): boolean {
     return this.retries.isFailing
-  }
-
-  /** Lets the handlers start on these partitions, which the last GROUP_JOIN event has listed. */
-  announced(partitions: ReadonlySet<Partition>): void {
-    for (const state of this.run.partitions.values()) state.awaitsEvents = !partitions.has(state.partition)
-    this.wake()
-  }
-
-  hasUncommitted({ name }: Partition): boolean {
-    return this.run.partitions.get(name)?.hasUncommitted ?? false
-  }
-
-  get isRunning(): boolean {
-    return this.run.isRunning
-  }
-
-  get handledAt(): number {
-    return this.run.handledAt
-  }
-
-  /** What would keep this partition from making progress. Null if the partition is just paused, or has no known records. */
-  obstacleOf({ name }: Partition): Obstacle | null {
-    const state = this.run.partitions.get(name)
-    const turn = this.run.turns.get(name)
-    if (!state) return null
-    // Ignore the handler's last error if no records are left. The application may have skipped the failing record with `seek()`.
-    const error = state.buffer.mayHaveRecords && this.retries.errorOf(state)
-    if (turn?.pendingCommits) return { reason: 'its handler waits for a commit', progress: turn.progressAt }
-    if (turn && !error) return { reason: 'its handler makes no progress', progress: turn.progressAt }
-    if (this.run.service.isPaused(state.partition)) return null
-    const reason = error ? `its handler fails: ${describeError(error)}` : this.whyNotRead(state)
-    return reason === null ? null : { reason, progress: state.position }
-  }
-
-  private whyNotRead(state: PartitionState): string | null {
-    const { partition, backoff, buffer, lookup } = state
-    const cause = backoff.error ? `: ${describeError(backoff.error)}` : ''
-    const broker = this.run.brokerOf(state)
-    if (!this.run.membership.hasSession) return 'the coordinator does not respond'
-    if (!this.run.membership.mayConsume) return 'no broker responds'
-    if (partition.phase === 'waiting') return 'onPartitionsAssigned has not returned'
-    if (partition.phase === 'draining')
-      return 'its revocation waits for other handlers, a commit or onPartitionsRevoked'
-    if (state.awaitsEvents) return 'its GROUP_JOIN event waits for the handlers of other partitions'
-    if (lookup === 'committed' || lookup === 'rewind') return `its committed offset cannot be read${cause}`
-    if (buffer.isEmpty && broker === undefined) return 'it has no leader'
-    if (buffer.isEmpty && (cause || lookup)) return `it cannot be fetched from broker ${broker}${cause}`
-    const hasRecords = !buffer.isEmpty || buffer.hasBacklog
-    return hasRecords ? 'it waits for the handlers of other partitions (see partitionsConsumedConcurrently)' : null
   }
 }

@@ -1,12 +1,26 @@
+import { describeError } from '../errors'
+import type { Partition } from '../group/partitions'
 import { now } from '../timing'
+import type { Retries } from './retries'
 import type { PartitionState, RunState, Turn } from './state'
+
+/** Why a partition is not being read. */
+export interface Obstacle {
+  /** A phrase for the log and for `status()`. */
+  readonly reason: string
+  /** A value that changes whenever the partition makes progress. The health check compares it with the previous value. */
+  readonly progress: unknown
+}
 
 /**
  * Distinguishes handlers that hang from handlers that are only slow. The result decides whether the member leaves its group
- * (`isStuck`), and whether it stops emitting the HEARTBEAT event (`hangsFor`).
+ * (`isStuck`), and whether it stops emitting the HEARTBEAT event (`hangsFor`). Also tells why a partition stands still.
  */
 export class Progress {
-  constructor(private readonly run: RunState) {}
+  constructor(
+    private readonly run: RunState,
+    private readonly retries: Retries,
+  ) {}
 
   /** Whether a handler has made no progress for so long that the member has to leave its group. */
   isStuck(): boolean {
@@ -54,6 +68,37 @@ export class Progress {
   /** The longest time for which any running handler has made no progress; 0 if no handler is running. */
   get longestSilenceMs(): number {
     return Math.max(0, ...[...this.run.turns.values()].map(silenceOf))
+  }
+
+  /** What would keep this partition from making progress. Null if the partition is just paused, or has no known records. */
+  obstacleOf({ name }: Partition): Obstacle | null {
+    const state = this.run.partitions.get(name)
+    const turn = this.run.turns.get(name)
+    if (!state) return null
+    // Ignore the handler's last error if no records are left. The application may have skipped the failing record with `seek()`.
+    const error = state.buffer.mayHaveRecords && this.retries.errorOf(state)
+    if (turn?.pendingCommits) return { reason: 'its handler waits for a commit', progress: turn.progressAt }
+    if (turn && !error) return { reason: 'its handler makes no progress', progress: turn.progressAt }
+    if (this.run.service.isPaused(state.partition)) return null
+    const reason = error ? `its handler fails: ${describeError(error)}` : this.whyNotRead(state)
+    return reason === null ? null : { reason, progress: state.position }
+  }
+
+  private whyNotRead(state: PartitionState): string | null {
+    const { partition, backoff, buffer, lookup } = state
+    const cause = backoff.error ? `: ${describeError(backoff.error)}` : ''
+    const broker = this.run.brokerOf(state)
+    if (!this.run.membership.hasSession) return 'the coordinator does not respond'
+    if (!this.run.membership.mayConsume) return 'no broker responds'
+    if (partition.phase === 'waiting') return 'onPartitionsAssigned has not returned'
+    if (partition.phase === 'draining')
+      return 'its revocation waits for other handlers, a commit or onPartitionsRevoked'
+    if (state.awaitsEvents) return 'its GROUP_JOIN event waits for the handlers of other partitions'
+    if (lookup === 'committed' || lookup === 'rewind') return `its committed offset cannot be read${cause}`
+    if (buffer.isEmpty && broker === undefined) return 'it has no leader'
+    if (buffer.isEmpty && (cause || lookup)) return `it cannot be fetched from broker ${broker}${cause}`
+    const hasRecords = !buffer.isEmpty || buffer.hasBacklog
+    return hasRecords ? 'it waits for the handlers of other partitions (see partitionsConsumedConcurrently)' : null
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Partition } from '../group/partitions'
 import { now } from '../timing'
 import type { Commits } from './commits'
 import type { Seeks } from './seeks'
@@ -62,6 +63,12 @@ export class Rewinds {
     while (run.isRunning && now() < deadline && open.some(state => isOpen(state) || commits.isPending(state)))
       await run.membership.changed.wait(pollMs)
     for (const state of states) if (!run.turns.has(state.name)) this.rewindIfDue(state)
+  }
+
+  /** Lets the handlers start on these partitions, which the last GROUP_JOIN event has listed. */
+  announced(partitions: ReadonlySet<Partition>): void {
+    for (const state of this.run.partitions.values()) state.awaitsEvents = !partitions.has(state.partition)
+    this.run.wake()
   }
 
   /** Has `Positions` ask for the committed offset. Only the coordinator knows whether a transaction has committed one. */
