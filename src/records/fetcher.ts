@@ -247,8 +247,11 @@ class BrokerFetcher {
     const { service, cluster } = this.run
     const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
     // The partitions to which the response still applies. If a seek or the other connection's Fetch has changed a
-    // partition's fetch offset since this request was sent, the result for that partition is ignored.
-    const current = () => states.filter(state => !this.isClosed && offsets.get(state) === state.buffer.fetchOffset)
+    // partition's fetch offset since this request was sent, the result for that partition is ignored. So it is while a
+    // rewind is being looked up: a handler could commit the newer records, and so skip those that the rewind repeats.
+    const isCurrent = (state: PartitionState) =>
+      offsets.get(state) === state.buffer.fetchOffset && state.lookup !== 'rewind'
+    const current = () => (this.isClosed ? [] : states.filter(isCurrent))
     const topics = byTopic(states, ({ partition, buffer }) => ({
       partition: partition.id,
       fetchOffset: String(buffer.fetchOffset),

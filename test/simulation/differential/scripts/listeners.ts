@@ -229,6 +229,34 @@ export default {
     expect: { handled: 16 },
   },
 
+  'a record that arrives after GROUP_JOIN does not overtake the uncommitted ones that are delivered again': {
+    cluster: { partitions: 2 },
+    async run(sim) {
+      const options = { heartbeatInterval: 500, maxWaitTimeInMs: 10_000 }
+      const offsets: number[] = []
+      let kept: number | undefined
+      sim.fill(3)
+      const first = await sim.start(
+        {
+          autoCommit: false,
+          eachMessage: ({ partition, message }) => partition === kept && offsets.push(+message.offset),
+        },
+        options,
+      )
+      await sleep(2000)
+      first.on('GROUP_JOIN', () => {
+        kept = first.assigned[0]
+        // The committed offset cannot be read for a while, and the Fetch from before the rebalance is still waiting.
+        setTimeout(() => sim.group.failOver(1500), 200)
+        setTimeout(() => sim.send(kept), 1000)
+      })
+      await sim.start({ autoCommit: false }, options)
+      await sleep(30_000)
+      return { offsets }
+    },
+    expect: { offsets: [0, 1, 2, 3] },
+  },
+
   'a service that has read from the end for minutes without a commit repeats nothing': neverCommits(120_000, {}),
   'a service that keeps its uncommitted records does not get them again': neverCommits(5000, {
     assignor: { serviceKeepsUncommittedRecords: true },
