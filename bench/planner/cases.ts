@@ -17,6 +17,8 @@ interface Shape {
   topicsOf?(i: number): number[] | false
   /** No member owns a partition yet. */
   isNew?: boolean
+  /** So many members hand over, and those that join have a new version. The other planners ignore both. */
+  handOver?: number
 }
 
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
@@ -33,6 +35,10 @@ export const cases: Record<string, [about: string, Shape]> = {
   '72x8-join': ['72 partitions × 8 members, one joins', { ...group(1, 72, 8), join: 1 }],
   '72x8-leave': ['72 partitions × 8 members, one leaves', { ...group(1, 72, 8), leave: 1 }],
   '3000x450': ['30 topics × 100, 450 members, one leaves, one joins', { ...group(30, 100, 450), ...replaced }],
+  deploy: [
+    '3,000 partitions × 200 members, 50 hand over, 100 join',
+    { ...group(1, 3000, 200), join: 100, handOver: 50 },
+  ],
   U1: ['100 × 200, 100 members, one leaves, one joins', { ...group(100, 200, 100), ...replaced }],
   'U2-join': ['500 × 2,000, 2,000 members, one joins', { ...group(500, 2000, 2000), join: 1 }],
   'U2-new': ['500 × 2,000, 2,000 members, all new', { ...group(500, 2000, 2000), isNew: true }],
@@ -55,7 +61,7 @@ export const cases: Record<string, [about: string, Shape]> = {
 
 /** Generates the `topics` and `members` of a case. `name` seeds the random choices, so a case always gives the same group. */
 export function buildGroup(name: string) {
-  const [, { sizes, members: count, share, topicsOf, leave, spared = 0, join = 0, isNew }] = cases[name]!
+  const [, { sizes, members: count, share, topicsOf, leave, spared = 0, join = 0, isNew, handOver }] = cases[name]!
   const { shuffled, hex } = seededRandom(name)
   const all = [...sizes.keys()]
   const names = all.map(i => `topic-${String(i).padStart(String(all.at(-1)).length, '0')}`)
@@ -72,6 +78,11 @@ export function buildGroup(name: string) {
   let members = subscriptions.map((topics, i) => member(topics, owned[i] ?? []))
   if (leave) members = [...members.slice(0, spared), ...shuffled(members.slice(spared)).slice(leave)]
   for (const i of range(count, count + join)) members.push(member(subscribe(i), []))
+  if (handOver)
+    members = members.map((each, i) => {
+      const waiting = i >= count
+      return { ...each, version: waiting ? '2' : '1', waiting, leaving: i < handOver, warmsUp: true }
+    })
   // The members are shuffled, because a real JoinGroup response lists them in no particular order either.
   return { topics: Object.fromEntries(all.map(i => [names[i]!, sizes[i]!])), members: shuffled(members) }
 }

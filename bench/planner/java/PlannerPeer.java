@@ -1,3 +1,4 @@
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.File;
 import java.util.ArrayList;
@@ -21,7 +22,7 @@ public final class PlannerPeer {
     record Group(Map<String, Integer> topics, List<Member> members) {}
 
     public static void main(String[] args) throws Exception {
-        var json = new ObjectMapper();
+        var json = new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
         Group group = json.readValue(new File(args[0]), Group.class);
         // The JSON parser makes a new String for each mention of a topic. Intern the names, so that hashing all those copies
         // does not add to the assignor's measured time.
