@@ -59,6 +59,7 @@ const assignor = cooperativeStickyAssignor({
     drop(warmed, partitions)
   },
   onPartitionsRevoked: ({ partitions }) => drop(owned, partitions),
+  onPartitionsLost: ({ partitions }) => drop(owned, partitions),
 })
 
 const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
