@@ -25,9 +25,11 @@ class Connection {
     private readonly broker: Socket,
   ) {}
 
+  /** Both ends get a TCP reset. After an orderly close, the broker would go on with the requests in its socket buffer. */
   reset(): void {
     if (!this.client.destroyed) this.client.resetAndDestroy()
-    this.broker.destroy()
+    if (this.broker.readyState === 'open') this.broker.resetAndDestroy()
+    else this.broker.destroy()
   }
 
   /** With `onFrame`, the bytes are forwarded as whole Kafka requests or responses, which `onFrame` may modify first. */
