@@ -23,9 +23,8 @@ async function main(argv: string[]): Promise<number> {
     options: {
       bin: { type: 'string' },
       only: { type: 'string' },
-      'state-seconds': { type: 'string', default: '0,3' },
+      'state-seconds': { type: 'string', default: '3' },
       runs: { type: 'string', default: '3' },
-      jobs: { type: 'string', default: '2' },
     },
   })
   const programs = findPrograms(values.bin)
@@ -43,13 +42,11 @@ async function main(argv: string[]): Promise<number> {
     ControlPlane.start(programs),
   ])
   const cells: string[][] = []
-  // The jobs share one iterator, so each row is measured once.
-  const waiting = rows.entries()
-  async function job(): Promise<void> {
-    for (const [i, row] of waiting) cells[i] = cellsOf(row, await measure(kafka, kubernetes, row, Number(values.runs)))
-  }
   try {
-    await Promise.all(Array.from({ length: Number(values.jobs) }, job))
+    for (const row of rows) {
+      const runsOf = (side: 'stock' | 'ours') => measure(kafka, kubernetes, row, side, Number(values.runs))
+      cells.push(cellsOf(row, [await runsOf('stock'), await runsOf('ours')]))
+    }
   } finally {
     await Promise.all([kafka.remove(), kubernetes.stop()])
   }
@@ -60,10 +57,10 @@ ${table(['', 'state loads in', 'least possible moves', ...columns.map(([head]) =
   return 0
 }
 
-function cellsOf({ scenario, loadMs }: Row, runs: Figures[][]): string[] {
+function cellsOf({ scenario, loadMs }: Row, sides: Figures[][]): string[] {
   const median = (side: number, figure: keyof Figures) =>
     percentile(
-      runs.map(run => run[side]![figure]),
+      sides[side]!.map(run => run[figure]),
       0.5,
     )
   const pairs = columns.map(([, figure, format]) => `${format(median(0, figure))} / ${format(median(1, figure))}`)

@@ -36,11 +36,18 @@ export interface Row {
 
 export type Figures = Awaited<ReturnType<typeof measureChange>>
 
-/** Returns the figures of each run: first stock's, then this package's. Both read the same records at the same time. */
-export async function measure(kafka: KafkaAddress, kubernetes: ControlPlane, row: Row, runs: number) {
-  const { name, scenario, loadMs } = row
-  const ours = await GroupDriver.start(kafka, {
-    groupId: `${name}-ours`,
+/** Returns the figures of each run of one side. A side is measured alone, because starting pods take a whole core. */
+export async function measure(
+  kafka: KafkaAddress,
+  kubernetes: ControlPlane,
+  row: Row,
+  side: 'stock' | 'ours',
+  runs: number,
+) {
+  const { scenario, loadMs } = row
+  const name = `${row.name}-${side}`
+  const group = await GroupDriver.start(kafka, {
+    groupId: name,
     topics: { [name]: partitions },
     traffic: partitions * 2,
     trafficEveryMs: 500,
@@ -49,27 +56,24 @@ export async function measure(kafka: KafkaAddress, kubernetes: ControlPlane, row
     run: { partitionsConsumedConcurrently: partitions },
     loadMs,
     handOver: true,
+    ...(side === 'stock' && { assigner: 'stock' }),
   })
-  const stock = await ours.beside({ groupId: `${name}-stock`, assigner: 'stock' })
-  const deployments = [stock, ours].map(group => new Deployment(kubernetes, group))
-  const inBoth = <T>(action: (deployment: Deployment) => Promise<T>) => Promise.all(deployments.map(action))
-  const results: Figures[][] = []
+  const deployment = new Deployment(kubernetes, group)
+  const results: Figures[] = []
   try {
     // A broker names the leaders of new partitions before it has created their logs.
-    await until('that records are written', () => ours.ledger.produced > 0)
-    await inBoth(deployment => deployment.create(scenario))
+    await until('that records are written', () => group.ledger.produced > 0)
+    await deployment.create(scenario)
     while (results.length < runs) {
-      await inBoth(async deployment => {
-        await deployment.scale(scenario.from ?? pods)
-        await deployment.group.caughtUp(1000)
-      })
-      results.push(await inBoth(deployment => measureChange(deployment, scenario)))
+      await deployment.scale(scenario.from ?? pods)
+      await group.caughtUp(1000)
+      results.push(await measureChange(deployment, scenario))
       say(`${name}: ${JSON.stringify(results.at(-1))}`)
     }
-    await inBoth(({ group }) => group.nothingLost())
+    await group.nothingLost()
     return results
   } finally {
-    await inBoth(deployment => deployment.close())
+    await deployment.close()
   }
 }
 

@@ -2,11 +2,10 @@
 export function runMain(main: (args: string[]) => Promise<number>): void {
   // `fork` would pass these options on, and so load tsx into child processes whose time and memory are measured.
   process.execArgv = []
-  main(process.argv.slice(2)).then(
-    status => (process.exitCode = status),
-    error => {
-      console.error(error?.name === 'KafkaUnavailable' ? error.message : error)
-      process.exitCode = 1
-    },
-  )
+  // The process is ended explicitly, because a kafkajs connection that has outlived its client polls for ever.
+  const exit = (status: number) => process.stdout.write('', () => process.exit(status))
+  main(process.argv.slice(2)).then(exit, error => {
+    console.error(error?.name === 'KafkaUnavailable' ? error.message : error)
+    exit(1)
+  })
 }
