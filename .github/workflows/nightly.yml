@@ -19,6 +19,8 @@ jobs:
         include:
           - name: new seeds
             run: npm run simulate -- --suite --seed "$SEED" --runs 20000 --jobs 4
+          - name: large deploy
+            run: npm run simulate -- --scenario test/simulation/large-deploy.json
           - name: chaos
             run: npm run chaos -- --minutes 30 --seed "$SEED"
           - name: old releases

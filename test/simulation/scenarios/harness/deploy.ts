@@ -5,7 +5,6 @@ import type { Pod } from './pod'
 import type { PodSpec, StepParameters } from './scenario'
 import type { World } from './world'
 
-const tickMs = 200
 /** How long a partition that is handed over may have no member, if nothing fails. */
 const maxPauseMs = 5000
 
@@ -31,6 +30,8 @@ export class Deploys {
     // Each new pod has the rack and the topics of an old one, but not necessarily of the one that is stopped next.
     const specs = pods().map(({ spec }) => spec)
     const replicas = specs.length
+    // The controller takes one action at a time, and is quicker for a large group.
+    const tickMs = Math.min(200, 1000 / replicas)
     let [created, starting, next] = [0, 0, random.int(0, 99)]
     this.current = step
     this.hasBegun = true

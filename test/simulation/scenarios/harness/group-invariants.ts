@@ -238,9 +238,13 @@ export class GroupInvariants {
     const isForgotten = (id: string) =>
       (group.removedAt.get(id) ?? -1) >= before.at ||
       (now.leader !== before.leader && this.sim.members.some(m => m.instance === id && m.startedAt >= before.at))
+    // A member that has called handOver() has asked to lose its partitions.
+    const staying = now.members.filter(
+      id => !this.sim.members.some(m => m.isHandingOver && id.startsWith(`${m.name}-`)),
+    )
     const moved = [...now.owners].filter(([key, id]) => {
       const owner = before.owners.get(key)
-      return owner && id !== owner && now.members.includes(owner) && !isForgotten(owner) && !isForgotten(id)
+      return owner && id !== owner && staying.includes(owner) && !isForgotten(owner) && !isForgotten(id)
     })
     if (moved.length) this.sim.fail('unnecessary moves', `${moved.length} partitions: ${moved.map(([key]) => key)}`)
   }
