@@ -47,6 +47,8 @@ export class Coordinator {
   instanceId: string | null = null
   /** The generation id from the last JoinGroup response; -1 while this consumer is not a member. */
   generation = -1
+  /** True from a JoinGroup until one succeeds. The group may have a newer `generation` meanwhile that includes this member. */
+  hasUnansweredJoin = false
   /** When the last acknowledged heartbeat was sent, by `Date.now()`. The member counts its session timeout from this time. */
   lastContact = 0
   /**
@@ -100,11 +102,13 @@ export class Coordinator {
   }
 
   async joinGroup(config: GroupConfig, groupProtocols: GroupProtocol[]): Promise<JoinGroupResponse> {
+    // The id is read now, and not once the socket is open. If the member has left by then, a JoinGroup without an id would
+    // announce a new member, and the rebalance would wait a whole session timeout for it.
+    const request = { ...config, memberId: this.memberId, groupProtocols }
+    this.hasUnansweredJoin = true
     try {
-      const response = await this.send(
-        broker => broker.joinGroup({ ...config, memberId: this.memberId, groupProtocols }),
-        'join',
-      )
+      const response = await this.send(broker => broker.joinGroup(request), 'join')
+      this.hasUnansweredJoin = false
       // The first JoinGroup response starts the session. Later ones do not update `lastContact`, because they prove nothing: a
       // response may have waited unread in the socket while this process was frozen and its session expired.
       if (this.generation < 0) this.lastContact = Date.now()

@@ -72,6 +72,8 @@ export class Heartbeats {
         // have been lost, and the member would then wait until the long request timeout.
         coordinator.abortJoin()
       }
+      // ILLEGAL_GENERATION is no loss if the response to a JoinGroup went missing: the member is about to repeat the request.
+      if (coordinator.hasUnansweredJoin && isMembershipLost(error) && !isUnknownMember(error)) return undefined
       if (isRebalancing(error) || isMembershipLost(error)) throw error
       return this.backoff.failed(error)
     }

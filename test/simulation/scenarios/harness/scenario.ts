@@ -107,7 +107,7 @@ export interface StepParameters {
   throw: { who: number }
   /** `broker` 0, or none, means all brokers. */
   cut: { who: number; broker?: number; ms: number }
-  reset: { who: number }
+  reset: { who: number; request?: string }
   blackhole: { who: number; request: string }
   brokerStop: { broker: number } & StopOptions
   brokerStart: { broker: number }

@@ -56,6 +56,7 @@ const replace = (how: 'stop' | 'kill') =>
     const onStarted = sim.groupInvariants.expectNoRebalance(old)
     old[how]()
     const startNext = () => {
+      sim.faultAt = Math.max(sim.faultAt, clock.now + 100)
       if (!old.gone) return void clock.at(clock.now + 100, null, 3, startNext)
       steps.start(sim, { ...old.spec, who: as })
       onStarted?.(sim.members.at(-1)!)
@@ -122,9 +123,12 @@ const steps: { [Kind in StepKind]: Action<StepParameters[Kind]> } = {
     sim.silence(member, ms)
     return ms
   }),
-  reset(sim, { who }) {
+  /** With `request`, picks only among the connections whose last request was of that type. */
+  reset(sim, { who, request }) {
     const link = at(
-      [...sim.network.links].filter(({ process, peer }) => !process.dead && peer),
+      [...sim.network.links].filter(
+        ({ process, peer, lastRequest }) => !process.dead && peer && (!request || lastRequest === request),
+      ),
       who,
     )
     if (!link) return
