@@ -156,8 +156,10 @@ export class Commits {
   uncommitted(): Offsets {
     const states: PartitionState[] = []
     for (const state of this.maybeUncommitted) {
-      if (state.partition.phase !== 'gone' && state.position >= 0n && state.position !== this.committedOffset(state))
-        states.push(state)
+      const { partition, position } = state
+      // After a seek back, a pending commit may be about to lower the committed offset.
+      const isCommitted = position === this.committedOffset(state) && position <= this.sentOffset(state)
+      if (partition.phase !== 'gone' && position >= 0n && !isCommitted) states.push(state)
       else if (!this.queue.latest(state.name)) {
         this.markClean(state)
         this.maybeUncommitted.delete(state)
