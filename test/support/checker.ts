@@ -103,7 +103,12 @@ function* partitionsOf(history: History, log: LogEntry[]): Iterable<Partition> {
     const everyCall = (allCalls.get(name) ?? [])
       .toSorted((a, b) => a.start - b.start)
       .map(({ topic, partition, offset, member, start, end, failed, calledAt = start }) => {
-        const ownership = ofMembers.get(member)?.findLast(({ from }) => from - toleranceMs <= calledAt)
+        const own = ofMembers.get(member) ?? []
+        // A call that a kill has cut off may have begun before its partition was revoked and came back.
+        const killed = end === undefined ? own.find(({ expelledAt = -Infinity }) => expelledAt > start) : undefined
+        const atCall = own.findLast(({ from }) => from - toleranceMs <= calledAt)
+        const ownership =
+          atCall && killed && atCall.expelledAt === undefined ? { ...killed, from: atCall.from } : atCall
         return { topic, partition, offset, member, start, end, failed, calledAt, ownership }
       })
     for (let from = -Infinity; from < Infinity; ) {
