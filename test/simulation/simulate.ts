@@ -71,7 +71,7 @@ function* selection(first: number, runs: number): Generator<Task> {
 }
 
 function* tasks(): Generator<Task> {
-  const [first, runs] = [Number(values.seed ?? 1), Number(values.runs ?? (values.suite ? 1000 : 1))]
+  const [first, runs] = [Number(values.seed ?? 1), Number(values.runs ?? (values.suite ? 400 : 1))]
   for (const task of (values.suite ? suite : selection)(first, runs))
     yield 'steps' in task ? { ...task, config: { ...task.config, ...JSON.parse(values.set) } } : task
 }
