@@ -217,9 +217,12 @@ function* checkCommits(partition: Partition): Iterable<Violation> {
     const { member, offset, start } = call
     return { member, offset: offset + 1, start, end: endOf(call), isLate: isZombie(call, partition) }
   })
+  // A seek takes effect only after the last record of the batch that its member is handling.
+  const effectOf = (member: string, at: number) =>
+    Math.max(at, calls.findLast(call => call.member === member && call.calledAt <= at)?.start ?? at)
   const sought = entries
     .filter(entry => entry.type === 'seek')
-    .map(({ member, offset, at }) => ({ member, offset, start: at, end: at, isLate: false }))
+    .map(({ member, offset, at }) => ({ member, offset, start: effectOf(member, at), end: at, isLate: false }))
   const byStart = [...handled, ...sought].sort((a, b) => a.start - b.start)
   const causes = groupBy(byStart, ({ offset }) => String(rank(offset)))
   let previous = 0
