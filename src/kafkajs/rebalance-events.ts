@@ -1,6 +1,6 @@
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import type { Rewinds } from '../records/rewinds'
+import { quickMs, type Rewinds } from '../records/rewinds'
 import type { RunState } from '../records/state'
 import { timers, within } from '../timing'
 import type { Events } from './events'
@@ -57,8 +57,8 @@ export class RebalanceEvents {
     if (!records.isRunning) return
     this.awaitsRound = Number.isFinite(membership.revokedAllAt)
     this.update()
-    if (this.emitting && events.hasListeners('rebalancing') && partitions.some(hasUncommitted))
-      await within(this.emitting, membership.options.drainTimeoutMs)
+    if (this.emitting && events.hasListeners('rebalancing'))
+      await within(this.emitting, partitions.some(hasUncommitted) ? membership.options.drainTimeoutMs : quickMs)
   }
 
   private update(): void {
@@ -71,7 +71,7 @@ export class RebalanceEvents {
       const mayDiscard =
         !membership.options.serviceKeepsUncommittedRecords &&
         (events.hasListeners('rebalancing') || events.hasListeners('group_join'))
-      if (mayDiscard && rewinds.needsIdleHandlers) await rewinds.finishCalls()
+      if (mayDiscard) await rewinds.finishCalls()
       if (this.isDue) await (mayDiscard ? rewinds.around(() => this.emit()) : this.emit())
     } while (this.isDue)
     rewinds.announced(this.told.partitions)

@@ -166,7 +166,7 @@ export class Commits {
       }
     }
     // A listener may have discarded the records before the position of a partition that is about to be rewound.
-    const settled = states.filter(state => !state.isRewindDue && state.lookup !== 'rewind')
+    const settled = states.filter(state => !this.run.isRewindDue && state.lookup !== 'rewind')
     return {
       topics: byTopic(
         settled.sort((a, b) => a.index - b.index),

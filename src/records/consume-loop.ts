@@ -45,7 +45,7 @@ export class ConsumeLoop implements PartitionConsumer {
     this.positions = new Positions(this.run, this.commits, this.retries)
     this.fetcher = new Fetcher(this.run, this.retries)
     this.progress = new Progress(this.run, this.retries)
-    this.workers = new Workers(this.run, this.commits, this.seeks, this.rewinds, this.retries)
+    this.workers = new Workers(this.run, this.commits, this.seeks, this.retries)
   }
 
   /**

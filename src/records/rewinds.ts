@@ -4,6 +4,8 @@ import type { Commits } from './commits'
 import type { Seeks } from './seeks'
 import type { PartitionState, RunState } from './state'
 
+/** How long all partitions wait for the running handler calls, before those count as slow. */
+export const quickMs = 100
 /** How long the handlers wait for an async listener to commit or seek. In stock kafkajs the round gives it that time. */
 const listenerMs = 300
 const pollMs = 10
@@ -21,25 +23,18 @@ export class Rewinds {
     private readonly seeks: Seeks,
   ) {}
 
-  /**
-   * Whether the events have to wait for the running handler calls. They do if a listener could discard a record while a
-   * call goes on to buffer a later one, whose commit would skip the first. They also do if the service seeks, because a
-   * listener would seek to the records that a call is working on.
-   */
-  get needsIdleHandlers(): boolean {
-    const { service, partitions } = this.run
-    if (this.seeks.wasCalled) return true
-    if (!service.eachMessage) return !service.autoCommit || !service.eachBatchAutoResolve
-    return [...partitions.values()].some(state => state.hasUncommitted)
-  }
-
-  /** Resolves when no handler runs. Until the calls that are running now have returned, other partitions are consumed. */
+  /** Resolves when no handler runs. While it waits for slow calls, the partitions with quick handlers are consumed. */
   async finishCalls(): Promise<void> {
     const { turns, partitions, membership } = this.run
-    const running = [...turns.values()]
-    for (const { state } of running) state.awaitsEvents = true
-    while (running.some(turn => turns.get(turn.state.name) === turn)) await membership.changed.wait()
-    for (const state of partitions.values()) state.awaitsEvents = true
+    const consumed = [...partitions.values()].filter(state => !state.awaitsEvents)
+    const deadline = now() + quickMs
+    for (const state of consumed) state.awaitsEvents = true
+    while (turns.size > 0 && now() < deadline) await membership.changed.wait(deadline - now())
+    const slow = [...turns.values()]
+    for (const state of consumed) state.awaitsEvents = turns.has(state.name)
+    if (slow.length > 0) this.run.wake()
+    while (slow.some(turn => turns.get(turn.state.name) === turn)) await membership.changed.wait()
+    for (const state of consumed) state.awaitsEvents = true
     while (turns.size > 0) await membership.changed.wait()
   }
 
@@ -49,7 +44,6 @@ export class Rewinds {
     const states = [...run.partitions.values()]
     const isOpen = (state: PartitionState) =>
       !seeks.recent.has(state.name) && (state.hasUncommitted || (seeks.wasCalled && state.partition.phase === 'active'))
-    for (const state of states) state.awaitsEvents = true
     seeks.recent.clear()
     // If a transaction has covered all handled records, a listener has nothing left to commit.
     const open = states.filter(
@@ -57,12 +51,13 @@ export class Rewinds {
     )
     // `emit` has emitted REBALANCING when it returns. Up to here, a listener may commit `uncommittedOffsets()`.
     const emitted = emit()
-    for (const state of states) state.isRewindDue = !run.service.autoCommit
+    run.isRewindDue = !run.service.autoCommit
     await emitted
     const deadline = now() + listenerMs
     while (run.isRunning && now() < deadline && open.some(state => isOpen(state) || commits.isPending(state)))
       await run.membership.changed.wait(pollMs)
-    for (const state of states) if (!run.turns.has(state.name)) this.rewindIfDue(state)
+    for (const state of states) if (state.hasUncommitted && !seeks.recent.has(state.name)) this.rewind(state)
+    run.isRewindDue = false
   }
 
   /** Lets the handlers start on these partitions, which the last GROUP_JOIN event has listed. */
@@ -72,12 +67,9 @@ export class Rewinds {
   }
 
   /** Has `Positions` ask for the committed offset. Only the coordinator knows whether a transaction has committed one. */
-  rewindIfDue(state: PartitionState): void {
-    if (state.isRewindDue && state.hasUncommitted && !this.seeks.recent.has(state.name)) {
-      state.refetchFrom(state.position)
-      state.lookup = 'rewind'
-      if (this.seeks.wasCalled && state.committed < 0n) state.retryAt = now() + ownOffsetMs
-    }
-    state.isRewindDue = false
+  private rewind(state: PartitionState): void {
+    state.refetchFrom(state.position)
+    state.lookup = 'rewind'
+    if (this.seeks.wasCalled && state.committed < 0n) state.retryAt = now() + ownOffsetMs
   }
 }

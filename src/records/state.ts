@@ -31,8 +31,6 @@ export class PartitionState {
   readonly assignedAt = now()
   /** True while no handler may start, because REBALANCING and GROUP_JOIN are due or their listeners are at work. */
   awaitsEvents = true
-  /** True from those events until their listeners have had their time, or a running handler call has returned. */
-  isRewindDue = false
   /**
    * Which offset `Positions` has to request from a broker before the partition can be fetched; null if none.
    * - `committed`: the group's committed offset;
@@ -115,6 +113,8 @@ export class RunState {
   readonly turns = new Map<string, Turn>()
   /** True from the consumer's first GROUP_JOIN event until `stop()`. */
   isRunning = false
+  /** True from REBALANCING until the listeners have had their time, if uncommitted records are then delivered again. */
+  isRewindDue = false
   stoppedAt = Number.POSITIVE_INFINITY
   /** When a handler last finished a record; 0 if none has. */
   handledAt = 0

@@ -5,7 +5,6 @@ import type { Membership } from '../group/membership'
 import { Partition } from '../group/partitions'
 import { Commits } from './commits'
 import { Retries } from './retries'
-import { Rewinds } from './rewinds'
 import { Seeks } from './seeks'
 import type { Service } from './service'
 import { PartitionState, RunState } from './state'
@@ -29,6 +28,6 @@ test.each([
   run.partitions.set(state.name, state)
   const commits = new Commits(run)
   const seeks = new Seeks(run, commits)
-  new Workers(run, commits, seeks, new Rewinds(run, commits, seeks), new Retries(run)).update([state])
+  new Workers(run, commits, seeks, new Retries(run)).update([state])
   expect(run.turns.size).toBe(turns)
 })

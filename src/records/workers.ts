@@ -3,7 +3,6 @@ import type { Commits } from './commits'
 import type { OpenBatch } from './fetch-buffer'
 import { HandlerTurn } from './handlers'
 import type { Retries } from './retries'
-import type { Rewinds } from './rewinds'
 import type { Seeks } from './seeks'
 import type { PartitionState, RunState } from './state'
 import { WaitingPartitions } from './waiting'
@@ -21,7 +20,6 @@ export class Workers {
     private readonly run: RunState,
     private readonly commits: Commits,
     private readonly seeks: Seeks,
-    private readonly rewinds: Rewinds,
     private readonly retries: Retries,
   ) {
     this.waiting = new WaitingPartitions(run.service.fetch.maxBytes)
@@ -83,7 +81,6 @@ export class Workers {
     }
     run.turns.delete(state.name)
     this.seeks.update(state)
-    this.rewinds.rewindIfDue(state)
     const mayGoOn = state.buffer.open && run.isWanted(state) && run.membership.mayConsume
     if (run.service.autoCommit && (!mayGoOn || commits.isOverdue)) {
       commits.autoCommit()

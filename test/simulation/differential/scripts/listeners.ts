@@ -77,17 +77,15 @@ const duringLongCall = (ahead: number, duplicates: number): Script => ({
         },
       })
     }
-    const first = await start()
+    await start()
     sim.stream(100)
     await sleep(3000)
     await start()
-    await sleep(2000)
-    const listed = first.assigned.length
-    await sleep(30_000)
+    await sleep(32_000)
     const waitMs = longestWait(sim.handled.filter(({ partition }) => partition !== 0))
-    return { waitMs, duplicates: sim.duplicates, ...(ahead === 1 && { listed }) }
+    return { waitMs, duplicates: sim.duplicates }
   },
-  expect: { waitMs: below(1500), duplicates: atMost(0, duplicates), ...(ahead === 1 && { listed: 2 }) },
+  expect: { waitMs: below(1500), duplicates: atMost(0, duplicates) },
 })
 
 /** Starts two members on a topic with one partition, and returns both: first the partition's owner, then the other. */
@@ -140,6 +138,20 @@ export default {
     return {
       eachBatch({ batch: { partition, messages } }) {
         if (isRebalancing) return
+        for (const { offset } of messages) service.sim.handled.push({ partition, offset: Number(offset) })
+      },
+    }
+  }),
+
+  'a REBALANCING listener that cancels the work in progress loses nothing': rebalances(service => {
+    let cancellations = 0
+    service.on('REBALANCING', () => cancellations++)
+    return {
+      partitionsConsumedConcurrently: 2,
+      async eachBatch({ batch: { partition, messages } }) {
+        const before = cancellations
+        await sleep(100)
+        if (cancellations > before) return
         for (const { offset } of messages) service.sim.handled.push({ partition, offset: Number(offset) })
       },
     }
@@ -204,6 +216,24 @@ export default {
     0,
     4,
   ),
+
+  'a partition with a backlog does not wait with the events for a long call of another partition': {
+    cluster: { partitions: 4 },
+    difference: 'rebalance',
+    async run(sim) {
+      const run: RunOptions = {
+        partitionsConsumedConcurrently: 4,
+        eachMessage: ({ partition, message }) => sleep(partition === 0 && message.offset === '0' ? 20_000 : 50),
+      }
+      sim.fill(100)
+      await sim.start(run, { ...quick, sessionTimeout: 30_000 })
+      sim.send(1, 100)
+      void sim.start(run, { ...quick, sessionTimeout: 30_000 })
+      await sleep(15_000)
+      return { handled: sim.handled.filter(({ partition }) => partition === 1).length }
+    },
+    expect: { handled: 200 },
+  },
 
   'a seek to stored offsets at GROUP_JOIN repeats no more than with stock': ownOffsets(0, false),
   'a seek to stored offsets after a query repeats no more than with stock': ownOffsets(50, false),
