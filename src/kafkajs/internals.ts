@@ -2,18 +2,17 @@ import type { Broker, MetadataResponse, Offsets } from '../cluster/requests'
 import type { PartitionList } from '../protocol'
 import type { Batch } from '../records/service'
 import type { KafkaJSLogger } from './assigner-types'
-import type { assumptions } from './assumptions'
 
 // The parts of kafkajs 2.2 that this package touches and that kafkajs' own types leave out. assumptions.ts checks them.
 
-/** The service's options, as `assumptions` lists them. They are `unknown`: settings.ts reads them. */
-type Options<Owner extends 'runner' | 'consumerGroup'> = Record<(typeof assumptions)[Owner]['option'][number], unknown>
+/** The service's options. They are `unknown`, because kafkajs does not check them: settings.ts reads them. */
+type Options<Name extends string> = Record<Name, unknown>
 
 /**
  * kafkajs' class that runs the consume loop. kafkajs makes a new instance for each `consumer.run()` and each restart after
  * a crash. The public consumer object calls only its methods `start`, `stop` and `commitOffsets`.
  */
-export interface Runner extends Options<'runner'> {
+export interface Runner extends Options<'eachBatchAutoResolve' | 'autoCommit' | 'heartbeatInterval'> {
   start(): Promise<void>
   stop(): Promise<void>
   commitOffsets(offsets: Offsets): Promise<void>
@@ -36,7 +35,9 @@ export interface Runner extends Options<'runner'> {
 }
 
 /** kafkajs' internal class that holds the consumer's options. The public `seek()`, `pause()` and `resume()` delegate to it. */
-export interface ConsumerGroup extends Options<'consumerGroup'> {
+export interface ConsumerGroup
+  extends Options<'sessionTimeout' | 'rebalanceTimeout' | 'autoCommitInterval' | 'autoCommitThreshold'>,
+    Options<'minBytes' | 'maxBytes' | 'maxBytesPerPartition' | 'maxWaitTime' | 'rackId'> {
   groupId: string
   cluster: KafkaJSCluster
   logger: KafkaJSLogger

@@ -34,6 +34,7 @@ export function settingsOf(runner: Runner) {
       rebalanceTimeout: duration(group.rebalanceTimeout, 60_000),
     },
     loop: {
+      topics: group.topicsSubscribed,
       fetch: {
         maxWaitTime: integer(group.maxWaitTime),
         minBytes: integer(group.minBytes),
@@ -45,7 +46,9 @@ export function settingsOf(runner: Runner) {
       concurrency: positive('partitionsConsumedConcurrently', concurrencyOf(runner)),
       autoCommit: Boolean(runner.autoCommit),
       // An interval of NaN never elapses in kafkajs, whereas a threshold of NaN is always reached.
-      autoCommitInterval: Number.isNaN(group.autoCommitInterval) ? null : integerOrNull(group.autoCommitInterval),
+      autoCommitInterval: Number.isNaN(Number(group.autoCommitInterval))
+        ? null
+        : integerOrNull(group.autoCommitInterval),
       autoCommitThreshold: integerOrNull(group.autoCommitThreshold),
       eachBatchAutoResolve: Boolean(runner.eachBatchAutoResolve),
       fromBeginning: (topic: string) => Boolean(group.topicConfigurations[topic]?.fromBeginning),

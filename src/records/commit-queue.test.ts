@@ -31,7 +31,8 @@ function start() {
   const queue = new CommitQueue({
     stoppedAt: Number.POSITIVE_INFINITY,
     service,
-    membership: { group: { coordinator } },
+    coordinator,
+    membership: {},
   } as unknown as RunState)
   const states = [0, 1].map(id => ({ partition: new Partition('t', id) }) as PartitionState)
   const commit = (...commits: string[]) => {

@@ -93,7 +93,7 @@ export class CommitQueue {
   }
 
   private async request(commits: readonly Pending[]): Promise<void> {
-    const { coordinator } = this.run.membership.group
+    const { coordinator } = this.run
     const { identity } = coordinator
     const requestOf = (some: readonly Pending[]) => ({ ...identity, topics: byTopic(some, ({ entry }) => entry) })
     for (const pending of commits) this.inFlight.set(pending.name, pending)
@@ -118,8 +118,7 @@ export class CommitQueue {
   }
 
   private failed(pending: Pending, error: unknown): void {
-    const { membership, stoppedAt } = this.run
-    const { cluster, coordinator, reporter } = membership.group
+    const { membership, cluster, coordinator, reporter, stoppedAt } = this.run
     coordinator.failed(error)
     try {
       if (typeOf(error) === 'UNKNOWN_TOPIC_OR_PARTITION') {
@@ -170,7 +169,7 @@ export class CommitQueue {
 
   private settle({ state, entry, callbacks, backoff }: Pending, error: unknown): void {
     if (state && !error) state.committed = offsetOf(entry)
-    if (!error && backoff.failures > failuresToLog) this.run.membership.group.reporter.forget('commit-failed')
+    if (!error && backoff.failures > failuresToLog) this.run.reporter.forget('commit-failed')
     for (const callback of callbacks) callback(error)
     this.changed.notify()
   }

@@ -187,7 +187,7 @@ export class Commits {
   }
 
   private async addExplicit(topic: string, entry: PartitionOffset): Promise<void> {
-    const { partitions, turns, membership, service } = this.run
+    const { partitions, turns, reporter, service } = this.run
     const offset = offsetOf(entry)
     const name = nameOf(topic, entry.partition)
     const state = partitions.get(name)
@@ -195,8 +195,8 @@ export class Commits {
     // Reject the commit if the member has lost the partition since the running handler began. Otherwise the commit could
     // overwrite later offsets that other members have committed meanwhile.
     if (turn && turn.state !== state) throw service.rebalanceError()
-    if (!state && membership.group.subscription.topics.includes(topic))
-      return membership.group.reporter.warnOnce(
+    if (!state && service.topics.includes(topic))
+      return reporter.warnOnce(
         'commit-dropped',
         { topic, partition: Number(entry.partition) },
         `A commit for partition ${entry.partition} of ${topic} was left out: this member has released it, so its records may be handled again. To avoid that, let onPartitionsRevoked commit, and wait there for writes that are under way`,

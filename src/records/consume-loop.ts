@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks'
-import type { Membership, PartitionConsumer } from '../group/membership'
+import type { Group, Membership, PartitionConsumer } from '../group/membership'
 import type { Partition } from '../group/partitions'
 import { within } from '../timing'
 import { Commits } from './commits'
@@ -34,10 +34,11 @@ export class ConsumeLoop implements PartitionConsumer {
   private readonly fetcher: Fetcher
   private readonly workers: Workers
 
-  constructor(service: Service, membership: Membership, crash: (error: unknown) => void) {
+  constructor(service: Service, membership: Membership, group: Group, crash: (error: unknown) => void) {
     // `update()` starts the handlers, so it is bound to the async context of `consumer.run()`. Otherwise a handler would
     // inherit the AsyncLocalStorage values of whatever woke the loop, such as an HTTP request that called `resume()`.
-    this.run = new RunState(service, membership, membership.group.cluster, AsyncResource.bind(this.update), crash)
+    const update = AsyncResource.bind(this.update)
+    this.run = new RunState(service, membership, group.cluster, group.coordinator, group.reporter, update, crash)
     this.retries = new Retries(this.run)
     this.commits = new Commits(this.run)
     this.seeks = new Seeks(this.run, this.commits)
@@ -86,7 +87,7 @@ export class ConsumeLoop implements PartitionConsumer {
 
   /** Called after each JoinGroup/SyncGroup round, with the partitions that this member has gained in it. */
   assigned(partitions: readonly Partition[]): void {
-    const { service, membership } = this.run
+    const { service, reporter } = this.run
     for (const partition of partitions) {
       // A transactional producer's `sendOffsets()` may have left an offset from the last time that this member owned the
       // partition. Discard it, because other members may have committed since then.
@@ -96,7 +97,7 @@ export class ConsumeLoop implements PartitionConsumer {
     this.commits.roundEnded()
     this.seeks.roundEnded()
     this.retries.forgiveAll()
-    for (const event of ['commit-dropped', 'commit-failed']) membership.group.reporter.forget(event)
+    for (const event of ['commit-dropped', 'commit-failed']) reporter.forget(event)
   }
 
   phasesChanged(): void {

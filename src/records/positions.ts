@@ -73,7 +73,7 @@ export class Positions {
   }
 
   private async fetchCommitted(states: readonly PartitionState[]) {
-    const { coordinator } = this.run.membership.group
+    const { coordinator } = this.run
     const topics = byTopic(states, ({ partition }) => ({ partition: partition.id }))
     const results = byName(
       await coordinator.send(broker => broker.offsetFetch({ groupId: coordinator.groupId, topics })),

@@ -3,6 +3,7 @@ import type { Partition } from '../group/partitions'
 
 /** The options and handlers of the user's application ("the service"). `src/kafkajs/service.ts` reads them from kafkajs. */
 export interface Service {
+  readonly topics: readonly string[]
   readonly fetch: FetchSettings
   readonly maxBytesPerPartition: number
   /** How many handlers may run at once: kafkajs' option `partitionsConsumedConcurrently`. */

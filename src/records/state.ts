@@ -1,8 +1,10 @@
 import type { Cluster } from '../cluster/cluster'
 import { Backoff } from '../cluster/failures'
 import { nameOf } from '../cluster/requests'
+import type { Coordinator } from '../group/coordinator'
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
+import type { Reporter } from '../group/reporter'
 import { now, timers } from '../timing'
 import { FetchBuffer } from './fetch-buffer'
 import type { Service } from './service'
@@ -130,6 +132,8 @@ export class RunState {
     readonly service: Service,
     readonly membership: Membership,
     readonly cluster: Cluster,
+    readonly coordinator: Coordinator,
+    readonly reporter: Reporter,
     /** One pass of the consume loop: starts the offset lookups, Fetch requests and handlers that are due. */
     private readonly update: (changed: readonly PartitionState[], isAll: boolean) => void,
     /** Stops the consumer with this error, and makes kafkajs emit its CRASH event. */

@@ -1,5 +1,4 @@
 import { expect, test } from '@jest/globals'
-import type { Cluster } from '../cluster/cluster'
 import type { FetchedPartition } from '../cluster/requests'
 import type { Membership } from '../group/membership'
 import { Partition } from '../group/partitions'
@@ -19,7 +18,8 @@ test.each([
   const decode = () => new Promise(() => {})
   const service = { concurrency: 1, fetch: { maxBytes: 100 }, isPaused: () => false, decode } as unknown as Service
   const ignore = () => {}
-  const run = new RunState(service, { mayConsume } as Membership, {} as Cluster, ignore, ignore)
+  const unused = undefined as never
+  const run = new RunState(service, { mayConsume } as Membership, unused, unused, unused, ignore, ignore)
   run.isRunning = true
   const state = new PartitionState(Object.assign(new Partition('t', 0), { phase: 'active' }), service)
   state.awaitsEvents = false

@@ -27,7 +27,7 @@ const shiftedStart = (condition: string, records: number) => ({
 })
 /** All members run in one process. So a global can tell whether a partition's last reader has never given it up. */
 const afterKill = `(([last]) => last && last.phase !== 'gone')([globalThis[state.name], (globalThis[state.name] = state.partition)])`
-const afterLoss = '(id => (this.firstId ??= id) !== id)(this.run.membership.group.coordinator.memberId)'
+const afterLoss = '(id => (this.firstId ??= id) !== id)(this.run.coordinator.memberId)'
 
 const mutants: Mutant[] = [
   {

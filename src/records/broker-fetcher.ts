@@ -1,0 +1,257 @@
+import { retriableError, typeOf } from '../cluster/failures'
+import { type Address, byName, byTopic, type Connection, type FetchedPartition } from '../cluster/requests'
+import { now, whileOverdue } from '../timing'
+import { fetchBudget } from './fetch-budget'
+import { FetchEvents } from './fetch-events'
+import type { Retries } from './retries'
+import type { PartitionState, RunState } from './state'
+
+/**
+ * While all workers are busy, partitions without a backlog are fetched no sooner than this long after the broker's previous
+ * response. No worker could take their records anyway, and the delay makes the batches larger.
+ */
+const lingerMs = 100
+/**
+ * The bounds of `maxWaitTime` in a short poll, which is a Fetch that must return soon (see `BrokerFetcher`). The wait
+ * starts at `minMs`, doubles with each empty response up to `maxMs`, and returns to `minMs` when records arrive.
+ */
+const shortWait = { minMs: 10, maxMs: 200 }
+/** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
+const overdueMs = 500
+
+/** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if it has one. */
+interface FetchConnection {
+  readonly connection: Connection
+  inFlight: ReadonlyMap<PartitionState, bigint> | null
+}
+
+const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
+  inFlight?.get(state) === state.buffer.fetchOffset
+
+/** Which partitions of one broker can be fetched at this moment, and with which size limits. */
+interface Demand {
+  /** The partitions to read: those with a known fetch offset that are not paused, revoked or backing off after an error. */
+  readonly wanted: readonly PartitionState[]
+  /** The partitions in `wanted` that the memory limit (`fetchBudget`) allows to be fetched now. */
+  readonly fetchable: readonly PartitionState[]
+  /** Whether the start offsets of further partitions are being looked up, so that they will be added to `wanted` shortly. */
+  readonly isStarting: boolean
+  readonly size: { minBytes: number; maxBytes: number }
+}
+
+/**
+ * Fetches from one broker, over two connections. The main connection sends long polls: Fetch requests that wait at the
+ * broker for up to the consumer's `maxWaitTimeInMs`. A waiting Fetch can be neither changed nor cancelled, and meanwhile
+ * other partitions may become fetchable, through an assignment, `resume()`, `seek()`, or new room in their buffer. The
+ * second connection fetches those partitions with short polls: Fetch requests with a short `maxWaitTime`.
+ */
+export class BrokerFetcher {
+  private readonly main: FetchConnection
+  private readonly second: FetchConnection
+  private readonly events: FetchEvents
+  private shortWaitMs = shortWait.minMs
+  private respondedAt = 0
+  /**
+   * When `shortPoll()` first skipped a partition, which now waits for the next long poll; null if none waits. `longPoll()`
+   * subtracts the time since then from its own wait, so that the partition waits at most `maxWaitTimeInMs` in total.
+   */
+  private leftOutAt: number | null = null
+  /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last request succeeded. */
+  private retryAt = 0
+  private isClosed = false
+
+  constructor(
+    readonly address: Address,
+    private readonly run: RunState,
+    private readonly retries: Retries,
+  ) {
+    this.main = { connection: run.cluster.connect(address), inFlight: null }
+    this.second = { connection: run.cluster.connect(address), inFlight: null }
+    this.events = new FetchEvents(address.nodeId, run)
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.main.connection.close()
+    this.second.connection.close()
+    this.events.ended()
+  }
+
+  update(states: readonly PartitionState[]): void {
+    const demand = this.canSend && this.demandOf(states)
+    if (demand && this.main.inFlight) this.shortPoll(demand)
+    else if (demand) this.longPoll(demand)
+    this.events.update(states, this.main.inFlight !== null)
+  }
+
+  private get canSend(): boolean {
+    return !(this.main.inFlight && this.second.inFlight) && this.run.isDueOrWake(this.retryAt)
+  }
+
+  /** Whether the partition has no records, and no Fetch asks for any although one could be sent. */
+  isStarved(state: PartitionState): boolean {
+    const { buffer, lookup, retryAt } = state
+    if (!buffer.isEmpty || isInFlight(this.main, state) || isInFlight(this.second, state)) return false
+    if (this.leftOutAt !== null && !buffer.mayHaveBacklog) return false
+    return this.canSend && !lookup && !this.isSuspended(state) && this.run.isDueOrWake(retryAt)
+  }
+
+  /** Determines which of this broker's partitions can be fetched now. Returns null if no Fetch should be sent yet. */
+  private demandOf(states: readonly PartitionState[]): Demand | null {
+    const { minBytes } = this.run.service.fetch
+    const running = states.filter(state => !this.isSuspended(state))
+    const wanted = running.filter(({ lookup, retryAt }) => !lookup && this.run.isDueOrWake(retryAt))
+    const starting = running.filter(({ lookup, retryAt }) => lookup && retryAt === 0)
+    const { fetchable, maxBytes, isFull } = fetchBudget(this.run, states, wanted, this.expectedBytes)
+    if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
+    // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is still
+    // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So wait for the lookup.
+    if (minBytes > 1 && starting.some(({ lookup }) => lookup === 'earliest')) return null
+    const isStarting = starting.length > 0
+    // Lower `minBytes` to 1 while any partition has a backlog, or may have one once its start offset is known. Stock kafkajs
+    // fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch may leave out the
+    // partition with the backlog, and the other partitions would then wait longer than with stock kafkajs.
+    const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
+    return {
+      wanted,
+      fetchable,
+      isStarting,
+      size: { maxBytes, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes },
+    }
+  }
+
+  /** Sends a Fetch on the main connection. It normally waits at the broker for up to the consumer's `maxWaitTimeInMs`. */
+  private longPoll({ wanted, fetchable, isStarting, size }: Demand): void {
+    const { main, second } = this
+    const { maxWaitTime, minBytes } = this.run.service.fetch
+    // If a short poll is fetching a partition that may have a backlog, leave that partition out, or its records would come twice.
+    // Keep the short poll's other partitions in, so that they are still being fetched after the short poll has returned.
+    const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
+    if (!this.isNeeded(due)) return
+    let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
+    this.leftOutAt = null
+    // Shorten the wait if other partitions may need this connection soon. First case: this Fetch leaves partitions out, and the
+    // second connection is busy too. Second case: more partitions can be fetched as soon as their start offsets are known.
+    if (second.inFlight && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
+    else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
+    else this.shortWaitMs = shortWait.minMs
+    void this.fetch(main, due, { ...size, maxWaitTime: waitMs })
+  }
+
+  /** Sends a Fetch with a short wait on the second connection, for partitions that the main connection is not fetching. */
+  private shortPoll({ wanted, fetchable, size }: Demand): void {
+    const { maxWaitTime, minBytes } = this.run.service.fetch
+    const lacking = fetchable.filter(state => !isInFlight(this.main, state))
+    // A service that sets `minBytes` prefers large batches, and a Fetch with a short wait would return small ones. So in
+    // that case partitions without a backlog are skipped here, and wait for the next Fetch on the main connection.
+    const due = lacking.filter(({ buffer }) => minBytes <= 1 || buffer.mayHaveBacklog)
+    if (due.length < lacking.length) this.leftOutAt ??= now()
+    // A Fetch of partitions without a backlog may block this connection for its whole `maxWaitTime`. Meanwhile a partition with a
+    // backlog may get room in its buffer, and would have to wait. So delay such a Fetch briefly, to let that partition join it.
+    const wouldDelayBacklog =
+      !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
+      wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
+    if (wouldDelayBacklog && !this.run.isDueOrWake(this.respondedAt + shortWait.minMs)) return
+    if (this.isNeeded(due))
+      void this.fetch(this.second, due, { ...size, maxWaitTime: Math.min(this.shortWaitMs, maxWaitTime) })
+  }
+
+  /** Whether a Fetch is due: a partition may have a backlog, or its buffer is empty. `lingerMs` can delay the second case. */
+  private isNeeded(states: readonly PartitionState[]): boolean {
+    if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
+    if (!states.some(({ buffer }) => buffer.isEmpty)) return false
+    return this.run.idleWorkers > 0 || this.run.isDueOrWake(this.respondedAt + lingerMs)
+  }
+
+  private isSuspended(state: PartitionState): boolean {
+    return !this.run.isWanted(state) || this.retries.isBackingOff(state)
+  }
+
+  /** Frees memory for other partitions: discards the buffers of paused or backing-off partitions, to be fetched again later. */
+  private makeRoom(states: readonly PartitionState[]): void {
+    for (const state of states) {
+      if (!this.isSuspended(state) || state.buffer.isEmpty || this.run.turns.has(state.name)) continue
+      state.refetchFrom(state.buffer.startOffset)
+      this.run.wake()
+    }
+  }
+
+  /** An estimate of the bytes that the Fetch requests in flight will return: a full batch for each partition with a backlog. */
+  private get expectedBytes(): number {
+    const states = [this.main, this.second].flatMap(({ inFlight }) => [...(inFlight?.keys() ?? [])])
+    return states.filter(({ buffer }) => buffer.hasBacklog).length * this.run.service.maxBytesPerPartition
+  }
+
+  private async fetch(
+    via: FetchConnection,
+    states: readonly PartitionState[],
+    { maxWaitTime, minBytes, maxBytes }: Demand['size'] & { maxWaitTime: number },
+  ): Promise<void> {
+    const { service, cluster } = this.run
+    const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
+    // The partitions to which the response still applies. If a seek or the other connection's Fetch has changed a
+    // partition's fetch offset since this request was sent, the result for that partition is ignored. So it is while a
+    // rewind is being looked up: a handler could commit the newer records, and so skip those that the rewind repeats.
+    const isCurrent = (state: PartitionState) =>
+      offsets.get(state) === state.buffer.fetchOffset && state.lookup !== 'rewind'
+    const current = () => (this.isClosed ? [] : states.filter(isCurrent))
+    const topics = byTopic(states, ({ partition, buffer }) => ({
+      partition: partition.id,
+      fetchOffset: String(buffer.fetchOffset),
+      maxBytes: service.maxBytesPerPartition,
+    }))
+    via.inFlight = offsets
+    try {
+      const response = via.connection.send(broker =>
+        broker.fetch({ ...service.fetch, maxWaitTime, minBytes, maxBytes, topics }),
+      )
+      const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
+      const results = byName(await whileOverdue(response, timing, () => cluster.refresh(states)))
+      const hasRecords = [...results.values()].some(({ records }) => records.length > 0)
+      if (hasRecords) this.retries.receivedAt.set(this.address.nodeId, now())
+      if (hasRecords) this.shortWaitMs = shortWait.minMs
+      else if (maxWaitTime <= this.shortWaitMs) this.shortWaitMs = Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
+      this.retryAt = 0
+      for (const state of current()) {
+        const result = results.get(state.name)
+        if (result?.error) this.failed(state, result.error)
+        else if (result) this.received(state, result, hasRecords)
+      }
+    } catch (error) {
+      for (const state of current()) {
+        this.failed(state, error)
+        this.retryAt = Math.max(this.retryAt, state.retryAt)
+      }
+    }
+    via.inFlight = null
+    this.respondedAt = now()
+    if (via === this.main) this.events.ended()
+    this.run.wake()
+  }
+
+  private received(state: PartitionState, fetched: FetchedPartition, responseHasRecords: boolean): void {
+    const { service, cluster } = this.run
+    const { buffer } = state
+    const { preferredReadReplica: nodeId, lastStableOffset, highWatermark } = fetched
+    state.backoff.succeeded()
+    state.retryAt = 0
+    if (nodeId >= 0) {
+      if (nodeId !== state.readReplica?.nodeId) service.events.readReplicaChanged(state.partition, nodeId)
+      state.readReplica = { nodeId, until: now() + cluster.maxAgeMs }
+      if (!cluster.brokers.has(nodeId))
+        this.retries.requestFailed(state, retriableError(`Replica ${nodeId} is not in the metadata`))
+      return
+    }
+    if (fetched.records.length > 0) buffer.add(fetched)
+    const end = service.fetch.isolationLevel === 1 && lastStableOffset >= 0n ? lastStableOffset : highWatermark
+    // If the broker sent no records for any partition, no size limit can have held records back. So this partition has nothing
+    // left to read, even if its fetch offset is below `end`.
+    buffer.hasBacklog = responseHasRecords && end > buffer.fetchOffset
+  }
+
+  private failed(state: PartitionState, error: unknown): void {
+    state.readReplica = null
+    if (typeOf(error) === 'OFFSET_OUT_OF_RANGE') state.lookup = 'range'
+    else this.retries.requestFailed(state, error)
+  }
+}
