@@ -26,10 +26,11 @@ export interface Service {
   readonly consumers: readonly Consumer[]
 }
 
+type ConsumerVerb = 'join' | 'leave' | 'crash' | 'subscribe' | 'start' | 'stop'
+
 export type Action =
-  | { readonly do: 'join' | 'leave' | 'crash' | 'subscribe'; readonly consumer: Consumer }
-  /** The `join` and `leave` of a deploy `to` a version. They differ from those only for a group with hand-overs. */
-  | { readonly do: 'start' | 'stop'; readonly consumer: Consumer; readonly to: number }
+  /** `start` and `stop` are the `join` and `leave` of a deploy `to` a version. Only hand-overs treat them differently. */
+  | { readonly do: ConsumerVerb; readonly consumer: Consumer; readonly to?: number | undefined }
   /** `grow` also creates a topic. */
   | { readonly do: 'grow' | 'delete'; readonly topic: Topic }
 
@@ -42,7 +43,7 @@ export interface Scenario {
 }
 
 /** The version that a step deploys, if it is part of a deploy. */
-export const deployTo = (step: Step): number | undefined => step.find(action => 'to' in action)?.to
+export const deployTo = (step: Step) => step.map(action => ('to' in action ? action.to : undefined)).find(Boolean)
 
 export const partitionsOf = (topics: readonly Topic[]) =>
   topics.flatMap(({ topic, partitions }) =>

@@ -1,27 +1,26 @@
 import { expect, test } from '@jest/globals'
-import { reportOn } from '../../src/tools/inspect/report'
-import { liveGroup } from '../../src/tools/inspect/testing/fake-group'
+import { type FakeMember, fakeCluster, groupOf, inspectJson } from '../../src/tools/testing/fake-broker'
 import { changeBetween, scenarioOf } from './snapshot'
 
-const topics = { t: 3, u: 2, deleted: 0, unread: 7 }
-const snapshot = (members: Parameters<typeof liveGroup>[1]) => ({ at: 0, ...reportOn(liveGroup(topics, members)) })
-const before = snapshot({
-  a: { topics: ['t', 'u', 'deleted'], assigned: { t: [0, 1], deleted: [0] } },
-  b: { topics: ['t'], assigned: { t: [2] }, rackId: 'r' },
-})
+async function snapshot(members: Record<string, FakeMember>) {
+  fakeCluster({ t: 3, u: 2 }, groupOf(members))
+  return { at: 0, ...(await inspectJson()).group! }
+}
+const a = { topics: ['t', 'u', 'deleted'], assigned: { t: [0, 1], deleted: [0] } }
+const b = { topics: ['t'], assigned: { t: [2] }, rackId: 'r' }
 
-test('finds who joined and left between two snapshots, and what moved', () => {
+test('finds who joined and left between two snapshots, and what moved', async () => {
+  const before = await snapshot({ a, b })
+  const after = await snapshot({ a: { assigned: { t: [0] } }, c: { assigned: { t: [1, 2], u: [1] } } })
   expect(changeBetween(before, before)).toBeUndefined()
-  const change = changeBetween(
-    before,
-    snapshot({ a: { assigned: { t: [0] } }, c: { assigned: { t: [1, 2], u: [1] } } }),
-  )
+  const change = changeBetween(before, after)
   expect(change).toMatchObject({ joined: ['c'], left: ['b'], kept: 1, transferred: 1, dropped: 1 })
   expect(Object.fromEntries(change!.moved)).toStrictEqual({ 't-1': 'a', 't-2': 'b', 'u-1': undefined })
 })
 
-test('a snapshot becomes a scenario with its assignment and the existing, subscribed topics', () => {
-  expect(scenarioOf(before).start).toEqual({
+test('a snapshot becomes a scenario with its assignment and the existing, subscribed topics', async () => {
+  const before = await snapshot({ a, b })
+  expect(scenarioOf({ ...before, topics: { ...before.topics, unread: 7 } }).start).toEqual({
     topics: [
       { topic: 't', partitions: 3 },
       { topic: 'u', partitions: 2 },

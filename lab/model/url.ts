@@ -1,8 +1,8 @@
 /** Stores the scenario in the URL for sharing: `#preset=KEY&step=N` if it is built in, else `#group=BASE64_JSON&step=N`. */
 
-import { isObject } from '../../src/tools/fields'
+import { integer, isObject, listOf, objectOf, optional, type Reader, text, wordOf } from '../../src/tools/fields'
 import { presets } from './presets'
-import { type Scenario, servicesOf } from './scenario'
+import { type Action, type Scenario, servicesOf } from './scenario'
 
 /** What the page shows: a scenario, and the number of the current step in it. Step 0 is the start. */
 export interface Position {
@@ -28,8 +28,7 @@ export function decode(hash: string): Position {
   const preset = hash ? presets.find(({ key }) => key === parameters.get('preset')) : presets[0]
   const scenario = preset ?? (group && readScenario(group))
   if (!scenario) throw new Error('it has neither a known preset nor a group')
-  const problem = tooLarge(scenario)
-  if (problem) throw new Error(problem)
+  checkSize(scenario)
   const step = Number(parameters.get('step') ?? scenario.steps.length)
   if (step !== 0 && !scenario.steps[step - 1]) throw new Error(`there is no step ${parameters.get('step')}`)
   return { scenario, step }
@@ -37,40 +36,33 @@ export function decode(hash: string): Position {
 
 function readScenario(base64: string): Scenario {
   try {
-    const value = JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(base64), byte => byte.charCodeAt(0))))
-    if (isScenario(value)) return value
-  } catch {}
-  throw new Error('it is truncated or corrupt')
+    const bytes = Uint8Array.from(atob(base64), byte => byte.charCodeAt(0))
+    return scenario(JSON.parse(new TextDecoder().decode(bytes)), '')
+  } catch {
+    throw new Error('it is truncated or corrupt')
+  }
 }
 
-type Check = (value: unknown) => boolean
-const isText: Check = value => typeof value === 'string'
-const isCount: Check = value => Number.isInteger(value) && Number(value) >= 0
-const optional = (check: Check) => (value: unknown) => value === undefined || check(value)
-const listOf = (check: Check) => (value: unknown) => Array.isArray(value) && value.every(check)
-const oneOf = (words: string) => (value: unknown) => words.split(' ').some(word => word === value)
-const shape = (fields: Record<string, Check>) => (value: unknown) =>
-  isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]))
-
-const isNames = optional(listOf(isText))
-const isTopic = shape({ topic: isText, partitions: isCount, racks: isNames })
-const isConsumer = shape({
-  id: isText,
-  topics: isNames,
-  owned: isNames,
-  rackId: optional(isText),
-  version: optional(isCount),
+const name = text('a name')
+const names = optional(listOf('names', name))
+const count = integer('a count', 0)
+const topic = objectOf('a topic', { topic: name, partitions: count, racks: names })
+const consumer = objectOf('a consumer', {
+  id: name,
+  topics: names,
+  owned: names,
+  rackId: optional(name),
+  version: optional(count),
 })
-const isAction: Check = value =>
-  isObject(value) && 'topic' in value
-    ? shape({ do: oneOf('grow delete'), topic: isTopic })(value)
-    : shape({ do: oneOf('join start subscribe leave stop crash'), consumer: isConsumer, to: optional(isCount) })(value)
-const isStart = shape({ topics: listOf(isTopic), consumers: listOf(isConsumer) })
-const isScenario = (value: unknown): value is Scenario =>
-  shape({ start: isStart, steps: listOf(listOf(isAction)) })(value)
+const onTopic = objectOf('an action', { do: wordOf(['grow', 'delete'] as const), topic })
+const verb = wordOf(['join', 'start', 'subscribe', 'leave', 'stop', 'crash'])
+const onConsumer = objectOf('an action', { do: verb, consumer, to: optional(count) })
+const action: Reader<Action> = (value, field) => (isObject(value) && value.topic ? onTopic : onConsumer)(value, field)
+const start = objectOf('a group', { topics: listOf('topics', topic), consumers: listOf('consumers', consumer) })
+const scenario = objectOf('a scenario', { start, steps: listOf('steps', listOf('actions', action)) })
 
-/** Returns a message for the user if the scenario exceeds the `limits`. Throws if a step is impossible. */
-export function tooLarge(scenario: Scenario): string | undefined {
+/** Throws a message for the user if the scenario exceeds the `limits`, or if a step is impossible. */
+export function checkSize(scenario: Scenario): void {
   const services = servicesOf(scenario)
   const sizes = {
     topics: Math.max(...services.map(({ topics }) => topics.length)),
@@ -79,5 +71,5 @@ export function tooLarge(scenario: Scenario): string | undefined {
     steps: scenario.steps.length,
   }
   const name = (Object.keys(limits) as (keyof typeof limits)[]).find(name => sizes[name] > limits[name])
-  return name && `${sizes[name]} ${name} exceed this page's limit of ${limits[name]}`
+  if (name) throw new Error(`${sizes[name]} ${name} exceed this page's limit of ${limits[name]}`)
 }

@@ -4,7 +4,7 @@ import type { PartitionsByTopic } from '../../src/report/topics'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
 import { enumerate, partitionsOf } from '../model/scenario'
 import { type Change, changeBetween, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
-import { encode, tooLarge } from '../model/url'
+import { checkSize, encode } from '../model/url'
 import { draw } from './draw'
 import { type Chip, hueOf, Rows, topicLabel } from './rows'
 
@@ -86,8 +86,11 @@ const timeOf = (at: number): string => new Date(at).toLocaleTimeString()
 function LabLink({ snapshot }: { snapshot: Snapshot }) {
   const steps = [[{ do: 'join' as const, consumer: { id: 'one-more' } }]]
   const scenario = { ...scenarioOf(snapshot), steps }
-  const problem = tooLarge(scenario)
-  if (problem) return <span class="faint">Too large for the lab: {problem}</span>
+  try {
+    checkSize(scenario)
+  } catch (error) {
+    return <span class="faint">Too large for the lab: {(error as Error).message}</span>
+  }
   return <a href={`lab${encode({ scenario, step: 1 })}`}>Try changes in the lab</a>
 }
 

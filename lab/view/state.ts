@@ -2,7 +2,7 @@
 
 import { describeStep, type Scenario, type Service, type Step, servicesOf } from '../model/scenario'
 import { type Run, simulate } from '../model/simulate'
-import { decode, encode, type Position, tooLarge } from '../model/url'
+import { checkSize, decode, encode, type Position } from '../model/url'
 import { reducedMotion } from './draw'
 
 interface State extends Position {
@@ -70,8 +70,7 @@ export function togglePlayback(): void {
 /** Shows the end of a scenario that the user has made, or why it is impossible. The browser's Back button undoes it. */
 export function openScenario(scenario: Scenario, note?: string): void {
   try {
-    const problem = tooLarge(scenario)
-    if (problem) throw new Error(problem)
+    checkSize(scenario)
     show({ scenario, step: scenario.steps.length, note }, true)
     history.pushState(null, '', encode(state))
   } catch (error) {

@@ -17,7 +17,7 @@ export const cooperativeName = 'cooperative-sticky'
 
 export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned'>
 
-const noHandOver: HandOverFields = {
+export const noHandOver: HandOverFields = {
   version: null,
   waiting: false,
   leaving: false,

@@ -1,5 +1,5 @@
 export interface Io {
-  readonly stdin: AsyncIterable<Uint8Array | string>
+  readonly stdin: NodeJS.ReadableStream
   readonly stdout: NodeJS.WritableStream
   readonly stderr: NodeJS.WritableStream
 }
@@ -34,6 +34,12 @@ export const invalidFlag = (flag: string, expected: string, value: string): Usag
 export function oneOf<T extends string>(flag: string, allowed: readonly T[], value: string): T {
   if (!allowed.includes(value as T)) throw invalidFlag(flag, `one of ${allowed.join(', ')}`, value)
   return value as T
+}
+
+export function matchFlag(flag: string, expected: string, pattern: RegExp, value: string): RegExpExecArray {
+  const match = pattern.exec(value)
+  if (!match) throw invalidFlag(flag, expected, value)
+  return match
 }
 
 export function integerFlag(flag: string, unit: string, value: string, min: number, max: number): number {

@@ -1,9 +1,12 @@
 import { readFileSync } from 'node:fs'
-import { type ClusterSettings, saslMechanisms } from './cluster/connection'
+import type { SASLOptions } from 'kafkajs'
 import { integerFlag, invalidFlag, oneOf, UsageError } from './command'
+
+const saslMechanisms = ['plain', 'scram-sha-256', 'scram-sha-512'] as const
 
 /** The flags of all commands that connect to a cluster, in the format that `parseArgs` of node:util takes. */
 export const connectionFlags = {
+  group: { type: 'string' },
   brokers: { type: 'string' },
   ssl: { type: 'boolean' },
   'ssl-ca': { type: 'string' },
@@ -31,17 +34,23 @@ type Flag = keyof typeof connectionFlags
 /** Returns a flag's value, falling back to its environment variable. */
 type Given = (flag: Flag) => string | undefined
 
+export type ConnectionSettings = ReturnType<typeof connectionSettings>
+
 /** Reads connection settings from flags and environment. Throws a UsageError that names the invalid flag. */
-export function connectionSettings(
-  values: { readonly [flag in Flag]?: string | boolean | undefined },
-  env: NodeJS.ProcessEnv,
-): ClusterSettings {
+export function connectionSettings(values: { [flag in Flag]?: string | boolean | undefined }, env = process.env) {
+  if (!values.group) throw new UsageError('--group is missing')
   const given: Given = flag =>
     values[flag]?.toString() ?? (env[`KAFKA_${flag.toUpperCase().replaceAll('-', '_')}`] || undefined)
   const brokers = (given('brokers') ?? '').split(',').flatMap(broker => broker.trim() || [])
   if (brokers.length === 0) throw new UsageError('--brokers is missing, and so is KAFKA_BROKERS')
   const timeoutMs = integerFlag('--timeout', 'milliseconds', given('timeout') ?? '10000', 1, 9_999_999)
-  return { brokers: brokers.map(withPort), ssl: sslOf(given), sasl: saslOf(given), timeoutMs }
+  return {
+    groupId: String(values.group),
+    brokers: brokers.map(withPort),
+    ssl: sslOf(given),
+    sasl: saslOf(given),
+    timeoutMs,
+  }
 }
 
 function withPort(broker: string): string {
@@ -50,7 +59,7 @@ function withPort(broker: string): string {
   return `${host}:${port}`
 }
 
-function sslOf(given: Given): ClusterSettings['ssl'] {
+function sslOf(given: Given) {
   const [ca, cert, key] = (['ssl-ca', 'ssl-cert', 'ssl-key'] as const).map(flag => {
     const path = given(flag)
     try {
@@ -62,10 +71,10 @@ function sslOf(given: Given): ClusterSettings['ssl'] {
   if ((cert === undefined) !== (key === undefined))
     throw new UsageError('--ssl-cert and --ssl-key must be given together')
   if (ca !== undefined || cert !== undefined) return { ca, cert, key }
-  return /^(1|true|yes|on)$/i.test(given('ssl') ?? '') || undefined
+  return /^(1|true|yes|on)$/i.test(given('ssl') ?? '')
 }
 
-function saslOf(given: Given): ClusterSettings['sasl'] {
+function saslOf(given: Given): SASLOptions | undefined {
   const name = given('sasl-mechanism')?.toLowerCase()
   const username = given('sasl-username')
   const password = given('sasl-password')

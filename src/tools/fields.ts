@@ -1,47 +1,83 @@
-/** Helpers that validate the JSON input of the commands. Each error names the field, the expected value and the actual value. */
+/** Readers that validate JSON input. Each error names the field, the expected value and the actual value. */
 import { StickyAssignorError } from '../errors'
 
-export function invalid(field: string, expected: string, value: unknown): StickyAssignorError {
-  return fieldError(field, `expected ${expected}, got ${describe(value)}`)
-}
+/** Returns a valid value, and throws for any other. `field` is the value's path, which is empty for the whole request. */
+export type Reader<T> = (value: unknown, field: string) => T
 
-export function fieldError(field: string, problem: string): StickyAssignorError {
-  return new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', field, `${field}: ${problem}`)
-}
+const fieldError = (field: string, problem: string) =>
+  new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', field, `${field}: ${problem}`)
 
-/** Parses JSON text or its UTF-8 bytes. Decoding drops a byte order mark, which some shells and editors write. */
-export function parseJson(json: string | Uint8Array, field: string): unknown {
-  const text = typeof json === 'string' ? json : new TextDecoder().decode(json)
+export const invalid = (field: string, expected: string, value: unknown) =>
+  fieldError(field || 'request', `expected ${expected}, got ${describe(value)}`)
+
+/** Parses a request. Drops a byte order mark, which some shells and editors write. */
+export function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text)
+    return JSON.parse(text.replace(/^\ufeff/, ''))
   } catch (error) {
     // JSON.parse quotes the input in its message. Line feeds are replaced, so that the error stays on one line.
-    throw fieldError(field, `expected JSON (${(error as Error).message.replace(/\s+/g, ' ')})`)
+    throw fieldError('request', `expected JSON (${(error as Error).message.replace(/\s+/g, ' ')})`)
+  }
+}
+
+export function checked<T>(expected: string, test: (value: unknown) => value is T): Reader<T> {
+  return (value, field) => {
+    if (!test(value)) throw invalid(field, expected, value)
+    return value
+  }
+}
+
+export const text = (expected: string) => checked(expected, value => typeof value === 'string')
+
+export const integer = (expected: string, min = -Infinity) =>
+  checked(expected, (value): value is number => Number.isSafeInteger(value) && Number(value) >= min)
+
+export const wordOf = <Word extends string>(words: readonly Word[]) =>
+  checked(`one of ${words.join(', ')}`, (value): value is Word => words.some(word => word === value))
+
+export function optional<T>(read: Reader<T>): Reader<T | undefined> {
+  return (value, field) => (value === undefined || value === null ? undefined : read(value, field))
+}
+
+/** Reads a list of `item`s, or else what `other` reads. */
+export function listOr<Item, Other>(item: Reader<Item>, other: Reader<Other>): Reader<Item[] | Other> {
+  return (value, field) =>
+    Array.isArray(value) ? value.map((each, i) => item(each, `${field}[${i}]`)) : other(value, field)
+}
+
+export const listOf = <Item>(expected: string, item: Reader<Item>): Reader<Item[]> =>
+  listOr(item, checked(expected, Array.isArray))
+
+/** Reads an object whose keys are the user's names. */
+export function recordOf<Item>(expected: string, item: Reader<Item>): Reader<Record<string, Item>> {
+  return (value, field) => {
+    const entries = Object.entries(checked(expected, isObject)(value, field))
+    return Object.fromEntries(entries.map(([name, each]) => [name, item(each, fieldOf(field, name))]))
+  }
+}
+
+/** Reads the given fields of an object, and ignores its others. */
+export function objectOf<T>(expected: string, fields: { [Name in keyof T]: Reader<T[Name]> }): Reader<T> {
+  return (value, field) => {
+    const given = checked(expected, isObject)(value, field)
+    const readers = Object.entries<Reader<unknown>>(fields)
+    return Object.fromEntries(readers.map(([name, read]) => [name, read(given[name], fieldOf(field, name))])) as T
   }
 }
 
 /** Builds a field path for an error message: `topics.orders`, or `topics["my topic"]` for an unusual name. */
 export function fieldOf(parent: string, name: string): string {
-  return /^[A-Za-z_][A-Za-z0-9_]*$/.test(name) ? `${parent}.${name}` : `${parent}[${JSON.stringify(shorten(name))}]`
+  if (parent === '') return name
+  return /^[A-Za-z_]\w*$/.test(name) ? `${parent}.${name}` : `${parent}[${describe(name)}]`
 }
 
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
-
-export function readNames(value: unknown, field: string, expected: string): string[] {
-  if (!Array.isArray(value)) throw invalid(field, expected, value)
-  value.forEach((name, i) => {
-    if (typeof name !== 'string') throw invalid(`${field}[${i}]`, 'a name', name)
-  })
-  return value as string[]
-}
+export const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 function describe(value: unknown): string {
   if (value === undefined) return 'nothing'
   if (Array.isArray(value)) return `a list of ${value.length}`
   if (isObject(value)) return 'an object'
-  return typeof value === 'string' ? JSON.stringify(shorten(value)) : String(value)
+  if (typeof value !== 'string') return String(value)
+  return JSON.stringify(value.length <= 60 ? value : `${value.slice(0, 60)}…`)
 }
-
-const shorten = (text: string): string => (text.length <= 60 ? text : `${text.slice(0, 60)}…`)

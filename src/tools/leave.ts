@@ -15,20 +15,18 @@ Run this command after scaling down: it removes the stopped member, so that the 
 
 ${connectionHelp}`,
   async run(args, io) {
-    const options = { ...connectionFlags, group: { type: 'string' }, instance: { type: 'string' } } as const
-    const { values } = parseArgs({ args, options })
-    const { group, instance } = values
-    if (!group) throw new UsageError('--group is missing')
+    const { values } = parseArgs({ args, options: { ...connectionFlags, instance: { type: 'string' } } })
+    const { instance } = values
     if (!instance) throw new UsageError('--instance is missing: give the groupInstanceId of the member')
-    const connection = new GroupConnection(connectionSettings(values, process.env), group)
-    connection.coordinator.open(instance)
+    const connection = new GroupConnection(connectionSettings(values))
     await connection.run(() => removeMember(connection, instance)).finally(() => connection.close())
-    await write(io.stdout, `${printable(instance)} has left the group ${printable(group)}\n`)
+    await write(io.stdout, `${printable(instance)} has left the group ${printable(connection.settings.groupId)}\n`)
     return 0
   },
 }
 
 async function removeMember({ coordinator }: GroupConnection, instanceId: string): Promise<void> {
+  coordinator.open(instanceId)
   try {
     await coordinator.leaveGroup()
   } catch (error) {

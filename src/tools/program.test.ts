@@ -1,31 +1,23 @@
 import { PassThrough, Readable, Writable } from 'node:stream'
-import { describe, expect, test } from '@jest/globals'
+import { expect, test } from '@jest/globals'
 import { runProgram } from './program'
 import { run } from './testing/run'
 
 const request = (count: number) =>
   JSON.stringify({ strategy: 'sticky', topics: { t: count }, members: [{ memberId: 'A', topics: ['t'] }] })
 
-describe('plan', () => {
-  test('prints the response, ignoring a byte order mark', async () => {
-    const { status, stdout } = await run('plan', `\ufeff${request(2)}\n`)
-    expect(status).toBe(0)
-    expect(JSON.parse(stdout)).toMatchObject({ assignment: { A: { t: [0, 1] } }, moved: 2 })
-    expect(stdout.endsWith('}\n')).toBe(true)
-  })
+const invalid = (field: string, message: RegExp) => ({
+  error: { code: 'STICKY_ERR_INVALID_REQUEST', field, message: expect.stringMatching(message) },
+})
 
-  test('an invalid request gets an error response and exit status 2', async () => {
-    const { status, stdout } = await run('plan', '{"strategy":"sticky","topics":{"t":-1},"members":[]}')
-    expect(status).toBe(2)
-    expect(JSON.parse(stdout)).toEqual({
-      error: {
-        code: 'STICKY_ERR_INVALID_REQUEST',
-        field: 'topics.t',
-        message: expect.stringContaining('topics.t: expected'),
-      },
-    })
-    expect(await run('plan')).toMatchObject({ status: 2, stdout: expect.stringContaining('request: expected JSON') })
-  })
+test.each([
+  [`\ufeff${request(2)}\n`, 0, { assignment: { A: { t: [0, 1] } }, moved: 2 }],
+  [request(-1), 2, invalid('topics.t', /^topics.t: expected/)],
+  ['', 2, invalid('request', /^request: expected JSON/)],
+])('plan responds to %j with one line and exit status %i', async (input, status, response) => {
+  const result = await run('plan', input)
+  expect(result).toMatchObject({ status, stdout: expect.stringMatching(/^.*}\n$/) })
+  expect(JSON.parse(result.stdout)).toMatchObject(response)
 })
 
 test.each([
@@ -41,32 +33,30 @@ test.each([
   expect(String(stderr.read() ?? '')).toBe(message)
 })
 
-describe('plan --jsonl', () => {
-  test('responds to each line at once and continues after an invalid one', async () => {
-    const stdin = new PassThrough()
-    const stdout = new PassThrough()
-    const ended = runProgram(['plan', '--jsonl'], { stdin, stdout, stderr: new PassThrough() })
-    const responses = stdout.iterator({ destroyOnReturn: false })
-    const next = async () => JSON.parse(String((await responses.next()).value)) as Record<string, unknown>
+test('plan --jsonl responds to each line at once and continues after an invalid one', async () => {
+  const stdin = new PassThrough()
+  const stdout = new PassThrough()
+  const ended = runProgram(['plan', '--jsonl'], { stdin, stdout, stderr: new PassThrough() })
+  const responses = stdout.iterator({ destroyOnReturn: false })
+  const next = async () => JSON.parse(String((await responses.next()).value)) as Record<string, unknown>
 
-    stdin.write(`${request(1)}\n`)
-    expect(await next()).toMatchObject({ assignment: { A: { t: [0] } } })
-    stdin.write('{"strategy":"stic')
-    stdin.write('ky"}\r\n')
-    expect(await next()).toMatchObject({ error: { field: 'topics' } })
-    stdin.write(`\n\r\n \t\r\n${request(3)}\n`)
-    expect(await next()).toMatchObject({ assignment: { A: { t: [0, 1, 2] } } })
-    stdin.end(request(4))
-    expect(await next()).toMatchObject({ assignment: { A: { t: [0, 1, 2, 3] } } })
-    expect(await ended).toBe(0)
-  })
-
-  test('reads a line of 40 MB in small chunks', async () => {
-    const padding = Array<Buffer>(640).fill(Buffer.alloc(65_536, ' '))
-    const { stdout } = await run('plan --jsonl', '{', ...padding, request(2).slice(1))
-    expect(JSON.parse(stdout).moved).toBe(2)
-  }, 60_000)
+  stdin.write(`${request(1)}\n`)
+  expect(await next()).toMatchObject({ assignment: { A: { t: [0] } } })
+  stdin.write('{"strategy":"stic')
+  stdin.write('ky"}\r\n')
+  expect(await next()).toMatchObject({ error: { field: 'topics' } })
+  stdin.write(`\n\r\n \t\r\n${request(3)}\n`)
+  expect(await next()).toMatchObject({ assignment: { A: { t: [0, 1, 2] } } })
+  stdin.end(request(4))
+  expect(await next()).toMatchObject({ assignment: { A: { t: [0, 1, 2, 3] } } })
+  expect(await ended).toBe(0)
 })
+
+test('plan --jsonl reads a line of 40 MB in small chunks', async () => {
+  const padding = Array<Buffer>(640).fill(Buffer.alloc(65_536, ' '))
+  const { stdout } = await run('plan --jsonl', '{', ...padding, request(2).slice(1))
+  expect(JSON.parse(stdout).moved).toBe(2)
+}, 60_000)
 
 test.each([
   ['', 'Commands:'],
@@ -81,10 +71,7 @@ test.each([
   ['inspect --group g --brokers a --ssl-ca none', '--ssl-ca: cannot read none: ENOENT'],
   ['inspect --group g --brokers a --ssl-cert package.json', '--ssl-cert and --ssl-key'],
   ['inspect --group g --brokers a --sasl-username u', 'must be given together'],
-  [
-    'inspect --group g --brokers a --sasl-mechanism x --sasl-username u --sasl-password p',
-    '--sasl-mechanism: expected',
-  ],
+  ['lab --group g --brokers a --sasl-mechanism x --sasl-username u --sasl-password p', '--sasl-mechanism: expected'],
   ['inspect --group g --brokers a --sasl-mechanism plain', 'must be given together'],
   ['inspect --add 0', '--add: expected'],
   ['inspect --remove=', '--remove: expected'],

@@ -1,5 +1,4 @@
-import type { SecureContextOptions } from 'node:tls'
-import type { PartitionAssigner, SASLOptions } from 'kafkajs'
+import type { PartitionAssigner } from 'kafkajs'
 import { Cluster } from '../../cluster/cluster'
 import { kindOf } from '../../cluster/failures'
 import { Coordinator } from '../../group/coordinator'
@@ -8,20 +7,8 @@ import type { KafkaJSCluster } from '../../kafkajs/internals'
 import { repair } from '../../kafkajs/repairs'
 import { within } from '../../timing'
 import { CommandError } from '../command'
+import type { ConnectionSettings } from '../connection-flags'
 import { clusterError } from './failure'
-
-/** The settings with which a command connects to a Kafka cluster. connection-flags.ts reads them from flags and environment. */
-export interface ClusterSettings {
-  /** The bootstrap brokers as `host:port`. There is at least one. */
-  readonly brokers: readonly string[]
-  /** Enables TLS. With `true`, Node's default certificate authorities are used. An object holds the contents of PEM files. */
-  readonly ssl?: true | Pick<SecureContextOptions, 'ca' | 'cert' | 'key'> | undefined
-  readonly sasl?: SASLOptions | undefined
-  /** How many milliseconds a command may take in total to connect and get its responses (the flag `--timeout`). */
-  readonly timeoutMs: number
-}
-
-export const saslMechanisms = ['plain', 'scram-sha-256', 'scram-sha-512'] as const
 
 /** Kafka's internal topic in which coordinators store the state and the committed offsets of groups. */
 export const offsetsTopic = '__consumer_offsets'
@@ -35,20 +22,15 @@ export class GroupConnection {
   readonly coordinator: Coordinator
 
   /** @throws CommandError if the kafkajs package is not installed. */
-  constructor(
-    readonly settings: ClusterSettings,
-    groupId: string,
-  ) {
-    const kafkajs = clusterOf(settings, groupId)
+  constructor(readonly settings: ConnectionSettings) {
+    const kafkajs = clusterOf(settings)
     repair(kafkajs)
     // A connection is closed if it is silent for a third of the session timeout. A tool has no session.
     // The value passed here drops a hung broker after a sixth of `--timeout`, which leaves time to try the other brokers.
-    this.cluster = new Cluster(
-      connectionsOf(kafkajs, () => settings.timeoutMs / 2),
-      settings.timeoutMs,
-    )
+    const connect = connectionsOf(kafkajs, () => settings.timeoutMs / 2)
+    this.cluster = new Cluster(connect, settings.timeoutMs)
     this.cluster.open([offsetsTopic])
-    this.coordinator = new Coordinator(this.cluster, groupId)
+    this.coordinator = new Coordinator(this.cluster, settings.groupId)
     this.coordinator.open(null)
   }
 
@@ -60,28 +42,21 @@ export class GroupConnection {
    */
   async run<Result>(work: () => Promise<Result>, ms = this.settings.timeoutMs): Promise<Result> {
     const { coordinator, settings } = this
-    const { groupId } = coordinator
     coordinator.lastFailure = null
-    const connected = async () => {
-      await this.bootstrap()
-      return { result: await work() }
-    }
+    const connected = this.bootstrap().then(async () => ({ result: await work() }))
     try {
-      const finished = await within(connected(), ms)
+      const finished = await within(connected, ms)
       if (finished) return finished.result
     } catch (error) {
-      const failure = clusterError(error, groupId, settings)
+      const failure = clusterError(error, settings)
       if (failure.code !== 'STICKY_ERR_UNREACHABLE' || settings.brokers.length === 1) throw failure
       // A connection error can only come from bootstrap(), because later ones are retried until the timeout. bootstrap() has
       // tried all bootstrap brokers but throws only the last error, so the message says that all of them failed.
       throw new CommandError(failure.code, `none of the brokers can be reached; the last one tried: ${failure.message}`)
     }
-    const { lastFailure } = coordinator
-    const why = lastFailure ? `: ${clusterError(lastFailure, groupId, settings).message}` : ''
-    throw new CommandError(
-      'STICKY_ERR_TIMEOUT',
-      `no response for group ${JSON.stringify(groupId)} within ${ms} ms${why}`,
-    )
+    const why = coordinator.lastFailure ? `: ${clusterError(coordinator.lastFailure, settings).message}` : ''
+    const message = `no response for group ${JSON.stringify(settings.groupId)} within ${ms} ms${why}`
+    throw new CommandError('STICKY_ERR_TIMEOUT', message)
   }
 
   /** Loads the cluster's metadata unless its brokers are already known. Gives up after one attempt per bootstrap broker. */
@@ -105,13 +80,13 @@ export class GroupConnection {
  * Creates a kafkajs client and returns its internal Cluster object. kafkajs exposes that object only to the assigners
  * of a consumer, so this function creates a consumer that never connects, with an assigner that captures the object.
  */
-function clusterOf({ brokers, ssl, sasl, timeoutMs }: ClusterSettings, groupId: string): KafkaJSCluster {
+function clusterOf({ groupId, brokers, ssl, sasl, timeoutMs }: ConnectionSettings): KafkaJSCluster {
   const { Kafka, logLevel, PartitionAssigners } = loadKafkajs()
   const kafka = new Kafka({
     clientId: 'kafkajs-sticky-assignor',
-    brokers: [...brokers],
-    ...(ssl ? { ssl } : {}),
-    ...(sasl ? { sasl } : {}),
+    brokers,
+    ssl,
+    ...(sasl && { sasl }),
     connectionTimeout: timeoutMs / 6,
     requestTimeout: timeoutMs,
     logLevel: logLevel.NOTHING,

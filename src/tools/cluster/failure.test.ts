@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { connectionSettings } from '../connection-flags'
 import { clusterError } from './failure'
 
 const { createErrorFromCode } = require('kafkajs/src/protocol/error')
@@ -19,7 +20,7 @@ test.each([
   [createErrorFromCode(35), 'CLUSTER', '(UNSUPPORTED_VERSION)'],
   [undefined, 'CLUSTER', 'undefined'],
 ])('explains %p as %s: %s', (thrown, code, message) => {
-  const error = clusterError(thrown, 'g', { brokers: ['a:1'] })
+  const error = clusterError(thrown, connectionSettings({ group: 'g', brokers: 'a:1' }, {}))
   expect(error.code).toBe(`STICKY_ERR_${code}`)
   expect(error.message).toContain(message)
 })

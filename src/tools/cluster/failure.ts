@@ -1,4 +1,5 @@
 import { CommandError } from '../command'
+import type { ConnectionSettings } from '../connection-flags'
 
 /** An error of kafkajs or Node, with the optional fields that help to explain it to the user. */
 interface Failure extends Error {
@@ -25,11 +26,9 @@ export function connectionReason(failure: Failure, tls: boolean): string {
   if (/^(ERR_SSL|EPROTO)/.test(code)) return `the TLS handshake failed (${code}): does this port use TLS?`
   if (/^(ERR_TLS|CERT_|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO)/.test(code))
     return `its certificate is not accepted: ${message} (${code})`
-  if (failure.name === 'KafkaJSConnectionClosedError') {
+  if (failure.name === 'KafkaJSConnectionClosedError')
     return `it closed the connection: does this port want ${tls ? 'SASL' : 'TLS or SASL'}?`
-  }
-  if (/timeout/i.test(message)) return 'timed out'
-  return message
+  return /timeout/i.test(message) ? 'timed out' : message
 }
 
 const reasons: Record<string, string> = {
@@ -43,11 +42,7 @@ const reasons: Record<string, string> = {
 }
 
 /** Converts an error of kafkajs into a one-line explanation for the user. */
-export function clusterError(
-  thrown: unknown,
-  groupId: string,
-  { ssl, brokers }: { readonly ssl?: unknown; readonly brokers: readonly string[] },
-): CommandError {
+export function clusterError(thrown: unknown, { groupId, ssl, brokers }: ConnectionSettings): CommandError {
   if (thrown instanceof CommandError) return thrown
   const failure = rootCause(thrown)
   const { name, type, broker, message } = failure
@@ -55,11 +50,10 @@ export function clusterError(
     return new CommandError('STICKY_ERR_NO_PERMISSION', `no permission to DESCRIBE group ${JSON.stringify(groupId)}`)
   if (type?.endsWith('_AUTHORIZATION_FAILED'))
     return new CommandError('STICKY_ERR_NO_PERMISSION', `${message} (${type})`)
-  if (name === 'KafkaJSSASLAuthenticationError' || type?.includes('SASL')) {
+  if (name === 'KafkaJSSASLAuthenticationError' || type?.includes('SASL'))
     return new CommandError('STICKY_ERR_AUTHENTICATION', `the broker refuses to authenticate: ${message}`)
-  }
   if (name.startsWith('KafkaJSConnection') && broker) {
-    const reason = connectionReason(failure, ssl !== undefined)
+    const reason = connectionReason(failure, ssl !== false)
     const named = brokers.includes(broker) ? '' : ' (from advertised.listeners)'
     return new CommandError('STICKY_ERR_UNREACHABLE', `broker ${broker}${named} cannot be reached: ${reason}`)
   }

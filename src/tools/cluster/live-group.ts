@@ -1,68 +1,14 @@
 import { backoffMs } from '../../cluster/failures'
-import {
-  byName,
-  byTopic,
-  type GroupDescription,
-  groupBy,
-  legalName,
-  type MetadataResponse,
-  nameOf,
-  type OffsetsResponse,
-  topicErrors,
-} from '../../cluster/requests'
-import {
-  type Assignment,
-  type AssignmentExtension,
-  claimsOf,
-  decodeAssignment,
-  decodeSubscription,
-  type MemberClaims,
-  NameTable,
-  type Subscription,
-} from '../../protocol'
+import type { GroupDescription, MetadataResponse, OffsetsResponse } from '../../cluster/requests'
+import { byName, byTopic, groupBy, legalName, nameOf, topicErrors } from '../../cluster/requests'
+import type { TopicSpec } from '../../planner/types'
+import { claimsOf, decodeAssignment, decodeSubscription, NameTable } from '../../protocol'
 import { CommandError } from '../command'
 import { type GroupConnection, offsetsTopic } from './connection'
 import { connectionReason, rootCause } from './failure'
 
-export interface LiveGroup {
-  readonly groupId: string
-  /** The broker's name for the state. Unless it is `Stable` or `Empty`, members come without subscriptions and assignments. */
-  readonly state: string
-  /** The name of the group's assignor, such as `sticky`; possibly one of another client. Empty until the group has chosen one. */
-  readonly protocol: string
-  /** Sorted by member id. */
-  readonly members: readonly LiveMember[]
-  /** The subscribed or assigned topics, sorted by name. If the group has no members, the topics with committed offsets. */
-  readonly topics: readonly LiveTopic[]
-  /** The additional topics that the caller of `readGroup` asked for, without those that are in `topics`. Sorted by name. */
-  readonly extraTopics: readonly LiveTopic[]
-  /** Warnings for the user about what could not be read, such as `topic orders does not exist`. */
-  readonly notes: readonly string[]
-}
-
-export interface LiveMember {
-  readonly memberId: string
-  readonly clientId: string
-  /** `group.instance.id` of a static member (KIP-345), inferred from the member id by `instanceIdOf`. */
-  readonly instanceId: string | null
-  /** The client's address as the broker reports it, such as `/10.0.0.1`. */
-  readonly host: string
-  /** The encoded subscription from the member's last JoinGroup. It includes the partitions that the member owned (`claims`). */
-  readonly metadata: Uint8Array
-  readonly subscription: Subscription
-  readonly claims: MemberClaims
-  readonly assignment: Assignment & { readonly extension?: AssignmentExtension }
-}
-
-export interface LiveTopic {
-  readonly topic: string
-  /** The partition count, or 0 if the topic does not exist. Inferred from the assignments if access to the topic is denied. */
-  readonly partitions: number
-  /** The racks of each partition's replicas. Present only if a member has a rack and the topic can be described. */
-  readonly racks?: readonly (readonly (string | null)[])[]
-  /** Unread records per partition; null for one without a committed offset. The list is null if the offsets cannot be read. */
-  readonly lag: readonly (number | null)[] | null
-}
+export type LiveGroup = Awaited<ReturnType<typeof readDetails>>
+export type LiveMember = ReturnType<typeof readMember>
 
 /**
  * Reads a group's members, topics and lag from the cluster. The group must use the classic protocol, not that of
@@ -74,11 +20,7 @@ export interface LiveTopic {
  * @throws CommandError if the group does not exist or cannot be read in time. Topics and offsets that cannot be read
  *   cause no error, only a line in `notes`.
  */
-export function readGroup(
-  connection: GroupConnection,
-  extraTopics: readonly string[] = [],
-  ms = connection.settings.timeoutMs,
-): Promise<LiveGroup> {
+export function readGroup(connection: GroupConnection, extraTopics: string[], ms = connection.settings.timeoutMs) {
   const end = performance.now() + ms
   return connection.run(async () => readDetails(connection, await describeWhenStable(connection, end), extraTopics), ms)
 }
@@ -108,30 +50,27 @@ async function describeWhenStable({ cluster, coordinator }: GroupConnection, end
   }
 }
 
-async function readDetails(
-  connection: GroupConnection,
-  description: GroupDescription,
-  extraTopics: readonly string[],
-): Promise<LiveGroup> {
+async function readDetails(connection: GroupConnection, description: GroupDescription, extraTopics: string[]) {
   const { coordinator } = connection
-  const { groupId } = coordinator
-  const { state, protocol, protocolType } = description
+  const { groupId, state, protocol, protocolType } = description
   if (state === 'Dead') throw await explainDeadState(connection)
-  if (description.members.length > 0 && protocolType !== 'consumer') {
-    throw unsupportedGroup(groupId, `its protocol type is ${JSON.stringify(protocolType)}`)
-  }
+  if (description.members.length > 0 && protocolType !== 'consumer') throw unsupportedGroup(description)
   const notes: string[] = []
-  const members = readMembers(description)
+  const nameTable = new NameTable()
+  const members = description.members.map(member => readMember(member, protocol, nameTable))
+  members.sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
   // With an empty topic list, OffsetFetch returns the group's committed offsets for all topics.
   const committed = await coordinator
     .send(broker => broker.offsetFetch({ groupId, topics: [] }))
     .then(response => new Map(byPartition(response)))
     .catch(error => void notes.push(`committed offsets cannot be read: ${shortReason(error)}`))
-  const own = new Set(members.flatMap(topicsOf))
+  const assigned = members.flatMap(({ assignment }) => assignment.partitions)
+  const subscribed = members.flatMap(({ subscription }) => subscription.topics)
+  const own = new Set([...subscribed, ...assigned.map(list => list.topic)])
   if (members.length === 0) for (const key of committed?.keys() ?? []) own.add(key.slice(0, key.lastIndexOf('-')))
-  const names = new Set([...own, ...extraTopics])
+  const names = [...new Set([...own, ...extraTopics])].sort()
   // An illegal topic name would fail the whole Metadata request, and an empty list would return all topics of the cluster.
-  const legal = [...names].filter(name => legalName.test(name))
+  const legal = names.filter(name => legalName.test(name))
   const { brokers, topicMetadata } =
     legal.length === 0
       ? { brokers: [], topicMetadata: [] }
@@ -142,32 +81,58 @@ async function readDetails(
     notes.push(`offsets of topic ${JSON.stringify(topic)} cannot be read: ${why}`)
   const hasRacks = members.some(({ subscription }) => subscription.rackId)
   const rackOf = new Map(brokers.map(({ nodeId, rack }) => [nodeId, rack]))
-  const topics = [...names].sort().map((topic): LiveTopic => {
+  const lags = new Map<string, (number | null)[]>()
+  const topics = names.map((topic): { topic: string; count: number; racks?: TopicSpec | false } => {
     const { topicErrorCode, partitionMetadata = [] } = described.get(topic) ?? {}
     if (topicErrorCode === topicErrors.unauthorized) {
       notes.push(`topic ${topic}: TOPIC_AUTHORIZATION_FAILED; its partition count is taken from the assignments`)
-      return { topic, partitions: impliedPartitionCount(topic, members), lag: null }
+      const lists = assigned.filter(each => each.topic === topic)
+      const highestId = lists.reduce((highest, { partitions }) => Math.max(highest, partitions.at(-1)!), -1)
+      return { topic, count: Math.min(highestId + 1, maxInferredCount) }
     }
     if (partitionMetadata.length === 0 && own.has(topic)) notes.push(`topic ${topic} does not exist`)
     const lag = partitionMetadata.map((_, partition) => {
       const next = committed?.get(nameOf(topic, partition))
       return next === undefined ? null : Math.max(0, (ends.offsets.get(nameOf(topic, partition)) ?? 0) - next)
     })
-    const isRead = committed && lag.length > 0 && !ends.failures.has(topic)
+    if (committed && lag.length > 0 && !ends.failures.has(topic)) lags.set(topic, lag)
     const racks = partitionMetadata
       .toSorted((a, b) => a.partitionId - b.partitionId)
       .map(({ replicas }) => replicas.map(id => rackOf.get(id) ?? null))
-    return { topic, partitions: lag.length, lag: isRead ? lag : null, ...(hasRacks && { racks }) }
+    return { topic, count: lag.length, racks: hasRacks && racks }
   })
   return {
     groupId,
+    /** Unless it is `Stable` or `Empty`, members come without subscriptions and assignments. */
     state,
+    /** The name of the group's assignor, possibly one of another client. Empty until the group has chosen one. */
     protocol,
     members,
-    topics: topics.filter(({ topic }) => own.has(topic)),
-    extraTopics: topics.filter(({ topic }) => !own.has(topic)),
+    /** The partition counts of the group's topics, 0 for a missing one. An empty group has those with commits. */
+    topics: Object.fromEntries(topics.filter(({ topic }) => own.has(topic)).map(({ topic, count }) => [topic, count])),
+    /** The existing topics, including the extra ones, as the planner takes them. */
+    specs: Object.fromEntries(
+      topics.flatMap(({ topic, count, racks }) => (count > 0 ? [[topic, racks || count]] : [])),
+    ),
+    /** The unread records of each partition, null without a commit. Lacks the topics whose offsets cannot be read. */
+    lags,
     notes,
   }
+}
+
+/** Caps an inferred partition count. A faulty leader can assign partition two billion, which would exhaust the memory. */
+const maxInferredCount = 200_000
+
+function readMember(member: GroupDescription['members'][number], protocol: string, names: NameTable) {
+  const { memberId, clientId, clientHost: host, memberMetadata: metadata } = member
+  // The version of DescribeGroups that kafkajs sends lacks `group.instance.id`. But the broker builds a member id as
+  // `<instance id>-<UUID>` for a static member, and as `<client id>-<UUID>` for any other.
+  const [, prefix = clientId] = /^(.+)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.exec(memberId) ?? []
+  const instanceId = prefix === clientId ? null : prefix
+  const subscription = decodeSubscription(metadata, names)
+  const claims = claimsOf(subscription, protocol, names)
+  const assignment = decodeAssignment(member.memberAssignment, names)
+  return { memberId, clientId, host, instanceId, metadata, subscription, claims, assignment }
 }
 
 /** Converts a response to pairs such as `['orders-3', 120]`, leaving out -1 (no offset). Throws if any partition has an error. */
@@ -215,69 +180,22 @@ async function explainDeadState({ cluster, coordinator: { groupId } }: GroupConn
   )
   const groups = responses.flatMap(response => (response.status === 'fulfilled' ? response.value.groups : []))
   const found = groups.find(group => group.groupId === groupId)
-  if (found?.protocolType === 'consumer') {
-    return unsupportedGroup(
-      groupId,
-      'it uses the new consumer protocol (KIP-848), in which the broker assigns partitions. Use kafka-consumer-groups.sh --describe',
-    )
-  }
-  if (found) return unsupportedGroup(groupId, `its protocol type is ${JSON.stringify(found.protocolType)}`)
+  if (found) return unsupportedGroup(found)
   const noGroup = (details: string) =>
     new CommandError('STICKY_ERR_NO_SUCH_GROUP', `no group ${JSON.stringify(groupId)}${details}`)
   const failed = responses.find(response => response.status === 'rejected')
-  if (failed)
-    return noGroup(
-      `, or one of the new consumer protocol (KIP-848); some groups cannot be listed: ${shortReason(failed.reason)}`,
-    )
+  const orNewer = ', or one of the new consumer protocol (KIP-848)'
+  if (failed) return noGroup(`${orNewer}; some groups cannot be listed: ${shortReason(failed.reason)}`)
   const consumerGroups = groups.filter(({ protocolType }) => protocolType === 'consumer')
   const names = [...new Set(consumerGroups.map(group => JSON.stringify(group.groupId)))].sort()
   const more = names.length > maxListedGroups ? ` and ${names.length - maxListedGroups} more` : ''
   return noGroup(`; the cluster shows ${names.slice(0, maxListedGroups).join(', ') || 'no consumer groups'}${more}`)
 }
 
-function unsupportedGroup(groupId: string, why: string): CommandError {
+function unsupportedGroup({ groupId, protocolType }: { groupId: string; protocolType: string }): CommandError {
+  const why =
+    protocolType === 'consumer'
+      ? 'it uses the new consumer protocol (KIP-848), in which the broker assigns partitions. Use kafka-consumer-groups.sh --describe'
+      : `its protocol type is ${JSON.stringify(protocolType)}`
   return new CommandError('STICKY_ERR_OTHER_GROUP', `group ${JSON.stringify(groupId)} cannot be inspected: ${why}`)
-}
-
-const topicsOf = ({ subscription, assignment }: LiveMember): string[] => [
-  ...subscription.topics,
-  ...assignment.partitions.map(({ topic }) => topic),
-]
-
-/** Caps an inferred partition count. A faulty leader can assign partition two billion, which would exhaust the memory. */
-const maxPartitionCount = 200_000
-
-/** Infers the partition count of a topic whose metadata the user may not read: the highest assigned partition id plus one. */
-function impliedPartitionCount(topic: string, members: readonly LiveMember[]): number {
-  const lists = members.flatMap(({ assignment }) => assignment.partitions.filter(each => each.topic === topic))
-  const highestId = lists.reduce((highest, { partitions }) => Math.max(highest, partitions.at(-1)!), -1)
-  return Math.min(highestId + 1, maxPartitionCount)
-}
-
-export function readMembers({ members, protocol }: GroupDescription): LiveMember[] {
-  const names = new NameTable()
-  const read = members.map(({ memberId, clientId, clientHost, memberMetadata, memberAssignment }): LiveMember => {
-    const subscription = decodeSubscription(memberMetadata, names)
-    return {
-      memberId,
-      clientId,
-      instanceId: instanceIdOf(memberId, clientId),
-      host: clientHost,
-      metadata: memberMetadata,
-      subscription,
-      claims: claimsOf(subscription, protocol, names),
-      assignment: decodeAssignment(memberAssignment, names),
-    }
-  })
-  return read.sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
-}
-
-/**
- * Infers a member's `group.instance.id`, which is missing in the version of DescribeGroups that kafkajs sends. The
- * broker builds a member id as `<instance id>-<UUID>` for a static member, and as `<client id>-<UUID>` for any other.
- * So a prefix that differs from the client id is the instance id. Otherwise the result is null.
- */
-function instanceIdOf(memberId: string, clientId: string): string | null {
-  const [, name = clientId] = /^(.+)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.exec(memberId) ?? []
-  return name === clientId ? null : name
 }

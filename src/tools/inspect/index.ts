@@ -2,17 +2,17 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { parseArgs } from 'node:util'
 import { StickyAssignorError } from '../../errors'
 import { GroupConnection } from '../cluster/connection'
-import { type LiveGroup, readGroup } from '../cluster/live-group'
-import { type Command, CommandError, invalidFlag, oneOf, UsageError, write } from '../command'
+import { readGroup } from '../cluster/live-group'
+import { type Command, CommandError, oneOf, UsageError, write } from '../command'
 import { connectionFlags, connectionHelp, connectionSettings } from '../connection-flags'
 import { isObject, parseJson } from '../fields'
 import { readRequest } from '../plan/read-request'
 import { printableJson } from '../printable'
 import { strategies } from '../strategies'
-import { currentRequest, joinedRequest } from './leader-request'
+import { currentMembers, joinedMembers } from './leader-request'
 import { type Report, reportOn } from './report'
 import { renderText } from './text'
-import { type Changes, type NewMembers, whatIf } from './what-if'
+import { changesOf, whatIf } from './what-if'
 
 const help = `Usage: kafkajs-sticky-assignor inspect --brokers host:port,… --group ID [options]
        kafkajs-sticky-assignor inspect --replay FILE [options]
@@ -63,7 +63,6 @@ function readFlags(args: string[]) {
     args,
     options: {
       ...connectionFlags,
-      group: { type: 'string' },
       add: { type: 'string', multiple: true, default: [] },
       remove: { type: 'string', multiple: true, default: [] },
       partitions: { type: 'string', multiple: true, default: [] },
@@ -75,15 +74,10 @@ function readFlags(args: string[]) {
       format: { type: 'string', default: 'text' },
     },
   })
-  const { add, remove, partitions, strategy, claims, format } = values
-  const changes: Changes = {
-    add: add.map(parseAdd),
-    remove: remove.map(parseRemove),
-    partitions: new Map(partitions.map(parsePartitions)),
-  }
+  const { strategy, claims, format } = values
   return {
     ...values,
-    changes,
+    changes: changesOf(values),
     strategy: strategy === undefined ? undefined : oneOf('--strategy', strategies, strategy),
     claims: claims === undefined ? undefined : oneOf('--claims', ['current', 'joined'], claims),
     format: oneOf('--format', ['text', 'json'], format),
@@ -92,61 +86,28 @@ function readFlags(args: string[]) {
 
 async function inspect(flags: Flags): Promise<Report> {
   const { changes, strategy, claims, reasons, save } = flags
-  const group = await readLive(flags)
+  const connection = new GroupConnection(connectionSettings(flags))
+  const named = [...changes.add.flatMap(({ topics }) => topics ?? []), ...changes.partitions.keys()]
+  const group = await readGroup(connection, named).finally(() => connection.close())
   const hasChanges = changes.add.length + changes.remove.length + changes.partitions.size > 0
   const wantsPlan = hasChanges || strategy !== undefined || claims === 'joined' || reasons
   if (!wantsPlan && save === undefined) return { group: reportOn(group), whatIf: null }
+  const advice = 'perhaps waiting for running handlers: try again, or raise --timeout'
   if (!['Stable', 'Empty'].includes(group.state))
-    throw new CommandError(
-      'STICKY_ERR_TIMEOUT',
-      `the group is still rebalancing (${group.state}), perhaps waiting for running handlers: try again, or raise --timeout`,
-    )
+    throw new CommandError('STICKY_ERR_TIMEOUT', `the group is still rebalancing (${group.state}), ${advice}`)
   // Without --strategy, the prediction uses the group's own assignor if the planner implements it, and else cooperative-sticky.
   const planned = strategy ?? strategies.find(each => each === group.protocol) ?? 'cooperative-sticky'
-  const request = claims === 'joined' ? joinedRequest(group, planned) : currentRequest(group, planned)
+  const members = claims === 'joined' ? joinedMembers(group.members) : currentMembers(group.members)
+  const request = { strategy: planned, topics: group.specs, members }
   if (save !== undefined) await writeFile(save, `${JSON.stringify(request)}\n`).catch(fileError(`cannot write ${save}`))
-  return {
-    group: reportOn(group),
-    whatIf: wantsPlan ? whatIf(readRequest({ ...request, reasons }), changes) : null,
-  }
-}
-
-async function readLive({ group, changes, ...flags }: Flags): Promise<LiveGroup> {
-  if (!group) throw new UsageError('--group is missing')
-  const connection = new GroupConnection(connectionSettings(flags, process.env), group)
-  try {
-    return await readGroup(connection, [
-      ...changes.add.flatMap(({ topics }) => topics ?? []),
-      ...changes.partitions.keys(),
-    ])
-  } finally {
-    connection.close()
-  }
+  return { group: reportOn(group), whatIf: wantsPlan ? whatIf(readRequest({ ...request, reasons }), changes) : null }
 }
 
 async function replay({ changes, strategy, reasons, ...flags }: Flags, file: string): Promise<Report> {
   for (const other of ['group', 'brokers', 'save', 'claims'] as const) {
     if (flags[other] !== undefined) throw new UsageError(`--${other} cannot be combined with --replay`)
   }
-  const saved = parseJson(await readFile(file).catch(fileError(`cannot read ${file}`)), 'request')
+  const saved = parseJson(await readFile(file, 'utf8').catch(fileError(`cannot read ${file}`)))
   const request = isObject(saved) ? { ...saved, reasons, ...(strategy && { strategy }) } : saved
   return { group: null, whatIf: whatIf(readRequest(request), changes) }
-}
-
-function parseAdd(text: string): NewMembers {
-  const [, count, topics] = /^([1-9]\d{0,4})(?:=(.+))?$/.exec(text) ?? []
-  if (count === undefined) throw invalidFlag('--add', 'N or N=topic,…', text)
-  return { count: Number(count), topics: topics === undefined ? null : topics.split(',') }
-}
-
-/** Rejects an empty `--remove`, as from an unset shell variable, because it would be a prefix of every member id. */
-function parseRemove(text: string): string {
-  if (text === '') throw invalidFlag('--remove', 'a member id or its prefix', text)
-  return text
-}
-
-function parsePartitions(text: string): [string, number] {
-  const [, topic, count] = /^(.+)=(\d{1,7})$/.exec(text) ?? []
-  if (topic === undefined) throw invalidFlag('--partitions', 'topic=N', text)
-  return [topic, Number(count)]
 }

@@ -1,70 +1,44 @@
-import type { PlanMember, TopicSpec } from '../../planner/types'
+/** The members of a live group as its leader would pass them to the planner, in the format of the `plan` command. */
+import type { PlanMember } from '../../planner/types'
 import { canonicalPartitions } from '../../protocol'
 import { partitionsByTopic, subtract } from '../../report/topics'
-import type { LiveGroup, LiveMember } from '../cluster/live-group'
-import type { ToolRequest, ToolStrategy } from '../strategies'
+import type { LiveMember } from '../cluster/live-group'
 
-/** Builds the planner's input for the group's next rebalance. Each member is taken to own its current assignment. */
-export function currentRequest(group: LiveGroup, strategy: ToolStrategy): ToolRequest {
-  const generation = nextGeneration(group.members)
-  const members = group.members.map((member): PlanMember => {
+/** The members in the group's next rebalance. Each is taken to own its current assignment. */
+export function currentMembers(members: readonly LiveMember[]): PlanMember[] {
+  // DescribeGroups does not return the group's generation. The subscriptions carry the one before their last join.
+  const earlier = members.flatMap(({ subscription, claims }) => [subscription.generationId, claims.generation])
+  const known = earlier.filter(each => each !== null)
+  const generation = known.length === 0 ? null : known.reduce((a, b) => Math.max(a, b)) + 1
+  return members.map(member => {
     const { memberId, instanceId, subscription, claims, assignment } = member
+    // If the claims in a member's last JoinGroup were unreadable, those in its next probably are too.
+    const ownsNothing = claims.problem && !claims.problem.field.startsWith('extension')
     return {
       memberId,
       instanceId,
       topics: subscription.topics,
-      owned: ownsNothing(member) ? {} : partitionsByTopic(assignment.partitions),
-      generation: ownsNothing(member) ? null : generation,
+      owned: ownsNothing ? {} : partitionsByTopic(assignment.partitions),
+      generation: ownsNothing ? null : generation,
       rackId: subscription.rackId || null,
       coPartitioned: claims.coPartitioned,
       ...handOverFields(member),
     }
   })
-  return { strategy, topics: specsOf(group), members }
 }
 
-/** If the claims in a member's last JoinGroup were unreadable, those in its next probably are too. */
-const ownsNothing = ({ claims: { problem } }: LiveMember): boolean =>
-  problem !== null && !problem.field.startsWith('extension')
-
 /** What the member would say about hand-overs in a JoinGroup now: what it said last, updated by the leader's answer. */
-function handOverFields({ claims, assignment }: LiveMember): Partial<PlanMember> {
+function handOverFields({ claims, assignment: { extension } }: LiveMember): Partial<PlanMember> {
   const { version, leaving, warmsUp } = claims
   if (leaving === undefined) return {}
   const incoming = canonicalPartitions(
-    (assignment.extension?.incoming ?? []).map(({ topic, partitions }) => ({ topic, partitions })),
+    extension?.incoming.map(({ topic, partitions }) => ({ topic, partitions })) ?? [],
   )
   const ready = subtract(claims.incoming ?? [], claims.warming ?? [])
-  const waiting = claims.waiting && (assignment.extension?.waiting || incoming.length > 0)
+  const waiting = claims.waiting && (extension?.waiting || incoming.length > 0)
   return { version, waiting, leaving, warmsUp, incoming, warming: warmsUp ? subtract(incoming, ready) : [] }
 }
 
-/** Rebuilds the planner's input of the group's last rebalance, from the bytes that the members sent in their last JoinGroup. */
-export function joinedRequest(group: LiveGroup, strategy: ToolStrategy) {
-  return {
-    strategy,
-    topics: specsOf(group),
-    members: group.members.map(({ memberId, instanceId, metadata }) => ({
-      memberId,
-      instanceId,
-      metadata: Buffer.from(metadata).toString('base64'),
-    })),
-  }
-}
-
-/**
- * Estimates the group's current generation, which DescribeGroups does not return. The members' subscriptions carry the generation
- * before their last join, so the estimate is the highest of those plus one. Null if no subscription carries one.
- */
-function nextGeneration(members: readonly LiveMember[]): number | null {
-  const generations = members.flatMap(({ subscription: { generationId }, claims: { generation } }) =>
-    [generationId, generation].filter(each => each !== null),
-  )
-  return generations.length === 0 ? null : generations.reduce((a, b) => Math.max(a, b)) + 1
-}
-
-/** Describes each existing topic for the planner: the group's own, and those named in `--add` or `--partitions`. */
-export function specsOf({ topics, extraTopics }: LiveGroup): Record<string, TopicSpec> {
-  const existing = [...topics, ...extraTopics].filter(({ partitions }) => partitions > 0)
-  return Object.fromEntries(existing.map(({ topic, partitions, racks }) => [topic, racks ?? partitions]))
-}
+/** The members in the group's last rebalance, with the bytes that they sent in JoinGroup. */
+export const joinedMembers = (members: readonly LiveMember[]) =>
+  members.map(({ memberId, instanceId, metadata }) => ({ memberId, instanceId, metadata: metadata.toString('base64') }))

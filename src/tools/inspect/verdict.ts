@@ -1,76 +1,50 @@
 import { plan } from '../../planner'
 import { readCoPartitioning, topicsTogether } from '../../planner/co-partitioning'
-import { countPartitions, type PartitionsByTopic, partitionsByTopic, subtract } from '../../report/topics'
+import { countPartitions, partitionsByTopic, sizeOf, subtract } from '../../report/topics'
 import type { LiveGroup } from '../cluster/live-group'
-import { specsOf } from './leader-request'
 
-/** An evaluation of a group's current assignment: whether it covers every partition once, and whether it is balanced. */
-export interface Verdict {
-  /** The lowest and highest partition count among members that subscribe to an existing topic. */
-  readonly balance: { readonly min: number; readonly max: number }
-  /** The lowest and highest partition count of a member in the most even assignment that the subscriptions allow. */
-  readonly best: { readonly min: number; readonly max: number }
-  /** How many partitions would have to move, or get their first owner, to reach the balance `best`. */
-  readonly movesToBest: number
-  /** True if every partition is assigned to exactly one subscriber, and no other assignment is better balanced. */
-  readonly optimum: boolean
-  /** Partitions of subscribed topics that are not assigned to any subscriber. */
-  readonly unassigned: PartitionsByTopic
-  readonly assignedTwice: PartitionsByTopic
-  /** For each affected member, its assigned partitions that do not exist or belong to a topic that it does not subscribe to. */
-  readonly stray: readonly { readonly memberId: string; readonly partitions: PartitionsByTopic }[]
-  /**
-   * The sets of topics that are together today: they have one partition count, and equal partition numbers are on one
-   * member. `coPartitioned` has the parts of a set that the members ask the leader to keep together.
-   */
-  readonly together: readonly { readonly topics: readonly string[]; readonly coPartitioned: readonly string[][] }[]
-}
+export type Verdict = ReturnType<typeof verdictOn>
 
-/** Compares a stable group's assignment with the best possible one. */
-export function verdictOn(group: LiveGroup): Verdict {
-  const sizes = new Map(group.topics.flatMap(({ topic, partitions }) => (partitions > 0 ? [[topic, partitions]] : [])))
+/** Finds out whether a stable group's assignment covers every partition once, and compares it with the best possible one. */
+export function verdictOn({ topics: sizes, specs, ...group }: LiveGroup) {
   const members = group.members.map(({ memberId, subscription, claims: { coPartitioned }, assignment }) => {
-    const subscribed = new Set(subscription.topics.filter(topic => sizes.has(topic)))
+    const subscribed = new Set(subscription.topics.filter(topic => sizes[topic]! > 0))
     const owned = assignment.partitions
       .filter(({ topic }) => subscribed.has(topic))
-      .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(p => p < sizes.get(topic)!) }))
+      .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(p => p < sizes[topic]!) }))
     return { memberId, topics: [...subscribed], owned, coPartitioned, stray: subtract(assignment.partitions, owned) }
   })
-  const assigned = members.flatMap(({ owned }) => owned)
+  const shares = members.map(({ owned }) => owned)
   const loads = members.filter(({ topics }) => topics.length > 0).map(({ owned }) => countPartitions(owned))
   loads.sort((a, b) => a - b)
   const read = new Set(members.flatMap(({ topics }) => topics))
-  const ownerCounts = new Map([...read].map(topic => [topic, Array<number>(sizes.get(topic)!).fill(0)]))
-  for (const { topic, partitions } of assigned) for (const p of partitions) ownerCounts.get(topic)![p]!++
-  const withOwnerCount = (test: (count: number) => boolean) =>
+  const owners = new Map([...read].map(topic => [topic, Array<number>(sizes[topic]!).fill(0)]))
+  for (const { topic, partitions } of shares.flat()) for (const p of partitions) owners.get(topic)![p]!++
+  const withOwners = (test: (count: number) => boolean) =>
     partitionsByTopic(
-      [...ownerCounts].map(([topic, counts]) => ({
-        topic,
-        partitions: counts.flatMap((n, p) => (test(n) ? [p] : [])),
-      })),
+      [...owners].map(([topic, counts]) => ({ topic, partitions: counts.flatMap((n, p) => (test(n) ? p : [])) })),
     )
-  const assignedTwice = withOwnerCount(count => count > 1)
+  const assignedTwice = withOwners(count => count > 1)
   const stray = members.flatMap(({ memberId, stray }) =>
-    stray.length > 0 ? [{ memberId, partitions: partitionsByTopic(stray) }] : [],
+    stray.length > 0 ? { memberId, partitions: partitionsByTopic(stray) } : [],
   )
-  const topics = specsOf(group)
-  const best = plan({ strategy: 'sticky', topics, members }).report
-  const lists = [...new Set(readCoPartitioning({ topics, members }).values())]
-  const together = topicsTogether(
-    members.map(({ owned }) => owned),
-    topics,
-  ).map(topics => ({
-    topics,
-    coPartitioned: lists.map(list => list.filter(topic => topics.includes(topic))).filter(list => list.length > 1),
-  }))
+  const best = plan({ strategy: 'sticky', topics: specs, members }).report
+  const lists = [...new Set(readCoPartitioning({ topics: specs, members }).values())]
   return {
+    /** The lowest and highest partition count among members that subscribe to an existing topic. */
     balance: { min: loads[0] ?? 0, max: loads.at(-1) ?? 0 },
+    /** The same in the most even assignment that the subscriptions allow. */
     best: best.balance,
     movesToBest: best.moved,
-    optimum: best.moved === 0 && Object.keys(assignedTwice).length === 0 && stray.length === 0,
-    unassigned: withOwnerCount(count => count === 0),
+    optimum: best.moved === 0 && sizeOf(assignedTwice) === 0 && stray.length === 0,
+    unassigned: withOwners(count => count === 0),
     assignedTwice,
+    /** Assigned partitions that do not exist, or belong to a topic that their member does not subscribe to. */
     stray,
-    together,
+    /** The sets of topics whose equal partition numbers are on one member today, and the parts that must stay so. */
+    together: topicsTogether(shares, specs).map(topics => ({
+      topics,
+      coPartitioned: lists.map(list => list.filter(topic => topics.includes(topic))).filter(list => list.length > 1),
+    })),
   }
 }

@@ -1,10 +1,12 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
+import { fakeCluster, groupOf, inspect } from '../testing/fake-broker'
 import { run } from '../testing/run'
 
 const folder = mkdtempSync(join(tmpdir(), 'replay-'))
+const file = join(folder, 'request.json')
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const request = {
@@ -18,7 +20,6 @@ const request = {
 }
 
 function replay(flags: string, saved: object = request) {
-  const file = join(folder, 'request.json')
   // The file starts with a byte order mark, because some shells and editors write one and `--replay` has to accept it.
   writeFileSync(file, `\ufeff${JSON.stringify(saved)}`)
   return run(`inspect --replay ${file} ${flags}`)
@@ -47,6 +48,17 @@ test.each([
   const { stdout, ...result } = await replay(`${flags} --format json`)
   expect(result).toEqual({ status: 1, stderr: expect.stringContaining(message) })
   expect(JSON.parse(stdout).error.code).toBe('STICKY_ERR_IMPOSSIBLE_CHANGE')
+})
+
+test.each([
+  ['current', { instanceId: 'pod-1', owned: { t: [1] }, generation: 8, rackId: 'r1' }],
+  ['joined', { instanceId: 'pod-1', metadata: expect.any(String) }],
+])('--claims %s saves %j, and the topics of new members', async (claims, saved) => {
+  const member = { topics: ['t'], assigned: { t: [1] }, claimed: { t: [0] }, generation: 7, rackId: 'r1' }
+  fakeCluster({ t: 2, u: 1 }, groupOf({ 'pod-1-2da6b6b8-c552-4e3e-ac1a-2c374b5cca3b': member }))
+  await inspect(`--claims ${claims} --add 1=u --save ${file}`)
+  const topics = { t: [['r0'], ['r1']], u: [['r0']] }
+  expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject({ topics, members: [saved] })
 })
 
 test('--add needs topics if the group is empty', async () => {

@@ -1,145 +1,109 @@
-import type { ClaimedPartitions, PartitionList, PlanMember, TopicSpec } from '../../planner/types'
-import { canonicalPartitions } from '../../protocol'
-import { counted, type PartitionsByTopic, partitionsByTopic, subtract } from '../../report/topics'
-import { CommandError } from '../command'
+import { groupBy } from '../../cluster/requests'
+import { listsOf } from '../../planner/claims'
+import type { ClaimedPartitions, PlanMember } from '../../planner/types'
+import { canonicalPartitions, canonicalTopics } from '../../protocol/canonical'
+import { counted, partitionsByTopic, subtract } from '../../report/topics'
+import { CommandError, matchFlag } from '../command'
 import { type PlanAnswer, responseTo } from '../plan/plan-request'
 import type { DryRunRequest } from '../plan/read-request'
-import type { ToolRequest } from '../strategies'
 
-/** One `--add` flag: `count` members join and subscribe to `topics`, or to the group's most common subscription if that is null. */
-export interface NewMembers {
-  readonly count: number
-  readonly topics: readonly string[] | null
-}
+/** Reads hypothetical changes to a group from their flags. */
+export const changesOf = (flags: Record<'add' | 'remove' | 'partitions', string[]>) => ({
+  add: flags.add.map(text => {
+    const [, count, topics] = matchFlag('--add', 'N or N=topic,…', /^([1-9]\d{0,4})(?:=(.+))?$/, text)
+    return { count: Number(count), topics: topics?.split(',') }
+  }),
+  // An empty `--remove`, as from an unset shell variable, would be a prefix of every member id.
+  remove: flags.remove.map(text => matchFlag('--remove', 'a member id or its prefix', /.+/s, text)[0]),
+  partitions: new Map(
+    flags.partitions.map(text => {
+      const [, topic, count] = matchFlag('--partitions', 'topic=N', /^(.+)=(\d{1,7})$/, text)
+      return [topic!, Number(count)]
+    }),
+  ),
+})
 
-/** Hypothetical changes to a group. `inspect` predicts the rebalance that they would cause. */
-export interface Changes {
-  readonly add: readonly NewMembers[]
-  /** Ids, or unique id prefixes, of the members to remove. */
-  readonly remove: readonly string[]
-  /** The new partition count by topic name. A count of 0 deletes the topic. */
-  readonly partitions: ReadonlyMap<string, number>
-}
+/** The prediction of `inspect`: the plan for the group after hypothetical changes, and what each member would gain or give up. */
+export type WhatIf = ReturnType<typeof whatIf>
 
 const impossible = (message: string) => new CommandError('STICKY_ERR_IMPOSSIBLE_CHANGE', message)
 
-/** The prediction of `inspect`: the plan for the group after hypothetical changes, and what each member would gain or give up. */
-export interface WhatIf {
-  /** A description of each change, such as `api-3 leaves`. Empty if the prediction is for a rebalance of the unchanged group. */
-  readonly changes: readonly string[]
-  readonly answer: PlanAnswer
-  readonly members: readonly MemberMove[]
-}
-
-export interface MemberMove {
-  readonly memberId: string
-  readonly isNew: boolean
-  /** The member's partitions before the rebalance, according to its claims. */
-  readonly before: PartitionsByTopic
-  /** The member's partitions after the rebalance, including those that a cooperative group assigns in a later round. */
-  readonly after: PartitionsByTopic
-  readonly gains: PartitionsByTopic
-  readonly givesUp: PartitionsByTopic
-}
-
-/** Plans the group as it would be after `changes`. Throws a CommandError for an impossible one, such as an unknown member. */
-export function whatIf({ request, reasons, metadataProblems }: DryRunRequest, changes: Changes): WhatIf {
-  const descriptions: string[] = []
-  let staying = [...request.members]
-  for (const wanted of changes.remove) {
-    const leaver = findMember(staying, wanted)
-    staying = staying.filter(member => member !== leaver)
-    descriptions.push(`${leaver.memberId} leaves`)
+/** Plans the group as it would be after the changes. Throws a CommandError for an impossible one, such as an unknown member. */
+export function whatIf(request: DryRunRequest, { add, remove, partitions }: ReturnType<typeof changesOf>) {
+  const changes: string[] = []
+  const members = [...request.members]
+  for (const wanted of remove) {
+    const [leaver] = members.splice(members.indexOf(findMember(members, wanted)), 1)
+    changes.push(`${leaver!.memberId} leaves`)
   }
   const topics = new Map(Object.entries(request.topics))
-  for (const [topic, count] of changes.partitions) descriptions.push(resize(topics, topic, count))
-  const joining: PlanMember[] = []
-  const ids = newIds(request)
-  for (const newcomers of changes.add) {
-    const subscribed = newcomers.topics ?? commonTopics(request)
-    const missing = newcomers.topics?.find(topic => !topics.has(topic))
+  for (const [topic, count] of partitions) changes.push(resize(topics, topic, count))
+  const taken = new Set(request.members.map(({ memberId }) => memberId))
+  const ids = newIds(taken)
+  for (const { count, topics: given } of add) {
+    const missing = given?.find(topic => !topics.has(topic))
     if (missing !== undefined) throw impossible(`a new member cannot read topic "${missing}", which does not exist`)
-    for (let i = 0; i < newcomers.count; i++) joining.push({ memberId: ids.next().value, topics: subscribed })
-    const [join, read] = newcomers.count === 1 ? ['member joins', 'reads'] : ['members join', 'read']
-    descriptions.push(`${newcomers.count} ${join} and ${read} ${subscribed.join(', ')}`)
+    const subscribed = given ?? commonTopics(request.members)
+    for (let i = 0; i < count; i++) members.push({ memberId: ids.next().value, topics: subscribed })
+    changes.push(
+      `${count} ${count === 1 ? 'member joins and reads' : 'members join and read'} ${subscribed.join(', ')}`,
+    )
   }
-  const members = [...staying, ...joining]
-  const answer = responseTo({
-    request: { ...request, topics: Object.fromEntries(topics), members },
-    reasons,
-    metadataProblems: metadataProblems.filter(problem => staying.some(({ memberId }) => memberId === problem.memberId)),
-  })
-  const moves = members.map((member, i) => moveOf(member, i >= staying.length, answer))
-  return { changes: descriptions, answer, members: moves }
+  const answer = responseTo({ ...request, topics: Object.fromEntries(topics), members })
+  return { changes, answer, members: members.map(member => moveOf(member, !taken.has(member.memberId), answer)) }
 }
 
-function* newIds({ members }: ToolRequest): Generator<string, never> {
-  const taken = new Set(members.map(({ memberId }) => memberId))
+function* newIds(taken: ReadonlySet<string>): Generator<string, never> {
   for (let n = 1; ; n++) if (!taken.has(`new-${n}`)) yield `new-${n}`
 }
 
-function moveOf(member: PlanMember, isNew: boolean, { assignment, withheld, handOver }: PlanAnswer): MemberMove {
-  const { memberId } = member
-  const before = merged(member.owned, member.released)
-  const incoming = new Map(Object.entries(handOver?.incoming ?? {}))
-  const staying = subtract(merged(assignment[memberId]), merged(...incoming.values()))
-  const after = merged(staying, withheld[memberId], incoming.get(memberId))
+function moveOf({ memberId, owned, released }: PlanMember, isNew: boolean, answer: PlanAnswer) {
+  const before = merged(owned, released)
+  const incoming = new Map(Object.entries(answer.handOver?.incoming ?? {}))
+  const staying = subtract(merged(answer.assignment[memberId]), merged(...incoming.values()))
+  const after = merged(staying, answer.withheld[memberId], incoming.get(memberId))
   return {
     memberId,
     isNew,
     before: partitionsByTopic(before),
+    /** Includes the partitions that a cooperative group assigns in a later round. */
     after: partitionsByTopic(after),
     gains: partitionsByTopic(subtract(after, before)),
     givesUp: partitionsByTopic(subtract(before, after)),
   }
 }
 
-const merged = (...all: (ClaimedPartitions | undefined)[]): readonly PartitionList[] =>
-  canonicalPartitions(
-    all.flatMap(claims =>
-      Array.isArray(claims)
-        ? claims
-        : Object.entries(claims ?? {}).map(([topic, partitions]) => ({ topic, partitions })),
-    ),
-  )
+const merged = (...all: (ClaimedPartitions | undefined)[]) => canonicalPartitions(all.flatMap(listsOf))
 
 function findMember(members: readonly PlanMember[], wanted: string): PlanMember {
-  const exact = members.find(({ memberId }) => memberId === wanted)
-  if (exact) return exact
   const found = members.filter(({ memberId }) => memberId.startsWith(wanted))
-  if (found.length === 1) return found[0]!
+  const only = found.length === 1 ? found[0] : found.find(({ memberId }) => memberId === wanted)
+  if (only) return only
   const why = found.length === 0 ? 'it matches none of' : 'it matches several members:'
   const ids = (found.length === 0 ? members : found).map(({ memberId }) => memberId)
   throw impossible(`cannot remove "${wanted}": ${why} ${ids.join(', ')}`)
 }
 
 /** Sets a topic's partition count and returns a description of the change. */
-function resize(topics: Map<string, TopicSpec>, topic: string, count: number): string {
-  const spec = topics.get(topic)
-  const before = typeof spec === 'object' ? spec.length : (spec ?? 0)
+function resize(topics: Map<string, DryRunRequest['topics'][string]>, topic: string, count: number): string {
+  const spec = topics.get(topic) ?? 0
+  const before = typeof spec === 'number' ? spec : spec.length
   if (count === 0) {
     if (!topics.delete(topic)) throw impossible(`cannot delete topic "${topic}", which the group does not read`)
     return `topic ${topic} is deleted`
   }
-  if (count < before) {
-    throw impossible(`topic "${topic}" has ${before} partitions and cannot shrink to ${count}`)
-  }
+  if (count < before) throw impossible(`topic "${topic}" has ${before} partitions and cannot shrink to ${count}`)
   // An array `spec` lists each partition's replica racks. Added partitions get an empty list, as their racks are unknown.
-  const grown = typeof spec === 'object' ? [...spec, ...Array.from({ length: count - before }, () => [])] : count
-  topics.set(topic, grown)
+  topics.set(topic, typeof spec === 'number' ? count : Array.from({ length: count }, (_, p) => spec[p] ?? []))
   const how = before === 0 ? 'appears with' : count === before ? 'keeps its' : `grows from ${before} to`
   return `topic ${topic} ${how} ${counted(count, 'partition')}`
 }
 
 /** Returns the set of topics that the most members subscribe to. In a tie, the set whose topic names sort first is chosen. */
-function commonTopics({ members }: ToolRequest): readonly string[] {
-  const counts = new Map<string, number>()
-  for (const member of members) {
-    if (member.topics.length === 0) continue
-    const subscription = [...new Set(member.topics)].sort().join('\n')
-    counts.set(subscription, (counts.get(subscription) ?? 0) + 1)
-  }
-  const [common] = [...counts].sort(([a, x], [b, y]) => y - x || (a < b ? -1 : 1))
+function commonTopics(members: readonly PlanMember[]): readonly string[] {
+  const subscribers = members.filter(({ topics }) => topics.length > 0)
+  const alike = groupBy(subscribers, ({ topics }) => canonicalTopics(topics).join('\n'))
+  const [common] = [...alike].sort(([a, x], [b, y]) => y.length - x.length || (a < b ? -1 : 1))
   if (!common) throw impossible('there is no subscription to copy: name the topics with --add N=topic,…')
   return common[0].split('\n')
 }

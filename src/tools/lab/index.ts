@@ -33,14 +33,11 @@ export const labCommand: Command = {
   help,
   async run(args, io) {
     const { host, port, poller } = readOptions(args)
-    const pages = new Map([
-      ['/', await readPage(poller ? 'live.html' : 'index.html')],
-      ['/lab', await readPage('index.html')],
-    ])
+    const pages = { '/': await readPage(poller ? 'live.html' : 'index.html'), '/lab': await readPage('index.html') }
     try {
       // Read the group once before serving, so that a wrong broker address or group id ends the command with an error.
       await poller?.poll()
-      const server = await serve({ pages, poller }, host, port)
+      const server = await serve({ pages, poller, host, port })
       await write(io.stdout, `The lab is at ${urlOf(server)} (Ctrl-C ends it)\n`)
       await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
       server.close()
@@ -64,7 +61,6 @@ function readOptions(args: string[]) {
       ...connectionFlags,
       host: { type: 'string', default: '127.0.0.1' },
       port: { type: 'string', default: '0' },
-      group: { type: 'string' },
       interval: { type: 'string' },
     },
   })
@@ -72,7 +68,7 @@ function readOptions(args: string[]) {
   if (host === '') throw invalidFlag('--host', 'an address or a host name', host)
   const port = integerFlag('--port', 'a number', values.port, 0, 65_535)
   const intervalMs = integerFlag('--interval', 'milliseconds', interval ?? '1000', 100, 9_999_999)
-  if (group) return { host, port, poller: new GroupPoller(connectionSettings(values, process.env), group, intervalMs) }
+  if (group) return { host, port, poller: new GroupPoller(connectionSettings(values), intervalMs) }
   if ((group ?? brokers ?? interval) !== undefined) throw new UsageError('--group is missing: name the group to watch')
   return { host, port }
 }

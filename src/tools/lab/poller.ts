@@ -1,13 +1,11 @@
-import { type ClusterSettings, GroupConnection } from '../cluster/connection'
+import { GroupConnection } from '../cluster/connection'
 import { readGroup } from '../cluster/live-group'
 import { CommandError } from '../command'
+import type { ConnectionSettings } from '../connection-flags'
 import { type GroupReport, reportOn } from '../inspect/report'
 
-/** The state of a live group at one moment: the report that `inspect` would print, with a timestamp. */
-export interface Snapshot extends GroupReport {
-  /** When the snapshot was taken, as Unix time in milliseconds. */
-  readonly at: number
-}
+/** The report that `inspect` would print, with the Unix time in milliseconds at which it was taken. */
+export type Snapshot = GroupReport & { readonly at: number }
 
 /** The JSON response to `GET /live`. The live page (lab/view/live.tsx) polls that URL. */
 export interface PollResponse {
@@ -29,17 +27,13 @@ export class GroupPoller {
   private current: Promise<PollResponse> | undefined
 
   constructor(
-    private readonly settings: ClusterSettings,
-    private readonly groupId: string,
+    private readonly settings: ConnectionSettings,
     private readonly intervalMs: number,
   ) {}
 
   /** Returns a recent snapshot. If reading fails, returns the previous snapshot, or throws a CommandError if there is none. */
   poll(): Promise<PollResponse> {
-    const forget = () => {
-      this.current = undefined
-    }
-    this.current ??= this.read().finally(() => setTimeout(forget, this.intervalMs).unref())
+    this.current ??= this.read().finally(() => setTimeout(() => (this.current = undefined), this.intervalMs).unref())
     return this.current
   }
 
@@ -47,7 +41,7 @@ export class GroupPoller {
     const { settings, intervalMs: nextInMs } = this
     const ms = this.last ? Math.min(SNAPSHOT_TIMEOUT_MS, settings.timeoutMs) : settings.timeoutMs
     try {
-      this.connection ??= new GroupConnection(settings, this.groupId)
+      this.connection ??= new GroupConnection(settings)
       const group = await readGroup(this.connection, [], ms)
       this.last = { at: Date.now(), ...reportOn(group) }
       return { snapshot: this.last, problem: null, nextInMs }

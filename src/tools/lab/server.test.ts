@@ -3,7 +3,7 @@ import { request, type Server } from 'node:http'
 import { afterEach, expect, test } from '@jest/globals'
 import { serve, urlOf } from './server'
 
-const site = { pages: new Map([['/', Buffer.from('the page')]]) }
+const site = { pages: { '/': Buffer.from('the page') }, host: '127.0.0.1', port: 0 }
 let server: Server
 afterEach(() => void server.close())
 
@@ -18,14 +18,14 @@ test.each([
   ['127.0.0.1', { headers: { host: 'localhost.evil.example:80' } }, 403],
   ['0.0.0.0', { headers: { host: 'build-7.example:80' } }, 200],
 ])('a server on %s responds to %j with %i', async (host, options, status) => {
-  server = await serve(site, host, 0)
+  server = await serve({ ...site, host })
   const [response] = await once(request(urlOf(server), { agent: false, ...options }).end(), 'response')
   expect(response.resume().statusCode).toBe(status)
   if (status === 200) expect(response.headers['content-security-policy']).toContain("default-src 'none'")
 })
 
 test('explains that a port is in use', async () => {
-  server = await serve(site, '127.0.0.1', 0)
+  server = await serve(site)
   const port = Number(new URL(urlOf(server)).port)
-  await expect(serve(site, '127.0.0.1', port)).rejects.toThrow(/^cannot listen on 127.0.0.1, .*EADDRINUSE/)
+  await expect(serve({ ...site, port })).rejects.toThrow(/^cannot listen on 127.0.0.1, .*EADDRINUSE/)
 })

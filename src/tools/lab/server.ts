@@ -1,16 +1,18 @@
 /** The HTTP server of the `lab` command. It serves the HTML pages and, at `/live`, the state of a live group as JSON. */
 
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import { createServer, type IncomingMessage, type Server } from 'node:http'
 import { type AddressInfo, isIP } from 'node:net'
 import { CommandError } from '../command'
 import type { GroupPoller } from './poller'
 
 interface Site {
   /** The HTML of each page, by its URL path. */
-  readonly pages: ReadonlyMap<string, Buffer>
+  readonly pages: Readonly<Record<string, Buffer>>
   /** Reads the live group from the cluster when a browser requests `/live`. Undefined if `lab` was started without `--group`. */
   readonly poller?: GroupPoller | undefined
+  readonly host: string
+  readonly port: number
 }
 
 /** The Content-Security-Policy: a page may use only its inline scripts, styles and images, and contact only this server. */
@@ -26,8 +28,19 @@ const policy = [
 ].join('; ')
 
 /** Starts the HTTP server and resolves when it listens. Rejects with a CommandError if it cannot, as when the port is in use. */
-export async function serve(site: Site, host: string, port: number): Promise<Server> {
-  const server = createServer((request, response) => respond(site, host, request, response))
+export async function serve(site: Site): Promise<Server> {
+  const { host, port } = site
+  const server = createServer(async (request, response) => {
+    const [status, type, body] = await respond(site, request)
+    response.writeHead(status, {
+      'content-type': `${type}; charset=utf-8`,
+      'content-security-policy': policy,
+      'cache-control': 'no-store',
+      'x-content-type-options': 'nosniff',
+      allow: 'GET, HEAD',
+    })
+    response.end(body)
+  })
   await once(server.listen(port, host), 'listening').catch(error => {
     throw new CommandError('STICKY_ERR_LISTEN', `cannot listen on ${host}, port ${port}: ${error.message}`)
   })
@@ -39,30 +52,14 @@ export function urlOf(server: Server): string {
   return `http://${family === 'IPv6' ? `[${address}]` : address}:${port}/`
 }
 
-function respond(site: Site, host: string, request: IncomingMessage, response: ServerResponse): void {
-  const { method, url = '', headers } = request
+async function respond({ pages, poller, host }: Site, { method, url = '', headers }: IncomingMessage) {
   const path = url.split('?')[0]!
-  const page = site.pages.get(path)
-  if (!isAllowedHost(headers.host, host)) {
-    refuse(response, 403, 'This Host header is not allowed.')
-  } else if (method !== 'GET' && method !== 'HEAD') {
-    response.setHeader('allow', 'GET, HEAD')
-    refuse(response, 405, 'Only GET and HEAD are allowed.')
-  } else if (path === '/live' && site.poller) {
-    response.writeHead(200, { 'content-type': 'application/json', 'cache-control': 'no-store' })
-    void site.poller.poll().then(result => response.end(JSON.stringify(result)))
-  } else if (page) {
-    response.writeHead(200, {
-      'content-type': 'text/html; charset=utf-8',
-      'content-length': page.length,
-      'content-security-policy': policy,
-      'cache-control': 'no-cache',
-      'x-content-type-options': 'nosniff',
-    })
-    response.end(page)
-  } else {
-    refuse(response, 404, `There is no such page. The pages are: ${[...site.pages.keys()].join(' ')}`)
-  }
+  const refusal = (status: number, why: string) => [status, 'text/plain', `${why}\n`] as const
+  if (!isAllowedHost(headers.host, host)) return refusal(403, 'This Host header is not allowed.')
+  if (method !== 'GET' && method !== 'HEAD') return refusal(405, 'Only GET and HEAD are allowed.')
+  if (path === '/live' && poller) return [200, 'application/json', JSON.stringify(await poller.poll())] as const
+  if (Object.hasOwn(pages, path)) return [200, 'text/html', pages[path]] as const
+  return refusal(404, `There is no such page. The pages are: ${Object.keys(pages).join(' ')}`)
 }
 
 /**
@@ -72,13 +69,6 @@ function respond(site: Site, host: string, request: IncomingMessage, response: S
  */
 function isAllowedHost(header: string | undefined, host: string): boolean {
   if (host === '0.0.0.0' || host === '::') return true
-  const name = (header ?? '')
-    .toLowerCase()
-    .replace(/:\d+$/, '')
-    .replace(/^\[(.*)\]$/, '$1')
+  const name = (header ?? '').toLowerCase().replace(/^\[|\]?(:\d+)?$/g, '')
   return isIP(name) !== 0 || name === 'localhost' || name === host.toLowerCase()
-}
-
-function refuse(response: ServerResponse, status: number, why: string): void {
-  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${why}\n`)
 }

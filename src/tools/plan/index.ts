@@ -1,4 +1,4 @@
-import { buffer } from 'node:stream/consumers'
+import { text } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'
 import { describeError, StickyAssignorError } from '../../errors'
 import { type Command, type Io, write } from '../command'
@@ -34,47 +34,37 @@ export const planCommand: Command = {
   async run(args, { stdin, stdout }) {
     const { values } = parseArgs({ args, options: { jsonl: { type: 'boolean', default: false } } })
     if (values.jsonl) {
-      for await (const line of linesOf(stdin)) if (!isBlank(line)) await write(stdout, respond(line).text)
+      for await (const line of linesOf(stdin)) if (line.trim()) await respond(line, stdout)
       return 0
     }
-    const { text, failed } = respond(await buffer(stdin))
-    await write(stdout, text)
-    return failed ? 2 : 0
+    return respond(await text(stdin), stdout)
   },
 }
 
-const lineFeed = 10
-
 /** Splits at line feeds. node:readline would also split at carriage returns, which JSON allows inside a request. */
-async function* linesOf(input: Io['stdin']): AsyncGenerator<Uint8Array> {
-  let parts: Uint8Array[] = []
-  for await (const given of input) {
-    let chunk = typeof given === 'string' ? Buffer.from(given) : given
-    for (let end = chunk.indexOf(lineFeed); end >= 0; end = chunk.indexOf(lineFeed)) {
-      yield Buffer.concat([...parts, chunk.subarray(0, end)])
-      parts = []
-      chunk = chunk.subarray(end + 1)
-    }
-    if (chunk.length > 0) parts.push(chunk)
+async function* linesOf(input: Io['stdin']): AsyncGenerator<string> {
+  let unfinished = ''
+  for await (const chunk of input.setEncoding('utf8')) {
+    const lines = String(chunk).split('\n')
+    lines[0] = unfinished + lines[0]
+    unfinished = lines.pop()!
+    yield* lines
   }
-  if (parts.length > 0) yield Buffer.concat(parts)
+  yield unfinished
 }
 
-/** Whether a line contains nothing but spaces (byte 32), tabs (9) and carriage returns (13). */
-const isBlank = (line: Uint8Array): boolean => line.every(byte => byte === 32 || byte === 9 || byte === 13)
-
-/** Plans one JSON request. Returns the response as a line of JSON, which describes the error if `failed` is true. */
-function respond(bytes: Uint8Array): { text: string; failed: boolean } {
+/** Prints the response to one request as a line of JSON, and returns the exit status. */
+async function respond(request: string, stdout: Io['stdout']): Promise<number> {
+  let response: string
   try {
-    const request = new TextDecoder().decode(bytes)
-    return { text: `${JSON.stringify(planFromJson(request))}\n`, failed: false }
+    response = JSON.stringify(planFromJson(request))
   } catch (error) {
-    return { text: `${JSON.stringify({ error: errorFields(error) })}\n`, failed: true }
+    // A bug in the planner, or a request that is too large, is not thrown either, so that `--jsonl` goes on.
+    const internal = { code: 'STICKY_ERR_INTERNAL', field: undefined, message: describeError(error) }
+    const { code, field, message } = error instanceof StickyAssignorError ? error : internal
+    await write(stdout, `${JSON.stringify({ error: { code, field, message } })}\n`)
+    return 2
   }
-}
-
-function errorFields(error: unknown): { code: string; field?: string; message: string } {
-  if (error instanceof StickyAssignorError) return { code: error.code, field: error.field, message: error.message }
-  // A bug in the planner, or a request that is too large. The error is not thrown, so that `--jsonl` goes on with the next line.
-  return { code: 'STICKY_ERR_INTERNAL', message: describeError(error) }
+  await write(stdout, `${response}\n`)
+  return 0
 }

@@ -1,0 +1,89 @@
+import { jest } from '@jest/globals'
+import { Cluster } from '../../cluster/cluster'
+import type { Broker } from '../../cluster/requests'
+import { Coordinator } from '../../group/coordinator'
+import { noHandOver } from '../../group/subscription'
+import { listsOf } from '../../planner/claims'
+import type { ClaimedPartitions } from '../../planner/types'
+import * as wire from '../../protocol'
+import type { Report } from '../inspect/report'
+import { run } from './run'
+
+export interface FakeMember {
+  topics?: string[]
+  assigned?: ClaimedPartitions
+  /** The partitions that the member claimed in its last JoinGroup. `generation` is the generation of these claims. */
+  claimed?: ClaimedPartitions
+  generation?: number
+  rackId?: string
+  /** What the member told the leader, and what the leader answered, in the extensions of this package. */
+  says?: Partial<wire.SubscriptionExtension>
+  told?: Partial<wire.AssignmentExtension>
+  /** Bytes that replace those which the fields above would give. */
+  bytes?: { memberMetadata?: Buffer; memberAssignment?: Buffer }
+}
+
+/** The description of a stable group `g`. Subscriptions and assignments go through the real encoders. */
+export function groupOf(members: Record<string, FakeMember>, protocol = 'cooperative-sticky') {
+  const described = Object.entries(members).map(([memberId, member]) => ({
+    memberId,
+    clientId: `client-${memberId}`,
+    clientHost: '/10.0.0.1',
+    memberMetadata: Buffer.from(metadataOf(member, protocol)),
+    memberAssignment: Buffer.from(wire.encodeAssignment({ partitions: listsOf(member.assigned), ...member.told })),
+    ...member.bytes,
+  }))
+  return { groupId: 'g', protocol, protocolType: 'consumer', state: 'Stable', members: described }
+}
+
+function metadataOf({ topics = [], claimed, generation = -1, rackId = '', says }: FakeMember, protocol: string) {
+  const ownedPartitions = listsOf(claimed)
+  if (protocol === 'sticky')
+    return wire.encodeSubscription({ topics, rackId, userData: wire.encodeStickyUserData(ownedPartitions, generation) })
+  const userData = says ? wire.extendUserData(new Uint8Array(4), { ...noHandOver, coPartitioned: [], ...says }) : null
+  return wire.encodeSubscription({ topics, rackId, userData, ownedPartitions, generationId: generation })
+}
+
+export const refuse = (code: number) => async (): Promise<never> => {
+  throw require('kafkajs/src/protocol/error').createErrorFromCode(code)
+}
+
+/**
+ * Makes the commands talk to a fake cluster, and returns its responders, which a test may replace. Even partitions are
+ * in rack r0, odd ones in r1. Each partition has a lag of 6 records, except partition 0, which has no commit.
+ */
+export function fakeCluster(sizes: Record<string, number>, group: ReturnType<typeof groupOf>): Broker {
+  const ids = (topic: string) => [...Array(sizes[topic] ?? 0).keys()]
+  const offsets = (topics: string[], offsetOf: (partition: number) => string) => ({
+    responses: topics.map(topic => ({
+      topic,
+      partitions: ids(topic).map(p => ({ partition: p, offset: offsetOf(p) })),
+    })),
+  })
+  const partitionOf = (id: number) => ({ partitionId: id, leader: id % 2, replicas: [id % 2], isr: [id % 2] })
+  const broker = {
+    describeGroups: async () => ({ groups: [group] }),
+    metadata: async topics => ({
+      brokers: [0, 1].map(nodeId => ({ nodeId, host: 'a', port: nodeId, rack: `r${nodeId}` })),
+      topicMetadata: topics.map(topic => ({
+        topic,
+        topicErrorCode: 0,
+        partitionMetadata: ids(topic).map(partitionOf),
+      })),
+    }),
+    offsetFetch: async () => offsets(Object.keys(sizes), partition => (partition === 0 ? '-1' : '3')),
+    listOffsets: async ({ topics }) =>
+      offsets(
+        topics.map(({ topic }) => topic),
+        () => '9',
+      ),
+  } satisfies Partial<Broker> as unknown as Broker
+  jest.spyOn(Cluster.prototype, 'send').mockImplementation((_, request) => request(broker))
+  jest.spyOn(Coordinator.prototype, 'send').mockImplementation(request => request(broker))
+  return broker
+}
+
+export const inspect = (flags = '') => run(`inspect --brokers a:1 --group g ${flags}`.trim())
+
+export const inspectJson = async (flags = ''): Promise<Report & { error?: { code: string; message: string } }> =>
+  JSON.parse((await inspect(`--format json ${flags}`)).stdout)
