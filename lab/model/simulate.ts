@@ -1,7 +1,7 @@
 /** Plays a scenario through the planner. In each round, the consumers claim what the last round gave them. */
 
 import { StickyAssignorError } from '../../src/errors'
-import { append } from '../../src/planner/group'
+import { append } from '../../src/planner/numbered-group'
 import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
 import { canonicalPartitions } from '../../src/protocol/canonical'
 import { fewestMoves, planAny, type ToolRequest } from '../../src/tools/strategies'

@@ -1,4 +1,4 @@
-import { finderOf, type Group, generationOf, partitionsOf } from './group'
+import { finderOf, generationOf, type NumberedGroup, partitionsOf } from './numbered-group'
 import { Rejections } from './rejections'
 import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, RejectedClaims } from './types'
 import { forEach, type Work } from './work'
@@ -7,7 +7,7 @@ import { forEach, type Work } from './work'
 export const nobody = -1
 const several = -2
 
-/** The validated claims. A claim is a member's statement that a partition was assigned to it. Indexes refer to `Group`. */
+/** The validated claims. A claim is a member's statement that a partition was assigned to it. Indexes refer to `NumberedGroup`. */
 export interface Claims {
   /** For each partition, its owner: the index of the member whose claim `readClaims` accepted, or `nobody`. */
   readonly owner: Int32Array
@@ -36,7 +36,7 @@ export function isWithheld({ owner, holder, ownerMustWait }: Claims, p: number, 
  * Validates all members' claims. Of the claims on one partition, the one with the highest generation is accepted. If several
  * share that generation, none is accepted (KIP-341, KAFKA-12984). Malformed claims are rejected without an exception.
  */
-export function* readClaims(group: Group, specs: PlanRequest['topics'], isCooperative: boolean): Work<Claims> {
+export function* readClaims(group: NumberedGroup, specs: PlanRequest['topics'], isCooperative: boolean): Work<Claims> {
   const reader = new ClaimReader(group, specs, isCooperative)
   // Read the members with the newest generation first, so that the first claim on a partition wins, unless there is a tie.
   const order = group.classes.flatMap(({ topics, members }) => members.map(m => ({ m, topics })))
@@ -63,7 +63,7 @@ class ClaimReader {
   private subscription: readonly number[] = []
 
   constructor(
-    private readonly group: Group,
+    private readonly group: NumberedGroup,
     private readonly specs: PlanRequest['topics'],
     private readonly isCooperative: boolean,
   ) {

@@ -1,5 +1,5 @@
 import { type Claims, isWithheld, listsOf } from './claims'
-import { append, type Group, partitionsOf } from './group'
+import { append, type NumberedGroup, partitionsOf } from './numbered-group'
 import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, TopicSpec } from './types'
 
 /**
@@ -65,7 +65,7 @@ function foldSpecs(specs: PlanRequest['topics'], topics: readonly string[]): Top
 }
 
 /** Returns a function that turns a value for each unit of the `folded` group into a value for each partition of `group`. */
-export function unfolding(group: Group, folded: Group, together: CoPartitioning) {
+export function unfolding(group: NumberedGroup, folded: NumberedGroup, together: CoPartitioning) {
   const firstUnit = new Map(folded.topics.map((topic, t) => [topic, folded.start[t]!]))
   const unitOf = new Int32Array(group.start.at(-1)!)
   group.topics.forEach((topic, t) => {

@@ -1,4 +1,4 @@
-import { append, type Class, type Group } from './group'
+import { append, type Class, type NumberedGroup } from './numbered-group'
 import { isOffRack, type Racks } from './racks'
 
 /**
@@ -13,9 +13,9 @@ export interface Grid {
   /** All partition indexes, ascending within each row (a topic or part of one). Row `r` begins at `partitions[start[r]]`. */
   readonly partitions: Int32Array
   readonly start: Int32Array
-  /** For each row of partitions, the index of its topic in `Group.topics`. */
+  /** For each row of partitions, the index of its topic in `NumberedGroup.topics`. */
   readonly topic: Int32Array
-  /** For each class of interchangeable members, the ascending indexes of those members in `Group.members`. */
+  /** For each class of interchangeable members, the ascending indexes of those members in `NumberedGroup.members`. */
   readonly members: readonly (readonly number[])[]
   /** Member class `c` has the cells from `first[c]` up to `first[c + 1]`: one per subscribed row of partitions, in order. */
   readonly first: Int32Array
@@ -28,7 +28,7 @@ export interface Grid {
   readonly cellsOf: readonly (readonly number[])[]
 }
 
-export function makeGrid(group: Group, racks: Racks | undefined): Grid {
+export function makeGrid(group: NumberedGroup, racks: Racks | undefined): Grid {
   const classes = racks ? group.classes.flatMap(each => splitByRack(each, racks)) : group.classes
   const { partitions, start, topic, ofTopic } = racks ? splitTopics(group, racks) : wholeTopics(group)
   const first = new Int32Array(classes.length + 1)
@@ -73,7 +73,7 @@ interface Rows extends Pick<Grid, 'partitions' | 'start' | 'topic'> {
   readonly ofTopic: Int32Array
 }
 
-function wholeTopics({ start, topics }: Group): Rows {
+function wholeTopics({ start, topics }: NumberedGroup): Rows {
   const ofTopic = upTo(topics.length + 1)
   return { partitions: upTo(start.at(-1)!), start, topic: ofTopic.subarray(0, topics.length), ofTopic }
 }
@@ -84,7 +84,7 @@ function upTo(end: number): Int32Array {
   return numbers
 }
 
-function splitTopics({ topics, start }: Group, { localRacksOf }: Racks): Rows {
+function splitTopics({ topics, start }: NumberedGroup, { localRacksOf }: Racks): Rows {
   const rows: number[][] = []
   const topic: number[] = []
   const ofTopic = new Int32Array(topics.length + 1)

@@ -1,11 +1,11 @@
 import { type Claims, listsOf, nobody } from './claims'
-import { finderOf, type Group, generationOf, topicsByPartition } from './group'
+import { finderOf, generationOf, type NumberedGroup, topicsByPartition } from './numbered-group'
 import { isOffRack, type Racks } from './racks'
 import { planAmong } from './sticky'
 import type { ClaimedPartitions, PlanMember } from './types'
 import type { Work } from './work'
 
-/** What a round with hand-overs adds to a plan. Members are indexes into `Group.members`. */
+/** What a round with hand-overs adds to a plan. Members are indexes into `NumberedGroup.members`. */
 export interface HandOvers {
   /** For each partition, the member that is to have it in the end. Until that member is ready, its owner keeps it. */
   readonly target: Int32Array
@@ -25,7 +25,7 @@ export const affectsHandOvers = ({ leaving, waiting, version, warmsUp, incoming 
  * @returns each partition's member in this round. `handOvers` is absent if the plan is the plain sticky one.
  */
 export function* planHandOvers(
-  group: Group,
+  group: NumberedGroup,
   claims: Claims,
   racks: Racks | undefined,
 ): Work<{ owners: Int32Array; handOvers?: HandOvers }> {
@@ -50,7 +50,7 @@ export function* planHandOvers(
 }
 
 /** Makes each member the `owner` of its incoming partitions, and notes in `readyFor` those that it has warmed up for. */
-function readIncoming({ members, topics, start }: Group, claims: Claims) {
+function readIncoming({ members, topics, start }: NumberedGroup, claims: Claims) {
   const find = finderOf(topics)
   const indexesOf = (member: PlanMember, lists: ClaimedPartitions | undefined) => {
     const subscribed = new Set(member.topics)
@@ -95,7 +95,7 @@ class Succession {
   private readonly free: Set<number>
 
   constructor(
-    group: Group,
+    group: NumberedGroup,
     racks: Racks | undefined,
     private readonly owner: Int32Array,
   ) {

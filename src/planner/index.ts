@@ -1,8 +1,8 @@
 import { StickyAssignorError } from '../errors'
 import { type Claims, readClaims } from './claims'
 import { fold, readCoPartitioning, unfolding, withholdingUnits } from './co-partitioning'
-import { type Group, readGroup } from './group'
 import { affectsHandOvers, planHandOvers } from './hand-over'
+import { type NumberedGroup, numberGroup } from './numbered-group'
 import { NumberedPlan } from './numbered-plan'
 import { type Racks, readRacks } from './racks'
 import { range } from './range'
@@ -55,7 +55,7 @@ type AnyRequest = Omit<PlanRequest, 'strategy'> & { readonly strategy: string }
  */
 export function* planBy(
   request: AnyRequest,
-  assign: (group: Group, claims: Claims, racks: Racks | undefined) => Work<Int32Array>,
+  assign: (group: NumberedGroup, claims: Claims, racks: Racks | undefined) => Work<Int32Array>,
 ): Work<NumberedPlan> {
   const input = yield* read(request)
   const outcome = { ...input, owners: yield* assign(input.group, input.claims, input.racks) }
@@ -89,7 +89,7 @@ function* stickyOutcome(request: PlanRequest): Work<Outcome> {
 }
 
 function* read(request: AnyRequest): Work<Omit<Outcome, 'owners'>> {
-  const group = readGroup(request)
+  const group = numberGroup(request)
   yield
   const claims = yield* readClaims(group, request.topics, request.strategy === 'cooperative-sticky')
   return { group, claims, racks: yield* readRacks(group, request.topics) }

@@ -1,5 +1,5 @@
 import { type Claims, isWithheld } from './claims'
-import type { Group } from './group'
+import type { NumberedGroup } from './numbered-group'
 import { reasonsFor } from './reasons'
 import type { Outcome } from './report'
 import type { IncomingPartitions, PartitionList, Plan, PlanReport } from './types'
@@ -12,7 +12,7 @@ export class NumberedPlan implements Plan {
   private planned: ((m: number) => Int32Array) | undefined
   private owned: ((m: number) => Int32Array) | undefined
   private targeted: ((m: number) => Int32Array) | undefined
-  private readonly group: Group
+  private readonly group: NumberedGroup
   private readonly claims: Claims
   private readonly plan: Int32Array
 
@@ -104,7 +104,7 @@ export class NumberedPlan implements Plan {
 }
 
 /** Inverts `owner`, which gives each partition's member. Returns a function that gives a member's partitions, ascending. */
-function* listByMember({ members, topics, start }: Group, owner: Int32Array): Work<(m: number) => Int32Array> {
+function* listByMember({ members, topics, start }: NumberedGroup, owner: Int32Array): Work<(m: number) => Int32Array> {
   const end = new Int32Array(members.length + 1)
   yield* forEach(topics, (_, t) => {
     for (let p = start[t]!; p < start[t + 1]!; p++) if (owner[p]! >= 0) end[owner[p]! + 1]!++

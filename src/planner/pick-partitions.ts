@@ -1,6 +1,6 @@
 import { nobody } from './claims'
 import type { Grid } from './grid'
-import { append } from './group'
+import { append } from './numbered-group'
 import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 

@@ -1,4 +1,4 @@
-import type { Group } from './group'
+import type { NumberedGroup } from './numbered-group'
 import type { PlanRequest } from './types'
 import type { Work } from './work'
 
@@ -20,7 +20,7 @@ export const isOffRack = ({ rackOf, localRacksOf, localRacks }: Racks, m: number
  * Reads the racks of members and replicas. Returns undefined if racks cannot affect the plan. As in Kafka, racks affect it
  * only if some member's rack holds a replica, and not all partitions have their replicas in the same racks.
  */
-export function* readRacks(group: Group, specs: PlanRequest['topics']): Work<Racks | undefined> {
+export function* readRacks(group: NumberedGroup, specs: PlanRequest['topics']): Work<Racks | undefined> {
   if (group.topics.every(name => typeof specs[name] === 'number')) return undefined
   const rackOf = group.members.map(() => '')
   for (const { topics, members } of group.classes)

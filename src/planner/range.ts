@@ -1,5 +1,5 @@
 import { nobody } from './claims'
-import { append, type Group, subscribersOf } from './group'
+import { append, type NumberedGroup, subscribersOf } from './numbered-group'
 import { doRacksMatter } from './racks'
 import type { PlanRequest, TopicSpec } from './types'
 import { forEach, type Work } from './work'
@@ -11,7 +11,7 @@ import { forEach, type Work } from './work'
  * Topics with the same subscribers and partition count share one layout, so that applications can join their records by
  * partition. With racks (KIP-881), a layout starts with the partitions that are local in all its topics (KAFKA-14891).
  */
-export function* range(group: Group, specs: PlanRequest['topics']): Work<Int32Array> {
+export function* range(group: NumberedGroup, specs: PlanRequest['topics']): Work<Int32Array> {
   const { ofTopic } = subscribersOf(group)
   const alike = new Map<string, Topic[]>()
   let anyRacksMatter = false

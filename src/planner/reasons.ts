@@ -1,5 +1,5 @@
 import { type Claims, isWithheld, nobody } from './claims'
-import { append, type Group, topicsByPartition } from './group'
+import { append, type NumberedGroup, topicsByPartition } from './numbered-group'
 import { isOffRack, type Racks } from './racks'
 
 /** In an explanation (see `reasonsFor`), a chain with more moves than this shows only its first two and its last two moves. */
@@ -11,7 +11,7 @@ const maxMovesShown = 6
  * Some moves make sense only together, and are printed as a *chain*. For example, A has too many partitions and gives one to B,
  * so that B can give one of another topic to C, which has too few. A chain can also start with a partition that has no owner.
  */
-export function reasonsFor(group: Group, claims: Claims, racks: Racks | undefined, plan: Int32Array): string[] {
+export function reasonsFor(group: NumberedGroup, claims: Claims, racks: Racks | undefined, plan: Int32Array): string[] {
   const { owner } = claims
   const moves = [...plan.keys()].filter(p => plan[p] !== owner[p] || isWithheld(claims, p, plan[p]!))
   moves.sort((a, b) => plan[a]! - plan[b]! || a - b)
@@ -87,7 +87,7 @@ function chainsOf(
   return chains
 }
 
-function countByMember({ members }: Group, of: Int32Array): Int32Array {
+function countByMember({ members }: NumberedGroup, of: Int32Array): Int32Array {
   const counts = new Int32Array(members.length)
   for (const m of of) if (m !== nobody) counts[m]!++
   return counts

@@ -1,13 +1,13 @@
 import { type Claims, isWithheld, nobody } from './claims'
-import type { Group } from './group'
 import type { HandOvers } from './hand-over'
+import type { NumberedGroup } from './numbered-group'
 import { isOffRack, type Racks } from './racks'
 import type { HandOverReport, PlanReport } from './types'
 import { forEach, type Work } from './work'
 
 /** A plan in the planner's own numbers, with the input that it was made from. */
 export interface Outcome {
-  readonly group: Group
+  readonly group: NumberedGroup
   readonly claims: Claims
   readonly racks: Racks | undefined
   /** For each partition, the index of the member that gets it in this round, unless it is withheld. */
@@ -75,7 +75,7 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
 }
 
 function reportOnHandOvers(
-  { members }: Group,
+  { members }: NumberedGroup,
   plan: Int32Array,
   { target, waiting, leaving }: HandOvers,
 ): HandOverReport {
@@ -90,7 +90,7 @@ function reportOnHandOvers(
 }
 
 /** The balance once the hand-overs under way have ended, among the members that neither wait nor leave. */
-function finalBalance(group: Group, { target, waiting, leaving }: HandOvers): { min: number; max: number } {
+function finalBalance(group: NumberedGroup, { target, waiting, leaving }: HandOvers): { min: number; max: number } {
   const counts = new Int32Array(group.members.length)
   for (const m of target) counts[m]!++
   const aside = new Set([...waiting, ...leaving])
@@ -114,7 +114,7 @@ function mostKept(owned: Int32Array, counts: Int32Array): number {
 }
 
 /** Returns the lowest and highest partition count, ignoring members that subscribe to no existing topic. */
-function rangeOf({ classes }: Group, counts: Int32Array): { min: number; max: number } {
+function rangeOf({ classes }: NumberedGroup, counts: Int32Array): { min: number; max: number } {
   let min = Number.POSITIVE_INFINITY
   let max = 0
   for (const { topics, members } of classes) {

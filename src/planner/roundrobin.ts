@@ -1,11 +1,11 @@
-import { type Group, subscribersOf } from './group'
+import { type NumberedGroup, subscribersOf } from './numbered-group'
 import type { Work } from './work'
 
 /**
  * Implements Kafka's RoundRobinAssignor: the members take turns to get the next partition, and a member that does not subscribe
  * to the partition's topic is skipped. Racks and previous owners are ignored. Returns the member index for each partition.
  */
-export function* roundRobin(group: Group): Work<Int32Array> {
+export function* roundRobin(group: NumberedGroup): Work<Int32Array> {
   const { order, ofTopic } = subscribersOf(group)
   const place = new Int32Array(order.length)
   order.forEach((m, i) => {

@@ -4,7 +4,7 @@
  */
 import { StickyAssignorError } from '../errors'
 import { type Claims, nobody } from '../planner/claims'
-import { type Group, topicsByPartition } from '../planner/group'
+import { type NumberedGroup, topicsByPartition } from '../planner/numbered-group'
 import type { Racks } from '../planner/racks'
 import { forEach, type Work } from '../planner/work'
 
@@ -14,7 +14,7 @@ import { forEach, type Work } from '../planner/work'
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST for a group that the model does not describe.
  */
-export function* kafkaSticky(group: Group, claims: Claims, racks: Racks | undefined): Work<Int32Array> {
+export function* kafkaSticky(group: NumberedGroup, claims: Claims, racks: Racks | undefined): Work<Int32Array> {
   if (group.classes.length > 1) throw notModelled('different subscriptions')
   if (racks) throw notModelled('racks')
   if (claims.rejected.some(({ reason }) => reason.endsWith('-generation'))) throw notModelled('conflicting claims')

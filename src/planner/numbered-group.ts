@@ -1,13 +1,13 @@
 import type { PlanMember, PlanRequest } from './types'
 
-/** A set of members that subscribe to the same topics. Both lists hold ascending indexes into the lists of `Group`. */
+/** A set of members that subscribe to the same topics. Both lists hold ascending indexes into the lists of `NumberedGroup`. */
 export interface Class {
   readonly topics: readonly number[]
   readonly members: readonly number[]
 }
 
 /** The planner's view of a group, in which everything has an index. `members` and `topics` are sorted by name, as in Kafka. */
-export interface Group {
+export interface NumberedGroup {
   readonly members: readonly PlanMember[]
   /** The names of the topics that have at least one partition and one subscriber. */
   readonly topics: readonly string[]
@@ -21,7 +21,7 @@ export interface Group {
   readonly missingTopics: readonly string[]
 }
 
-export function readGroup(request: Pick<PlanRequest, 'topics' | 'members'>): Group {
+export function numberGroup(request: Pick<PlanRequest, 'topics' | 'members'>): NumberedGroup {
   const members = sortMembers(request.members)
   const names = Object.keys(request.topics)
     .filter(name => partitionsOf(request.topics, name) > 0)
@@ -78,7 +78,7 @@ function classify(members: readonly PlanMember[], names: readonly string[]) {
 }
 
 /** Maps each partition's index in the group to the index of its topic. */
-export function topicsByPartition({ topics, start }: Pick<Group, 'topics' | 'start'>): Int32Array {
+export function topicsByPartition({ topics, start }: Pick<NumberedGroup, 'topics' | 'start'>): Int32Array {
   const topicOf = new Int32Array(start.at(-1)!)
   for (let t = 0; t < topics.length; t++) topicOf.fill(t, start[t], start[t + 1])
   return topicOf
@@ -150,7 +150,7 @@ interface Subscribers {
  * Orders the members for `range` and `roundrobin`: static members by instance id, then the others by member id. A restart
  * changes a static member's member id but not its position, so it gets the same partitions again (KIP-345).
  */
-export function subscribersOf({ members, topics, classes }: Group): Subscribers {
+export function subscribersOf({ members, topics, classes }: NumberedGroup): Subscribers {
   const instanceOf = (m: number) => members[m]!.instanceId || null
   const order = [...members.keys()].sort((a, b) => {
     const [x, y] = [instanceOf(a), instanceOf(b)]
