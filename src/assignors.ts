@@ -5,7 +5,7 @@ import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { invalidOption } from './option-checks'
 import { type AssignorOptions, validateOptions } from './options'
 import type { Strategy } from './planner/types'
-import { mergeByTopic } from './report/topics'
+import { partitionLists, partitionsByTopic } from './report/topics'
 
 /** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
 export interface Assignor {
@@ -95,8 +95,8 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
 
 const combine = (results: readonly HandOverResult[]): HandOverResult => ({
   outcome: results.find(({ outcome }) => outcome !== 'complete')?.outcome ?? 'complete',
-  handedOver: mergeByTopic(results.map(({ handedOver }) => handedOver)),
-  remaining: mergeByTopic(results.map(({ remaining }) => remaining)),
+  handedOver: partitionsByTopic(results.flatMap(({ handedOver }) => partitionLists(handedOver))),
+  remaining: partitionsByTopic(results.flatMap(({ remaining }) => partitionLists(remaining))),
 })
 
 const unused: ConsumerStatus = { ...notStarted, reason: 'no consumer uses this assigner yet' }

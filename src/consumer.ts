@@ -1,14 +1,9 @@
 import { Cluster } from './cluster/cluster'
 import type { Broker } from './cluster/requests'
 import { StickyAssignorError } from './errors'
-import { Coordinator } from './group/coordinator'
 import type { HandOverResult } from './group/hand-over'
-import { Leader } from './group/leader'
-import type { Group } from './group/membership'
-import { Partitions } from './group/partitions'
+import { createGroup, type Group } from './group/membership'
 import { Reporter } from './group/reporter'
-import { Subscription } from './group/subscription'
-import { Topics } from './group/topics'
 import { checkSubscription } from './group/units'
 import { type ConsumerStatus, Health } from './health'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
@@ -22,9 +17,9 @@ import { Run } from './kafkajs/run'
 import { Runs } from './kafkajs/runs'
 import { metadataMaxAgeOf, settingsOf } from './kafkajs/settings'
 import { StockMember } from './kafkajs/stock-member'
+import { invalidOption } from './option-checks'
 import { type AssignorOptions, memberOptions, mergeOptions } from './options'
 import type { Strategy } from './planner/types'
-import { logToMessageFirst } from './report/logger'
 import { stockName } from './report/rebalance-report'
 import { partitionsByTopic } from './report/topics'
 import { hasMockTimers } from './timing'
@@ -49,15 +44,10 @@ export class Consumer {
     kafkajs: KafkaJSCluster,
     private options: AssignorOptions,
   ) {
-    const reporter = new Reporter(groupId, logToMessageFirst(logger.namespace?.('StickyAssignor') ?? logger))
+    const reporter = new Reporter(groupId, logger.namespace?.('StickyAssignor') ?? logger)
     const sessionMs = () => this.runs.latest?.membership.config.sessionTimeout ?? 0
     const cluster = new Cluster(connectionsOf(kafkajs, sessionMs), metadataMaxAgeOf(kafkajs))
-    const coordinator = new Coordinator(cluster, groupId)
-    const topics = new Topics(coordinator)
-    const partitions = new Partitions(({ name, phase }) => reporter.stateChanged(name, phase))
-    const subscription = new Subscription(partitions, cluster)
-    const leader = new Leader(topics, coordinator, reporter, cluster)
-    this.group = { cluster, coordinator, topics, partitions, subscription, leader, reporter }
+    this.group = createGroup(cluster, reporter)
     this.health = new Health(reporter)
     this.runs = new Runs(logger, (error, willRestart) => this.health.crashed(error, willRestart))
     this.stockMember = new StockMember(this.group, () => this.warnOfFallback())
@@ -176,8 +166,7 @@ const consumers = new WeakMap<object, Consumer>()
 export function consumerOf(config: AssignerConfig, options: AssignorOptions): Consumer {
   const cluster = config.cluster as KafkaJSCluster
   if (typeof cluster?.findGroupCoordinator !== 'function')
-    throw new StickyAssignorError(
-      'STICKY_ERR_INVALID_OPTION',
+    throw invalidOption(
       'cluster',
       'cluster: expected the cluster that kafkajs passes to the factories in partitionAssigners',
     )

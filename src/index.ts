@@ -9,11 +9,9 @@ export {
 export { type ErrorCode, StickyAssignorError } from './errors'
 export type { HandOverResult } from './group/hand-over'
 export type { MemberState } from './group/membership'
-export type { PartitionsCallback, PartitionsEvent } from './group/reporter'
-export type { WarmUpCallback, WarmUpEvent } from './group/warm-up'
 export type { ConsumerStatus } from './health'
-export type { AssignorOptions } from './options'
-export type { FieldsFirstLogger, LogFields } from './report/logger'
+export type { AssignorOptions, PartitionsCallback, PartitionsEvent, WarmUpCallback, WarmUpEvent } from './options'
+export type { FieldsFirstLogger, LogFields } from './report/log-lines'
 export type {
   ConsumerLabels,
   FinishedRebalance,

@@ -1,7 +1,7 @@
 import { StickyAssignorError } from './errors'
 
-/** Checks the value of one option. Returns undefined if it is valid, else what was expected, such as "a non-empty string". */
-export type Check = (value: unknown) => string | undefined
+/** Checks the value of one option. Returns true if it is valid, else what was expected, such as "a non-empty string". */
+export type Check = (value: unknown) => true | string
 
 /** Returns a copy of `options`. Throws a `StickyAssignorError` for the first unknown or invalid option. */
 export function validateAgainst(callee: string, options: unknown, allowed: Readonly<Record<string, Check>>): object {
@@ -11,8 +11,8 @@ export function validateAgainst(callee: string, options: unknown, allowed: Reado
     const check = Object.hasOwn(allowed, name) ? allowed[name] : undefined
     if (!check)
       throw invalidOption(name, `${callee}: unknown option "${name}"; use one of ${Object.keys(allowed).join(', ')}`)
-    const expected = value === undefined ? undefined : check(value)
-    if (expected)
+    const expected = value === undefined || check(value)
+    if (expected !== true)
       throw invalidOption(name, `${callee}: option "${name}" must be ${expected}, got ${describeValue(value)}`)
   }
   return { ...options }

@@ -11,16 +11,7 @@ test.each([
   ['groupInstanceId', 'got string "pod 1"', { groupInstanceId: 'pod 1' }],
   ['stormWatch', 'rebalances, moves, windowMs', { stormWatch: { moves: 0 } }],
   ['coPartitioned', "such as [['orders', 'payments']]", { coPartitioned: ['a', 'b'] }],
-  [
-    'coPartitioned',
-    'b is named twice',
-    {
-      coPartitioned: [
-        ['a', 'b'],
-        ['b', 'c'],
-      ],
-    },
-  ],
+  ['coPartitioned', 'b is named twice', { coPartitioned: ['a b', 'b c'].map(list => list.split(' ')) }],
   ['version', 'got an empty string', { version: '' }],
   ['plansOnly', 'true or false, got string "1"', { plansOnly: '1' }],
   ['groupInstanceId', 'cannot work with plansOnly', { plansOnly: true, groupInstanceId: 'pod-1' }],

@@ -1,12 +1,41 @@
 import { hostname } from 'node:os'
 import { legalName } from './cluster/requests'
-import type { MemberOptions } from './group/membership'
-import type { PartitionsCallback } from './group/reporter'
-import type { WarmUpCallback } from './group/warm-up'
 import { type Check, describeValue, hasMethods, invalidOption, validateAgainst } from './option-checks'
-import type { FieldsFirstLogger } from './report/logger'
+import type { FieldsFirstLogger } from './report/log-lines'
 import type { RebalanceMetrics, RebalanceReport } from './report/rebalance-report'
 import type { StormLimits } from './report/storm-watch'
+import type { PartitionsByTopic } from './report/topics'
+
+/** The argument of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. */
+export interface PartitionsEvent {
+  readonly groupId: string
+  readonly memberId: string
+  /** The latest generation in which these partitions were assigned to the member. */
+  readonly generation: number
+  /** The partition ids by topic, in ascending order. The object has no prototype, so `__proto__` is safe as a topic name. */
+  readonly partitions: PartitionsByTopic
+}
+
+/**
+ * The type of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. A returned promise is awaited for up to
+ * half the session timeout. If the callback throws or times out, that is logged, and the rebalance continues.
+ */
+export type PartitionsCallback = (event: PartitionsEvent) => unknown
+
+/** The argument of `onWarmUp`. */
+export interface WarmUpEvent {
+  /** The partition ids by topic, in ascending order. Their owner is still consuming them. */
+  readonly partitions: PartitionsByTopic
+  /**
+   * Aborts a running warm-up if it times out, if the consumer stops, if the partitions' owner is gone so that they arrive at
+   * once, or if some are no longer coming; `onWarmUp` is then called again for the rest. After the warm-up it still aborts if
+   * none of the partitions arrives.
+   */
+  readonly signal: AbortSignal
+}
+
+/** The type of the option `onWarmUp`. The partitions move when its result has settled, or after `handOverTimeoutMs`. */
+export type WarmUpCallback = (event: WarmUpEvent) => unknown
 
 /** Options of all four assignors. If several assigners of one consumer set the same option, the first wins. */
 export interface AssignorOptions {
@@ -102,11 +131,13 @@ export interface AssignorOptions {
 
 const defaults = { drainTimeoutMs: 500, handOverTimeoutMs: 20_000, onStop: 'default' } as const
 
+export type MemberOptions = Readonly<ReturnType<typeof memberOptions>>
+
 /** Fills in the defaults of the assignor's options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
 export const memberOptions = (
   options: AssignorOptions,
   { heartbeatInterval, sessionTimeout }: { heartbeatInterval: number; sessionTimeout: number },
-): MemberOptions => ({
+) => ({
   instanceId: () => instanceIdOf(options),
   heartbeatIntervalMs: options.heartbeatIntervalMs ?? Math.min(1000, heartbeatInterval),
   maxPollIntervalMs: options.maxPollIntervalMs ?? Math.max(300_000, sessionTimeout),
@@ -129,66 +160,57 @@ function podVersion(): string | null {
   return name?.slice(0, -5).replace(/-$/, '') ?? null
 }
 
+const isLegalName = (value: unknown) => typeof value === 'string' && legalName.test(value)
+const isLogger = (value: unknown) => hasMethods(value, 'info', 'warn', 'error')
+
 const topicLists: Check = value => {
-  const isList = (list: unknown) =>
-    Array.isArray(list) && list.length > 1 && list.every(topic => typeof topic === 'string' && legalName.test(topic))
+  const isList = (list: unknown) => Array.isArray(list) && list.length > 1 && list.every(isLegalName)
   if (!Array.isArray(value) || !value.every(isList))
     return "lists of two or more topic names, such as [['orders', 'payments']]"
   const twice = value.flat().find((topic, i, all) => all.indexOf(topic) < i)
-  return twice && `lists that name each topic once, but ${twice} is named twice`
+  return !twice || `lists that name each topic once, but ${twice} is named twice`
 }
 
-const aFunction: Check = value => (typeof value === 'function' ? undefined : 'a function')
-const aBoolean: Check = value => (typeof value === 'boolean' ? undefined : 'true or false')
+const aFunction: Check = value => typeof value === 'function' || 'a function'
+const aBoolean: Check = value => typeof value === 'boolean' || 'true or false'
 
-const milliseconds =
-  (least: number): Check =>
-  value =>
-    Number.isInteger(value) && (value as number) >= least && (value as number) < 2 ** 31
-      ? undefined
-      : `a whole number of milliseconds, ${least} or more`
+function milliseconds(least: number): Check {
+  const isValid = (value: number) => Number.isInteger(value) && value >= least && value < 2 ** 31
+  return value => (typeof value === 'number' && isValid(value)) || `a whole number of milliseconds, ${least} or more`
+}
 
 const instanceId: Check = value =>
-  typeof value === 'string' && legalName.test(value)
-    ? undefined
-    : 'a name of up to 249 letters, digits, dots, underscores and hyphens'
+  isLegalName(value) || 'a name of up to 249 letters, digits, dots, underscores and hyphens'
 
 const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
-  logger: value =>
-    hasMethods(value, 'info', 'warn', 'error')
-      ? undefined
-      : 'a pino-style logger with info, warn and error, each (fields, message) => void',
+  logger: value => isLogger(value) || 'a pino-style logger with info, warn and error, each (fields, message) => void',
   onRebalance: aFunction,
   onPartitionsRevoked: aFunction,
   onPartitionsAssigned: aFunction,
   onPartitionsLost: aFunction,
-  rackId: value => (typeof value === 'string' && value !== '' ? undefined : 'a non-empty string'),
+  rackId: value => (typeof value === 'string' && value !== '') || 'a non-empty string',
   metrics: value =>
-    hasMethods(value, 'rebalanced', 'ended', 'callbackFailed', 'stormed')
-      ? undefined
-      : 'the result of prometheusMetrics(), or an object with the methods rebalanced, ended, callbackFailed and stormed',
+    hasMethods(value, 'rebalanced', 'ended', 'callbackFailed', 'stormed') ||
+    'the result of prometheusMetrics(), or an object with the methods rebalanced, ended, callbackFailed and stormed',
   stormWatch: value =>
-    value === false || isStormLimits(value)
-      ? undefined
-      : 'false, or an object of positive numbers: rebalances, moves, windowMs',
+    value === false || isStormLimits(value) || 'false, or an object of positive numbers: rebalances, moves, windowMs',
   heartbeatIntervalMs: milliseconds(20),
   maxPollIntervalMs: milliseconds(1),
   drainTimeoutMs: milliseconds(0),
   serviceKeepsUncommittedRecords: aBoolean,
-  groupInstanceId: value => (typeof value === 'function' ? undefined : instanceId(value)),
-  onStop: value =>
-    value === 'default' || value === 'leave' || value === 'remain' ? undefined : "'default', 'leave' or 'remain'",
+  groupInstanceId: value => typeof value === 'function' || instanceId(value),
+  onStop: value => value === 'default' || value === 'leave' || value === 'remain' || "'default', 'leave' or 'remain'",
   onWarmUp: aFunction,
   handOverTimeoutMs: milliseconds(0),
   version: value =>
-    typeof value === 'string' && value !== '' && value.length <= 255 ? undefined : 'a string of 1 to 255 characters',
+    (typeof value === 'string' && value !== '' && value.length <= 255) || 'a string of 1 to 255 characters',
   coPartitioned: topicLists,
   plansOnly: aBoolean,
 }
 
 /** Returns a copy of an assignor's options. Throws a `StickyAssignorError` for an unknown or invalid one. */
 export function validateOptions(factory: string, options: unknown): AssignorOptions {
-  if (hasMethods(options, 'info', 'warn', 'error'))
+  if (isLogger(options))
     throw invalidOption('logger', `${factory}: got a logger in place of options; write ${factory}({ logger })`)
   return options === undefined ? {} : checkPlansOnly(factory, validateAgainst(factory, options, checks))
 }
@@ -216,12 +238,9 @@ function instanceIdOf({ groupInstanceId }: AssignorOptions): string | null {
   if (typeof groupInstanceId !== 'function') return groupInstanceId ?? null
   const id = groupInstanceId()
   const expected = instanceId(id)
-  if (expected)
-    throw invalidOption(
-      'groupInstanceId',
-      `groupInstanceId: the function must return ${expected}, got ${describeValue(id)}`,
-    )
-  return id!
+  if (expected === true) return id!
+  const message = `groupInstanceId: the function must return ${expected}, got ${describeValue(id)}`
+  throw invalidOption('groupInstanceId', message)
 }
 
 /** Merges the options of two assigners of one consumer. `first` wins where both set an option. */

@@ -1,12 +1,6 @@
-import type { PlanMember } from '../planner/types'
-import type { GroupPlanReport } from '../report/rebalance-report'
+import { partitionsOf } from '../planner/numbered-group'
+import type { PlanRequest } from '../planner/types'
 import { isOfInstance } from './coordinator'
-import type { TopicRacks } from './topics'
-
-export type Changes = Pick<
-  GroupPlanReport,
-  'joined' | 'left' | 'resubscribed' | 'topicsAppeared' | 'topicsGrown' | 'topicsVanished' | 'newPartitions'
->
 
 /** The members and topics that a plan was computed for. The leader compares two of these to report what has changed. */
 export interface PlannedGroup {
@@ -18,7 +12,7 @@ export interface PlannedGroup {
   readonly topics: ReadonlyMap<string, number>
 }
 
-export function plannedGroup(members: readonly PlanMember[], topics: ReadonlyMap<string, TopicRacks>): PlannedGroup {
+export function plannedGroup({ members, topics }: PlanRequest): PlannedGroup {
   // Members with equal subscriptions usually share one `topics` array. This cache sorts and joins each array only once.
   const joinedNames = new Map<readonly string[], string>()
   const subscribed = new Map<string, string>()
@@ -26,37 +20,27 @@ export function plannedGroup(members: readonly PlanMember[], topics: ReadonlyMap
     if (!joinedNames.has(own)) joinedNames.set(own, [...new Set(own)].sort().join('\n'))
     subscribed.set(instanceId ?? memberId, joinedNames.get(own)!)
   }
-  return { members: subscribed, topics: new Map([...topics].map(([topic, racks]) => [topic, racks.length])) }
+  return {
+    members: subscribed,
+    topics: new Map(Object.keys(topics).map(topic => [topic, partitionsOf(topics, topic)])),
+  }
 }
 
 /**
  * Lists the members and topics that have changed since this leader's previous plan, `before`. A new leader has no such plan, and
  * followers never see the member list. So a new leader can report only whether `formerLeader` has left.
  */
-export function changesSince(
-  before: PlannedGroup | null,
-  { members, topics }: PlannedGroup,
-  formerLeader = '',
-): Changes {
-  if (!before) {
-    const isHere = [...members.keys()].some(id => id === formerLeader || isOfInstance(formerLeader, id))
-    return {
-      joined: [],
-      left: formerLeader && !isHere ? [formerLeader] : [],
-      resubscribed: [],
-      topicsAppeared: [],
-      topicsGrown: [],
-      topicsVanished: [],
-      newPartitions: 0,
-    }
-  }
-  const { members: had, topics: hadTopics } = before
+export function changesSince(before: PlannedGroup | null, current: PlannedGroup, formerLeader = '') {
+  const { members, topics } = current
+  const { members: had, topics: hadTopics } = before ?? current
+  const isFormerLeader = (id: string) => id === formerLeader || isOfInstance(formerLeader, id)
+  const hasLeaderLeft = !before && formerLeader && ![...members.keys()].some(isFormerLeader)
   // Kafka cannot remove partitions from a topic. So a topic with fewer partitions than before was deleted and recreated,
   // and is reported as both vanished and appeared.
   const hasNotShrunk = (topic: string) => (hadTopics.get(topic) ?? 0) <= (topics.get(topic) ?? 0)
   return {
     joined: [...members.keys()].filter(id => !had.has(id)).sort(),
-    left: [...had.keys()].filter(id => !members.has(id)).sort(),
+    left: hasLeaderLeft ? [formerLeader] : [...had.keys()].filter(id => !members.has(id)).sort(),
     resubscribed: [...members.keys()].filter(id => had.has(id) && had.get(id) !== members.get(id)).sort(),
     topicsAppeared: [...topics.keys()].filter(topic => !hadTopics.has(topic) || !hasNotShrunk(topic)).sort(),
     topicsGrown: [...topics.keys()].filter(topic => (hadTopics.get(topic) ?? Infinity) < topics.get(topic)!).sort(),

@@ -30,9 +30,9 @@ export interface HandOverResult {
 
 /** A member's wait for its successors. */
 interface Departure {
-  /** Each partition that the member has held since the wait began, by name. */
-  readonly offered: Map<string, Partition>
-  handedOver: ReadonlySet<string>
+  /** The partitions that the member has held since the wait began: those that it still had after the last round, and the rest. */
+  remaining: readonly Partition[]
+  handedOver: readonly Partition[]
   /** True once a JoinGroup has told the leader. */
   isAnnounced: boolean
   /** Ends the wait. Only the first call counts. */
@@ -57,19 +57,10 @@ export class HandOver {
   private isStopped = false
 
   constructor(private readonly membership: Membership) {
-    const { onWarmUp, handOverTimeoutMs } = membership.options
     this.reporter = membership.group.reporter
-    this.warmUps = new WarmUps(onWarmUp, handOverTimeoutMs, {
-      ready: () => {
-        membership.rejoin('this member is ready for its next partitions')
-        this.publishState()
-      },
-      failed: what => this.reporter.callbackFailed('onWarmUp', what),
-      timedOut: partitions =>
-        this.timedOut(
-          'warm-up',
-          `onWarmUp has not finished, so ${counted(partitions, 'partition')} will move without it. Make it faster, or raise handOverTimeoutMs and the grace period for a stop`,
-        ),
+    this.warmUps = new WarmUps(membership.options, this.reporter, () => {
+      membership.rejoin('this member is ready for its next partitions')
+      this.publishState()
     })
   }
 
@@ -92,7 +83,7 @@ export class HandOver {
     const { handOverTimeoutMs } = this.membership.options
     if (this.isStopped || handOverTimeoutMs === 0) return
     const arrived = this.warmUps.update(told.incoming, gained)
-    if (arrived.length > 0) this.reporter.info(handOverLine(round, arrived))
+    if (arrived.length > 0) this.reporter.log('info', handOverLine(round, arrived))
     this.keepWaiting(told.waiting)
     if (told.leaving && this.departure) this.keepLeaving(this.departure)
     else if (this.departure?.isAnnounced) this.departure.end(round.isCooperative ? 'unsupported-leader' : 'eager')
@@ -103,8 +94,9 @@ export class HandOver {
     const { membership } = this
     const { handOverTimeoutMs, version } = membership.options
     if (isToldToWait && !this.isWaiting)
-      this.reporter.info({
-        fields: { event: 'hand-over-waiting', version: version ?? '' },
+      this.reporter.log('info', {
+        event: 'hand-over-waiting',
+        version: version ?? '',
         message: `Waiting for a member of another version to stop, for at most ${handOverTimeoutMs} ms`,
       })
     this.isWaiting = isToldToWait
@@ -133,22 +125,22 @@ export class HandOver {
 
   private async awaitSuccessors(): Promise<HandOverResult> {
     const { group, options } = this.membership
-    const offered = new Map(group.partitions.held.map(partition => [partition.name, partition]))
-    const obstacle = this.obstacle
-    if (obstacle) return resultOf(offered.size === 0 ? 'complete' : obstacle, offered, new Set())
-    const departure: Departure = { offered, handedOver: new Set(), isAnnounced: false, end() {} }
+    const { held } = group.partitions
+    const { obstacle } = this
+    const departure: Departure = { remaining: held, handedOver: [], isAnnounced: false, end() {} }
+    if (obstacle) return resultOf(held.length === 0 ? 'complete' : obstacle, departure)
     const ended = new Promise<HandOverResult['outcome']>(resolve => (departure.end = resolve))
     this.departure = departure
     this.publishState()
-    if (offered.size === 0) departure.end('complete')
+    if (held.length === 0) departure.end('complete')
     else void this.tellLeader(departure)
     const outcome = (await within(ended, options.handOverTimeoutMs)) ?? 'timeout'
     if (outcome === 'timeout')
       this.timedOut(
         'successor',
-        `No successor has taken ${counted(offered.size - departure.handedOver.size, 'partition')}. That is expected when the group shrinks. In a deploy, start the new member before this one has exited, or raise handOverTimeoutMs and the grace period for a stop`,
+        `No successor has taken ${counted(departure.remaining.length, 'partition')}. That is expected when the group shrinks. In a deploy, start the new member before this one has exited, or raise handOverTimeoutMs and the grace period for a stop`,
       )
-    return resultOf(outcome, offered, departure.handedOver)
+    return resultOf(outcome, departure)
   }
 
   /** Why this member cannot hand its partitions over, if that is known without asking. */
@@ -164,10 +156,8 @@ export class HandOver {
   /** Starts a round, unless the leader's own subscription shows that it knows nothing of hand-overs. */
   private async tellLeader(departure: Departure): Promise<void> {
     const { membership } = this
-    const describing = membership.isLeader
-      ? undefined
-      : within(membership.group.coordinator.describeGroup(), describeMs)
-    const description = await describing?.catch(() => undefined)
+    const describe = () => within(membership.group.coordinator.describeGroup(), describeMs).catch(() => undefined)
+    const description = await (membership.isLeader ? undefined : describe())
     const leader = description?.members.find(({ memberId }) => memberId === membership.lastRound?.leaderId)
     const isOtherClient =
       description?.state === 'Stable' &&
@@ -178,10 +168,11 @@ export class HandOver {
   }
 
   private keepLeaving(departure: Departure): void {
-    const held = new Map(this.membership.group.partitions.held.map(partition => [partition.name, partition]))
-    for (const [name, partition] of held) departure.offered.set(name, partition)
-    departure.handedOver = new Set([...departure.offered.keys()].filter(name => !held.has(name)))
-    if (held.size === 0) departure.end('complete')
+    const { held } = this.membership.group.partitions
+    const names = new Set(held.map(({ name }) => name))
+    departure.handedOver = [...departure.handedOver, ...departure.remaining].filter(({ name }) => !names.has(name))
+    departure.remaining = held
+    if (held.length === 0) departure.end('complete')
   }
 
   /** Called when the membership is lost. The leader plans without this member then, so what it has announced is void. */
@@ -199,22 +190,20 @@ export class HandOver {
     this.lost()
   }
 
-  private timedOut(waitingFor: 'successor' | 'predecessor' | 'warm-up', advice: string): void {
+  private timedOut(waitingFor: 'successor' | 'predecessor', advice: string): void {
     this.reporter.handOverTimedOut(waitingFor, this.membership.options.handOverTimeoutMs, advice)
   }
 
   private publishState(): void {
-    if (this.isStopped) this.membership.enterHandOver(null)
-    else if (this.departure) this.membership.enterHandOver('leaving')
-    else this.membership.enterHandOver(this.warmUps.isRunning ? 'warming-up' : this.isWaiting ? 'waiting' : null)
+    const asNewMember = this.warmUps.isRunning ? 'warming-up' : this.isWaiting ? 'waiting' : null
+    const state = this.isStopped ? null : this.departure ? 'leaving' : asNewMember
+    if (state !== this.membership.handOver) this.reporter.handOverChanged(this.membership.handOver, state)
+    this.membership.handOver = state
   }
 }
 
-function resultOf(
-  outcome: HandOverResult['outcome'],
-  offered: ReadonlyMap<string, Partition>,
-  handedOver: ReadonlySet<string>,
-): HandOverResult {
-  const those = (were: boolean) => listOf([...offered.values()].filter(({ name }) => handedOver.has(name) === were))
-  return { outcome, handedOver: partitionsByTopic(those(true)), remaining: partitionsByTopic(those(false)) }
-}
+const resultOf = (outcome: HandOverResult['outcome'], { handedOver, remaining }: Departure): HandOverResult => ({
+  outcome,
+  handedOver: partitionsByTopic(listOf(handedOver)),
+  remaining: partitionsByTopic(listOf(remaining)),
+})

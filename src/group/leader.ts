@@ -1,3 +1,4 @@
+import { tracingChannel } from 'node:diagnostics_channel'
 import type { Cluster } from '../cluster/cluster'
 import { kindOf } from '../cluster/failures'
 import { type GroupMember, type MemberAssignment, topicErrors } from '../cluster/requests'
@@ -15,7 +16,6 @@ import {
   NameTable,
   type PartitionList,
 } from '../protocol'
-import { tracePlan } from '../report/channels'
 import { list } from '../report/log-lines'
 import type { GroupPlanReport, UnreadableMember } from '../report/rebalance-report'
 import { timers, yieldToEventLoop } from '../timing'
@@ -26,11 +26,14 @@ import { toBuffer } from './subscription'
 import { type TopicRacks, type Topics, withoutRacks } from './topics'
 import { UnitWarnings } from './units'
 
-interface Subscriptions {
-  readonly members: readonly PlanMember[]
-  readonly unreadable: readonly UnreadableMember[]
-  readonly topics: ReadonlySet<string>
-  readonly racksMatter: boolean
+/** Publishes the start and end of each plan, from which a tracer can build a span. */
+const planChannel = tracingChannel('kafkajs-sticky-assignor:plan')
+
+const topicProblems: Readonly<Record<number, string>> = {
+  [topicErrors.unknown]: 'does not exist',
+  [topicErrors.invalid]: 'invalid name',
+  [topicErrors.unauthorized]: 'not authorized',
+  [topicErrors.leaderNotAvailable]: 'being created',
 }
 
 export interface GroupPlan {
@@ -56,11 +59,12 @@ export class Leader {
   private last: PlannedGroup | null = null
   /**
    * The topic metadata of the previous plan. If a Metadata response has an error for a topic, other than "unknown topic",
-   * the leader plans with these older metadata, so that the topic's partitions stay assigned.
+   * the leader plans with these older metadata, so that the topic's partitions stay assigned. Null for a missing topic.
    */
-  private knownTopics: ReadonlyMap<string, TopicRacks> = new Map()
+  private knownTopics: GroupPlan['topics'] = new Map()
   private readonly unitWarnings: UnitWarnings
-  private readonly warned = new Set<string>()
+  /** The members whose subscription was malformed in the previous plan, so that a lasting problem is logged once. */
+  private unreadable = new Set<string>()
   /**
    * The last assignment of members that may rejoin without saying what they owned: static members (they forget it in a restart),
    * and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
@@ -88,26 +92,28 @@ export class Leader {
     previous: { readonly leaderId?: string; readonly protocol: string } = { protocol: strategy },
   ): Promise<GroupPlan> {
     const start = timers.now()
+    const logFailure = (error: unknown, consequence: string) =>
+      this.reporter.error('plan-failed', { strategy, error: describeError(error) }, `Planning failed; ${consequence}`)
     try {
-      const group = this.withRememberedClaims(await runInSlices(readGroup(members, strategy), yieldToEventLoop))
-      this.warnOfMembers(group)
+      const group = await runInSlices(this.readGroup(members, strategy), yieldToEventLoop)
+      this.warnOfMembers(group.unreadable)
       const topics = new Map(await this.readTopics(group.topics))
-      // If no member has a rack id, drop the racks of the replicas. The plan then depends only on partition counts, and a
-      // replica that moves to another rack causes no rebalance.
-      if (!group.racksMatter) for (const [topic, racks] of topics) topics.set(topic, withoutRacks(racks.length))
+      const racksMatter = group.members.some(({ rackId }) => rackId)
       const specs = Object.create(null) as Record<string, TopicSpec>
-      for (const [topic, racks] of topics) specs[topic] = group.racksMatter ? racks : racks.length
+      for (const [topic, racks] of topics) {
+        if (racks) specs[topic] = racksMatter ? racks : racks.length
+        // If no member has a rack id, drop the racks of the replicas. The plan then depends only on partition counts, and a
+        // replica that moves to another rack causes no rebalance.
+        if (racks && !racksMatter) topics.set(topic, withoutRacks(racks.length))
+      }
       const request = { strategy, topics: specs, members: group.members }
       const trace = { groupId: this.coordinator.groupId, strategy, members: members.length }
-      const current = plannedGroup(group.members, topics)
+      const current = plannedGroup(request)
       let fallback = false
-      const plan = await tracePlan(trace, () => planInSlices(request, yieldToEventLoop)).catch(error => {
+      const planning = planChannel.tracePromise(() => planInSlices(request, yieldToEventLoop), trace)
+      const plan = await planning.catch(error => {
         fallback = true
-        this.reporter.error(
-          'plan-failed',
-          { strategy, error: describeError(error) },
-          'Planning failed; falling back to round robin',
-        )
+        logFailure(error, 'falling back to round robin')
         return runInSlices(planBy(request, roundRobin), yieldToEventLoop)
       })
       if (isSticky(strategy)) this.unitWarnings.check(request, plan, !isSticky(previous.protocol))
@@ -121,7 +127,7 @@ export class Leader {
           unreadableMembers: group.unreadable,
           ...changesSince(this.last, current, previous.leaderId),
         },
-        topics: new Map([...group.topics].map(topic => [topic, topics.get(topic) ?? null])),
+        topics,
         accepted: () => {
           this.last = current
           // Under `range` and `roundrobin`, other Kafka clients do not say which partitions they owned. So the leader remembers
@@ -136,11 +142,7 @@ export class Leader {
       }
     } catch (error) {
       if (kindOf(error) !== 'fatal') throw error
-      this.reporter.error(
-        'plan-failed',
-        { strategy, error: describeError(error) },
-        'Planning failed; no partitions are assigned',
-      )
+      logFailure(error, 'no partitions are assigned')
       return noPlan(members)
     }
   }
@@ -151,14 +153,25 @@ export class Leader {
     this.remembered.clear()
   }
 
-  /** A member that sent no generation has not said what it owned, so the planner is given its `remembered` assignment. */
-  private withRememberedClaims(group: Subscriptions): Subscriptions {
-    const members = group.members.map(member => {
-      const { instanceId, memberId, generation } = member
-      const remembered = (generation ?? -1) < 0 ? this.remembered.get(instanceId ?? memberId) : undefined
-      return remembered ? { ...member, ...remembered } : member
-    })
-    return { ...group, members }
+  /** Decodes the subscriptions. If one is malformed, only its sender suffers: it counts as owning nothing, or gets nothing. */
+  private *readGroup(joined: readonly GroupMember[], strategy: Strategy) {
+    const names = new NameTable()
+    const unreadable: UnreadableMember[] = []
+    const members: PlanMember[] = []
+    const allTopics = new Set<string>()
+    for (const { memberId, memberMetadata, groupInstanceId: instanceId = null } of joined) {
+      const subscription = decodeSubscription(memberMetadata, names)
+      const { topics, rackId } = subscription
+      const { problem, ...claims } = claimsOf(subscription, strategy, names)
+      // Skip the loop if the topics are the previous member's. The decoder returns the same array in that case.
+      if (topics !== members.at(-1)?.topics) for (const topic of topics) allTopics.add(topic)
+      if (problem) unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: topics.length > 0 })
+      // A member that sent no generation has not said what it owned, so the planner is given its `remembered` assignment.
+      const remembered = (claims.generation ?? -1) < 0 && this.remembered.get(instanceId ?? memberId)
+      members.push({ memberId, topics, ...claims, instanceId, rackId, ...remembered })
+      yield
+    }
+    return { members, unreadable, topics: allTopics }
   }
 
   private *encode(plan: Plan, strategy: Strategy): Work<MemberAssignment[]> {
@@ -175,38 +188,28 @@ export class Leader {
           partitions: partitions.filter(id => this.cluster.wasAdded(topic, id)),
         }))
         .filter(({ partitions }) => partitions.length > 0)
-      const handOver = {
-        waiting: waiting.has(memberId),
-        leaving: leaving.has(memberId),
-        incoming: plan.incoming(memberId),
-      }
-      entries.push(entryOf(memberId, assigned, { added, ...handOver }))
+      const roles = { waiting: waiting.has(memberId), leaving: leaving.has(memberId) }
+      entries.push(entryOf(memberId, assigned, { added, ...roles, incoming: plan.incoming(memberId) }))
       yield
     }
     return entries
   }
 
-  private async readTopics(names: ReadonlySet<string>): Promise<ReadonlyMap<string, TopicRacks>> {
+  private async readTopics(names: ReadonlySet<string>): Promise<GroupPlan['topics']> {
     const { found, failed } = await this.topics.read(names)
-    const usable = new Map(found)
-    for (const [topic, code] of failed) {
-      const known = this.knownTopics.get(topic)
-      if (known && code !== topicErrors.unknown) usable.set(topic, known)
-    }
-    this.knownTopics = usable
-    const missing = [...failed].filter(([topic]) => !usable.has(topic))
-    const fresh = this.notYetLogged('topic', missing, ([topic]) => topic)
-    if (fresh.length > 0)
-      this.reporter.warn(
-        'topics-missing',
-        { topics: list(fresh.map(([topic, code]) => `${topic.slice(0, 249)} (${describeTopicError(code)})`)) },
-        'Some subscribed topics are unavailable; only the other topics are assigned',
-      )
-    return usable
+    const before = this.knownTopics
+    const olderOf = (topic: string) => (failed.get(topic) === topicErrors.unknown ? null : before.get(topic))
+    this.knownTopics = new Map([...names].map(topic => [topic, found.get(topic) ?? olderOf(topic) ?? null]))
+    const newlyMissing = [...failed]
+      .filter(([topic]) => !this.knownTopics.get(topic) && before.get(topic) !== null)
+      .map(([topic, code]) => `${topic.slice(0, 249)} (${topicProblems[code] ?? `error code ${code}`})`)
+    const message = 'Some subscribed topics are unavailable; only the other topics are assigned'
+    if (newlyMissing.length > 0) this.reporter.warn('topics-missing', { topics: list(newlyMissing) }, message)
+    return this.knownTopics
   }
 
-  private warnOfMembers({ unreadable }: Subscriptions): void {
-    for (const { memberId, reason, topicsKnown } of this.notYetLogged('member', unreadable, ({ memberId: id }) => id))
+  private warnOfMembers(unreadable: readonly UnreadableMember[]): void {
+    for (const { memberId, reason, topicsKnown } of unreadable.filter(each => !this.unreadable.has(each.memberId)))
       this.reporter.warn(
         'member-unreadable',
         { memberId, reason },
@@ -214,46 +217,11 @@ export class Leader {
           ? `Member ${memberId} sent a partly malformed subscription (${reason}); that part is ignored`
           : `Member ${memberId} sent a malformed subscription (${reason}); it gets no partitions`,
       )
-  }
-
-  /** Returns the problems that are new since the last call with this `kind`, so that a lasting problem is logged once. */
-  private notYetLogged<Each>(kind: string, all: readonly Each[], nameOf: (each: Each) => string): Each[] {
-    const names = new Set(all.map(each => `${kind} ${nameOf(each)}`))
-    const fresh = all.filter(each => !this.warned.has(`${kind} ${nameOf(each)}`))
-    for (const name of this.warned) if (name.startsWith(kind) && !names.has(name)) this.warned.delete(name)
-    for (const name of names) this.warned.add(name)
-    return fresh
+    this.unreadable = new Set(unreadable.map(({ memberId }) => memberId))
   }
 }
 
 const isSticky = (protocol: string) => protocol === 'sticky' || protocol === 'cooperative-sticky'
-
-/** Decodes the subscriptions. If one is malformed, only its sender suffers: it counts as owning nothing, or gets nothing. */
-function* readGroup(members: readonly GroupMember[], strategy: Strategy): Work<Subscriptions> {
-  const names = new NameTable()
-  const unreadable: UnreadableMember[] = []
-  const topics = new Set<string>()
-  const planMembers: PlanMember[] = []
-  let lastTopics: readonly string[] | undefined
-  for (const { memberId, memberMetadata, groupInstanceId } of members) {
-    const subscription = decodeSubscription(memberMetadata, names)
-    const { problem, ...claims } = claimsOf(subscription, strategy, names)
-    if (problem)
-      unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: subscription.topics.length > 0 })
-    // Skip the loop if the topics are the previous member's. The decoder returns the same array in that case.
-    if (subscription.topics !== lastTopics) for (const topic of subscription.topics) topics.add(topic)
-    lastTopics = subscription.topics
-    planMembers.push({
-      memberId,
-      topics: subscription.topics,
-      ...claims,
-      instanceId: groupInstanceId ?? null,
-      rackId: subscription.rackId,
-    })
-    yield
-  }
-  return { members: planMembers, unreadable, topics, racksMatter: planMembers.some(({ rackId }) => rackId) }
-}
 
 /** Encodes one member's assignment. An empty one is encoded too, because Java consumers throw on zero bytes. */
 function entryOf(
@@ -262,12 +230,4 @@ function entryOf(
   extension: Partial<AssignmentExtension> = {},
 ): MemberAssignment {
   return { memberId, memberAssignment: toBuffer(encodeAssignment({ partitions, ...extension })) }
-}
-
-function describeTopicError(code: number): string {
-  if (code === topicErrors.unknown) return 'does not exist'
-  if (code === topicErrors.invalid) return 'invalid name'
-  if (code === topicErrors.unauthorized) return 'not authorized'
-  if (code === topicErrors.leaderNotAvailable) return 'being created'
-  return `error code ${code}`
 }

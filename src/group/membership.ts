@@ -1,14 +1,14 @@
 import type { Cluster } from '../cluster/cluster'
 import type { GroupConfig } from '../cluster/requests'
+import type { MemberOptions } from '../options'
 import type { HandOverState } from '../report/rebalance-report'
 import { Condition, now } from '../timing'
-import type { Coordinator } from './coordinator'
-import type { Leader } from './leader'
-import type { Partition, Partitions } from './partitions'
+import { Coordinator } from './coordinator'
+import { Leader } from './leader'
+import { type Partition, Partitions } from './partitions'
 import type { Reporter, Round } from './reporter'
-import type { Subscription } from './subscription'
-import type { Topics } from './topics'
-import type { WarmUpCallback } from './warm-up'
+import { Subscription } from './subscription'
+import { Topics } from './topics'
 
 /**
  * The state of a consumer in its group:
@@ -20,31 +20,17 @@ import type { WarmUpCallback } from './warm-up'
  */
 export type MemberState = 'out' | 'joining' | 'consuming' | 'stuck' | 'leaving'
 
-/** The objects that are created once for each kafkajs consumer, and are reused by every `consumer.run()` and restart. */
-export interface Group {
-  readonly cluster: Cluster
-  readonly coordinator: Coordinator
-  readonly topics: Topics
-  readonly partitions: Partitions
-  readonly subscription: Subscription
-  readonly leader: Leader
-  readonly reporter: Reporter
+/** Creates the objects that exist once for each kafkajs consumer, and are reused by every `consumer.run()` and restart. */
+export function createGroup(cluster: Cluster, reporter: Reporter) {
+  const coordinator = new Coordinator(cluster, reporter.groupId)
+  const topics = new Topics(coordinator)
+  const partitions = new Partitions(({ name, phase }) => reporter.stateChanged(name, phase))
+  const subscription = new Subscription(partitions, cluster)
+  const leader = new Leader(topics, coordinator, reporter, cluster)
+  return { cluster, coordinator, topics, partitions, subscription, leader, reporter } as const
 }
 
-/** The assignor's options that concern the membership, with defaults applied. `AssignorOptions` explains them. */
-export interface MemberOptions {
-  /** Returns the `groupInstanceId` option, or null. If the option is a function, calls it and throws on an invalid id. */
-  instanceId(): string | null
-  readonly heartbeatIntervalMs: number
-  readonly maxPollIntervalMs: number
-  readonly isMaxPollIntervalSet: boolean
-  readonly drainTimeoutMs: number
-  readonly serviceKeepsUncommittedRecords: boolean
-  readonly handOverTimeoutMs: number
-  readonly version: string | null
-  readonly onWarmUp: WarmUpCallback | undefined
-  readonly onStop: 'default' | 'leave' | 'remain'
-}
+export type Group = ReturnType<typeof createGroup>
 
 /** What the member needs from the code that consumes its partitions, which is in `src/records/`. */
 export interface PartitionConsumer {
@@ -185,12 +171,6 @@ export class Membership {
   rejoin(reason: string): void {
     this.rejoinReason ??= reason
     this.changed.notify()
-  }
-
-  enterHandOver(state: HandOverState | null): void {
-    if (state === this.handOver) return
-    this.group.reporter.handOverChanged(this.handOver, state)
-    this.handOver = state
   }
 
   enter(state: MemberState): void {

@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals'
+import { subscribe } from 'node:diagnostics_channel'
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
 import { stockName } from '../report/rebalance-report'
 import { timers } from '../timing'
 import { ReportedGroup } from './testing/reported-group'
@@ -21,180 +22,170 @@ function pair(): ReportedGroup {
   return group
 }
 
-describe('the log of a group', () => {
-  test('the first assignment does not count as moves', () => {
-    const group = new ReportedGroup('sticky')
-    group.round([a, b], topics)
-    expect(group.takeLines()).toEqual([
-      {
-        level: 'info',
-        fields: {
-          event: 'rebalance',
-          groupId: 'orders-service',
-          generation: 1,
-          strategy: 'sticky',
-          members: 2,
-          partitions: 12,
-          moved: 0,
-          kept: 0,
-          minimumMoves: 0,
-        },
-        message: 'First assignment: 12 partitions to 2 members',
-      },
-      {
-        level: 'info',
-        fields: { event: 'assignment', groupId: 'orders-service', generation: 1, assigned: 6, gained: 6 },
-        message: 'Has 6 partitions: got orders 0,2,4,6,8,10',
-      },
-    ])
-  })
+const messagesOf = (group: ReportedGroup) => group.takeLines().map(({ message }) => message)
+const eventsOf = (group: ReportedGroup) => group.takeLines().map(({ fields }) => fields.event)
 
-  test('a cooperative rebalance logs one line with the moves of all its rounds', () => {
-    const group = new ReportedGroup('cooperative-sticky')
-    group.round([a], topics)
-    group.takeLines()
-    const stableAt = now
-    now += 300
-    group.round([a, b], topics, { stableAt })
-    expect(group.takeLines().map(({ fields }) => fields)).toEqual([expect.objectContaining({ assigned: 6, gaveUp: 6 })])
-    now += 100
-    group.round([a, b], topics, { stableAt: now })
-    expect(group.takeLines()).toEqual([
-      {
-        level: 'info',
-        fields: expect.objectContaining({
-          generation: 3,
-          moved: 6,
-          kept: 6,
-          minimumMoves: 6,
-          noReaderMs: 100,
-          joined: 'orders-2',
-        }),
-        message: 'orders-2 joined: moved 6 of 12 partitions (least possible 6), which paused for at most 0.1 s',
-      },
-    ])
-    expect(group.reports.at(-1)!.finished).toMatchObject({ rounds: 2, joined: [b], left: [] })
-  })
+test('the first assignment does not count as moves', () => {
+  const group = new ReportedGroup('sticky')
+  group.round([a, b], topics)
+  const common = { groupId: 'orders-service', generation: 1 }
+  const counts = { members: 2, partitions: 12, moved: 0, kept: 0, minimumMoves: 0 }
+  expect(group.takeLines().map(Object.values)).toEqual([
+    [
+      'info',
+      { event: 'rebalance', ...common, strategy: 'sticky', ...counts },
+      'First assignment: 12 partitions to 2 members',
+    ],
+    ['info', { event: 'assignment', ...common, assigned: 6, gained: 6 }, 'Has 6 partitions: got orders 0,2,4,6,8,10'],
+  ])
+})
 
-  test('when a member leaves, the pause may include its session timeout', () => {
-    const group = pair()
-    const stableAt = now
-    now += 700
-    group.round([a], topics, { stableAt })
-    expect(group.takeLines()[0]).toMatchObject({
-      fields: { moved: 6, kept: 6, noReaderMs: 700, left: 'orders-2' },
-      message:
-        'orders-2 left: moved 6 of 12 partitions (least possible 6), which paused for at most 0.7 s, or 10.7 s if a member was killed',
-    })
-  })
+test('a cooperative rebalance logs one line with the moves of all its rounds', () => {
+  const group = new ReportedGroup('cooperative-sticky')
+  group.round([a], topics)
+  group.takeLines()
+  const stableAt = now
+  now += 300
+  group.round([a, b], topics, { stableAt })
+  expect(group.takeLines().map(({ fields }) => fields)).toEqual([expect.objectContaining({ assigned: 6, gaveUp: 6 })])
+  now += 100
+  group.round([a, b], topics, { stableAt: now })
+  const fields = { generation: 3, moved: 6, kept: 6, minimumMoves: 6, noReaderMs: 100, joined: 'orders-2' }
+  const message = 'orders-2 joined: moved 6 of 12 partitions (least possible 6), which paused for at most 0.1 s'
+  expect(group.takeLines()).toMatchObject([{ level: 'info', fields, message }])
+  expect(group.reports.at(-1)!.finished).toMatchObject({ rounds: 2, joined: [b], left: [] })
+})
 
-  test('a new version that crashes while it waits is named as it comes and goes', () => {
-    const group = pair()
-    group.round([a, b, c], topics, { says: { [a]: { version: '1' }, [c]: { version: '2', waiting: true } } })
-    group.round([a, b], topics)
-    expect(group.takeLines().map(({ message }) => message.split(':')[0])).toEqual(['orders-3 joined', 'orders-3 left'])
+test('when a member leaves, the pause may include its session timeout', () => {
+  const group = pair()
+  const stableAt = now
+  now += 700
+  group.round([a], topics, { stableAt })
+  expect(group.takeLines()[0]).toMatchObject({
+    fields: { moved: 6, kept: 6, noReaderMs: 700, left: 'orders-2' },
+    message:
+      'orders-2 left: moved 6 of 12 partitions (least possible 6), which paused for at most 0.7 s, or 10.7 s if a member was killed',
   })
+})
 
-  test('the moves of a hand-over are put down to the member that hands over', () => {
-    const group = pair()
-    const incoming = { orders: [6, 7, 8, 9, 10, 11] }
-    group.round([a, b, c], topics, { says: { [b]: { leaving: true }, [c]: { waiting: true } } })
-    for (const _ of ['revoked', 'assigned'])
-      group.round([a, b, c], topics, { says: { [b]: { leaving: true }, [c]: { incoming } } })
-    expect(group.takeLines().map(({ message }) => message)).toEqual([
-      expect.stringMatching(/^orders-3 joined, orders-2 handed over: moved 6 of 12 partitions \(least possible 6\)/),
-    ])
-  })
+test('a new version that crashes while it waits is named as it comes and goes', () => {
+  const group = pair()
+  group.round([a, b, c], topics, { says: { [a]: { version: '1' }, [c]: { version: '2', waiting: true } } })
+  group.round([a, b], topics)
+  expect(group.takeLines().map(({ message }) => message.split(':')[0])).toEqual(['orders-3 joined', 'orders-3 left'])
+})
 
-  test('a leader that never saw the group stable omits noReaderMs', () => {
-    const group = new ReportedGroup('sticky')
-    group.round([a], topics, { leaderId: b })
-    group.round([a, c], topics)
-    const [, rebalance] = group.takeLines()
-    expect(rebalance!.fields).toMatchObject({ event: 'rebalance', moved: 6, kept: 6 })
-    expect(rebalance!.fields).not.toHaveProperty('noReaderMs')
-  })
+test('the moves of a hand-over are put down to the member that hands over', () => {
+  const group = pair()
+  const incoming = { orders: [6, 7, 8, 9, 10, 11] }
+  group.round([a, b, c], topics, { says: { [b]: { leaving: true }, [c]: { waiting: true } } })
+  for (const _ of ['revoked', 'assigned'])
+    group.round([a, b, c], topics, { says: { [b]: { leaving: true }, [c]: { incoming } } })
+  expect(messagesOf(group)).toEqual([
+    expect.stringMatching(/^orders-3 joined, orders-2 handed over: moved 6 of 12 partitions \(least possible 6\)/),
+  ])
+})
 
-  test('a new leader reports that the former leader left', () => {
-    const group = new ReportedGroup('sticky')
-    group.round([a, b], topics, { leaderId: b })
-    group.round([a], topics, { formerLeader: b })
-    expect(group.takeLines().at(1)!.message).toMatch(/^orders-2 left: moved 6 of 12 partitions/)
-  })
+test('a leader that never saw the group stable omits noReaderMs', () => {
+  const group = new ReportedGroup('sticky')
+  group.round([a], topics, { leaderId: b })
+  group.round([a, c], topics)
+  const [, rebalance] = group.takeLines()
+  expect(rebalance!.fields).toMatchObject({ event: 'rebalance', moved: 6, kept: 6 })
+  expect(rebalance!.fields).not.toHaveProperty('noReaderMs')
+})
 
-  test('moves are not counted while a member runs stock kafkajs', () => {
-    const group = new ReportedGroup('cooperative-sticky')
-    group.round([a, b], topics, { protocol: stockName })
-    group.round([a, c], topics, { protocol: stockName })
-    expect(group.takeLines().at(-1)).toMatchObject({
-      fields: { members: 2, partitions: 12, joined: 'orders-3', left: 'orders-2' },
-      message: expect.stringMatching(/^orders-3 joined, orders-2 left: all partitions were paused/),
-    })
-    group.round([a], topics)
-    expect(group.takeLines().map(({ fields }) => fields.event)).toContain('changed-over')
-  })
+test('a new leader reports that the former leader left', () => {
+  const group = new ReportedGroup('sticky')
+  group.round([a, b], topics, { leaderId: b })
+  group.round([a], topics, { formerLeader: b })
+  expect(group.takeLines().at(1)!.message).toMatch(/^orders-2 left: moved 6 of 12 partitions/)
+})
 
-  test('changed-over is logged when the switch takes two rounds', () => {
-    const group = new ReportedGroup('cooperative-sticky')
-    group.round([a], topics, { protocol: stockName })
-    group.round([a, b], topics)
-    group.round([a, b], topics)
-    expect(group.takeLines().map(({ fields }) => fields.event)).toContain('changed-over')
+test('moves are not counted while a member runs stock kafkajs', () => {
+  const group = new ReportedGroup('cooperative-sticky')
+  group.round([a, b], topics, { protocol: stockName })
+  group.round([a, c], topics, { protocol: stockName })
+  expect(group.takeLines().at(-1)).toMatchObject({
+    fields: { members: 2, partitions: 12, joined: 'orders-3', left: 'orders-2' },
+    message: expect.stringMatching(/^orders-3 joined, orders-2 left: all partitions were paused/),
   })
+  group.round([a], topics)
+  expect(eventsOf(group)).toContain('changed-over')
+})
 
-  test('partitions added to a topic do not count as moved', () => {
-    const group = pair()
-    group.round([a, b], { orders: 16 }, { stableAt: now })
-    expect(group.takeLines()[0]).toMatchObject({
-      fields: { partitions: 16, moved: 0, kept: 12, minimumMoves: 0 },
-      message: 'topics grew: orders: moved 0 of 16 partitions (least possible 0)',
-    })
-  })
+test('changed-over is logged when the switch takes two rounds', () => {
+  const group = new ReportedGroup('cooperative-sticky')
+  group.round([a], topics, { protocol: stockName })
+  group.round([a, b], topics)
+  group.round([a, b], topics)
+  expect(eventsOf(group)).toContain('changed-over')
+})
 
-  test('a deleted topic is not logged as a first assignment', () => {
-    const group = pair()
-    group.round([a, b], { orders: 0 }, { stableAt: now })
-    expect(group.takeLines()[0]!.message).toMatch(/topics vanished: orders: moved 0 of 0 partitions/)
+test('partitions added to a topic do not count as moved', () => {
+  const group = pair()
+  group.round([a, b], { orders: 16 }, { stableAt: now })
+  expect(group.takeLines()[0]).toMatchObject({
+    fields: { partitions: 16, moved: 0, kept: 12, minimumMoves: 0 },
+    message: 'topics grew: orders: moved 0 of 16 partitions (least possible 0)',
   })
+})
 
-  test('the rebalance line includes claims rejected in the first round', () => {
-    const group = new ReportedGroup('cooperative-sticky')
-    group.round([a], topics)
-    group.round([a, b], { orders: 10 })
-    group.round([a, b], { orders: 10 })
-    expect(group.takeLines().at(-1)!.fields).toMatchObject({
-      event: 'rebalance',
-      rejectedClaims: 'invalid-partition 2',
-    })
-  })
+test('a deleted topic is not logged as a first assignment', () => {
+  const group = pair()
+  group.round([a, b], { orders: 0 }, { stableAt: now })
+  expect(group.takeLines()[0]!.message).toMatch(/topics vanished: orders: moved 0 of 0 partitions/)
+})
 
-  test('a follower whose partitions do not change logs nothing', () => {
-    const group = pair()
-    group.round([a, b], topics, { leaderId: b })
-    expect(group.takeLines()).toEqual([])
-  })
+test('the rebalance line includes claims rejected in the first round', () => {
+  const group = new ReportedGroup('cooperative-sticky')
+  group.round([a], topics)
+  group.round([a, b], { orders: 10 })
+  group.round([a, b], { orders: 10 })
+  const { fields } = group.takeLines().at(-1)!
+  expect(fields).toMatchObject({ event: 'rebalance', rejectedClaims: 'invalid-partition 2' })
+})
 
-  test('after a lost membership all assigned partitions are logged as gained', () => {
-    const group = pair()
-    group.round([a, b], topics, { leaderId: b, afterLoss: true })
-    expect(group.takeLines().map(({ message }) => message)).toEqual([
-      expect.stringMatching(/^Has 6 partitions: got orders [\d,-]+$/),
-    ])
-    const { gained, gaveUp, assigned } = group.reports.at(-1)!
-    expect([gained, gaveUp]).toEqual([assigned, assigned])
-  })
+test('a follower whose partitions do not change logs nothing', () => {
+  const group = pair()
+  group.round([a, b], topics, { leaderId: b })
+  expect(group.takeLines()).toEqual([])
+})
 
-  test('a stopped member logs whether it left the group', () => {
-    const group = pair()
-    group.reporter.left(6)
-    group.reporter.left(0)
-    group.reporter.left(1, true)
-    expect(group.takeLines().map(({ message }) => message)).toEqual([
-      'Left the group and gave up 6 partitions',
-      'Left the group',
-      'Stopped, but stays a member until its session times out, and keeps 1 partition',
-    ])
-  })
+test('after a lost membership all assigned partitions are logged as gained', () => {
+  const group = pair()
+  group.round([a, b], topics, { leaderId: b, afterLoss: true })
+  expect(messagesOf(group)).toEqual([expect.stringMatching(/^Has 6 partitions: got orders [\d,-]+$/)])
+  const { gained, gaveUp, assigned } = group.reports.at(-1)!
+  expect([gained, gaveUp]).toEqual([assigned, assigned])
+})
+
+test('a stopped member logs whether it left the group', () => {
+  const group = pair()
+  group.reporter.left(6)
+  group.reporter.left(0)
+  group.reporter.left(1, true)
+  expect(messagesOf(group)).toEqual([
+    'Left the group and gave up 6 partitions',
+    'Left the group',
+    'Stopped, but stays a member until its session times out, and keeps 1 partition',
+  ])
+})
+
+test('the rebalance channel publishes the report that onRebalance gets', () => {
+  const published: unknown[] = []
+  subscribe('kafkajs-sticky-assignor:rebalance', report => published.push(report))
+  const { reports } = pair()
+  expect(published).toEqual(reports)
+})
+
+test('a logger that throws, rejects or has no debug method is ignored', async () => {
+  const fails = () => {
+    throw new Error('disk full')
+  }
+  const { reporter } = new ReportedGroup('sticky', { logger: { info: fails, warn: async () => fails(), error: fails } })
+  for (const level of ['debug', 'info', 'warn', 'error'] as const)
+    expect(await reporter.log(level, { event: 'left', message: 'Left the group' })).toBeUndefined()
 })
 
 test('a callback that times out and then throws is counted once', async () => {
@@ -216,8 +207,8 @@ test('a rolling deploy of 20 members triggers no storm warning', () => {
   let members = Array.from({ length: 20 }, (_, i) => `old-${i}`)
   // `settle` runs one rebalance. That takes a second round if partitions first have to be revoked from their old owners.
   const settle = () => {
-    for (let round = 0; round < 2; round++)
-      if (round === 0 || !group.reports.at(-1)!.finished) group.round(members, { orders: 60 }, { stableAt: now })
+    group.round(members, { orders: 60 }, { stableAt: now })
+    if (!group.reports.at(-1)!.finished) group.round(members, { orders: 60 }, { stableAt: now })
   }
   settle()
   for (let i = 1; i < 20; i++) {

@@ -1,73 +1,44 @@
+import { channel } from 'node:diagnostics_channel'
 import { describeError } from '../errors'
+import type { AssignorOptions, PartitionsEvent } from '../options'
 import type { PartitionList } from '../protocol'
-import { publishRebalance, publishState } from '../report/channels'
-import { type GroupTiming, RebalanceTotals } from '../report/finished-rebalance'
-import { assignmentLine, type LogLine, rebalanceLine, roundLine } from '../report/log-lines'
-import { type FieldsFirstLogger, type Log, type LogFields, logTo } from '../report/logger'
+import { type PlannedRound, RebalanceTotals } from '../report/finished-rebalance'
+import { assignmentLine, type LogFields, type LogLine, leftLine, rebalanceLine, roundLine } from '../report/log-lines'
 import type { ConsumerLabels, HandOverState, HandOverWait, RebalanceMetrics } from '../report/rebalance-report'
-import { type GroupPlanReport, type RebalanceReport, stockName } from '../report/rebalance-report'
-import { type StormLimits, StormWatch } from '../report/storm-watch'
-import { counted, type PartitionsByTopic, partitionsByTopic, subtract } from '../report/topics'
+import { type RebalanceReport, stockName } from '../report/rebalance-report'
+import { StormWatch } from '../report/storm-watch'
+import { partitionsByTopic, subtract } from '../report/topics'
 import { now, timers, within } from '../timing'
 
 /** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */
 const onRebalanceMs = 30_000
 
-/** The argument of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. */
-export interface PartitionsEvent {
-  readonly groupId: string
-  readonly memberId: string
-  /** The latest generation in which these partitions were assigned to the member. */
-  readonly generation: number
-  /** The partition ids by topic, in ascending order. The object has no prototype, so `__proto__` is safe as a topic name. */
-  readonly partitions: PartitionsByTopic
-}
+const stateChannel = channel('kafkajs-sticky-assignor:state')
+const rebalanceChannel = channel('kafkajs-sticky-assignor:rebalance')
 
-/**
- * The type of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. A returned promise is awaited for up to
- * half the session timeout. If the callback throws or times out, that is logged, and the rebalance continues.
- */
-export type PartitionsCallback = (event: PartitionsEvent) => unknown
-
-/** The assignor's options that concern reporting. `AssignorOptions` explains them. */
-export interface ReporterOptions extends Partial<Record<PartitionsCallbackName, PartitionsCallback | undefined>> {
-  readonly logger?: FieldsFirstLogger | undefined
-  readonly onRebalance?: ((report: RebalanceReport) => unknown) | undefined
-  readonly metrics?: RebalanceMetrics | undefined
-  readonly stormWatch?: StormLimits | false | undefined
-}
+type Level = 'debug' | 'info' | 'warn' | 'error'
 
 export type PartitionsCallbackName = 'onPartitionsAssigned' | 'onPartitionsRevoked' | 'onPartitionsLost'
 
-interface PartitionsChange {
-  readonly memberId: string
-  readonly generation: number
-  readonly partitions: readonly PartitionList[]
-}
+type PartitionsChange = Pick<PartitionsEvent, 'memberId' | 'generation'> & { partitions: readonly PartitionList[] }
 
 /** One JoinGroup and SyncGroup exchange, as this member saw it. */
-export interface Round extends GroupTiming {
-  readonly memberId: string
-  readonly generation: number
+export interface Round extends PlannedRound, Pick<RebalanceReport, 'memberId' | 'generation' | 'durationMs'> {
   /** The member id of the group leader. Empty with KIP-848, where the broker computes the assignments and no member leads. */
   readonly leaderId: string
   readonly protocol: string
   readonly isCooperative: boolean
-  readonly reason: string
-  /** `durationMs` is the time from the JoinGroup request to the SyncGroup response; `joinMs` ends at the JoinGroup response. */
-  readonly durationMs: number
+  /** The part of `durationMs` up to the JoinGroup response. */
   readonly joinMs: number
   readonly afterLoss: boolean
   /** `before` is this member's assignment from the previous round, and `assigned` is its assignment from this round. */
   readonly before: readonly PartitionList[]
   readonly assigned: readonly PartitionList[]
-  /** The report on the assignment that this member has computed for the whole group. Null unless it is the leader. */
-  readonly plan: GroupPlanReport | null
 }
 
 /** Sends a consumer's events to the log, metrics, diagnostics channels and the user's callbacks. Never throws. */
 export class Reporter {
-  private options: ReporterOptions = {}
+  private options: AssignorOptions = {}
   /** The `client_id` label of metrics. `Consumer` sets it after construction, as kafkajs reveals it only asynchronously. */
   clientId = ''
   /** Each partition callback is chained to this promise, so that it starts only after the previous one has ended or timed out. */
@@ -76,30 +47,34 @@ export class Reporter {
   private spent = { revoke: 0, assign: 0 }
   private totals = new RebalanceTotals()
   private lastStrategy = ''
-  private storms: StormWatch | null = null
+  private readonly storms = new StormWatch()
   private readonly logged = new Set<string>()
 
   constructor(
     readonly groupId: string,
-    private log: Log,
+    private readonly kafkajsLogger: Record<Level, (message: string, fields: object) => void>,
   ) {}
 
-  configure(options: ReporterOptions): void {
+  configure(options: AssignorOptions): void {
     this.options = options
-    if (options.logger) this.log = logTo(options.logger)
   }
 
-  info({ fields, message }: LogLine): void {
-    this.log.info({ ...fields, groupId: this.groupId }, message)
+  /** Never rejects, so that a faulty logger cannot break a rebalance. */
+  async log(level: Level, { event, message, ...rest }: LogLine): Promise<void> {
+    const { logger } = this.options
+    const fields = { event, groupId: this.groupId, ...rest }
+    try {
+      await (logger ? logger[level]?.(fields, message) : this.kafkajsLogger[level](message, fields))
+    } catch {}
   }
 
   error(event: string, fields: LogFields, message: string): void {
-    this.log.error({ event, groupId: this.groupId, ...fields }, message)
+    this.log('error', { event, message, ...fields })
   }
 
   /** Logs a warning. `event` names its kind, and must be listed in docs/observability.md; a test checks that. */
   warn(event: string, fields: LogFields, message: string): void {
-    this.log.warn({ event, groupId: this.groupId, ...fields }, message)
+    this.log('warn', { event, message, ...fields })
   }
 
   warnOnce(event: string, fields: LogFields, message: string): void {
@@ -114,55 +89,51 @@ export class Reporter {
 
   /** Reports a completed round. Does not wait for `onRebalance`. */
   rebalanced(round: Round): void {
-    const unfinished = this.reportOf(round)
-    const report = { ...unfinished, finished: this.totals.add(unfinished, round, now()) }
+    const report = this.reportOf(round)
     try {
       this.logRound(report)
     } catch (error) {
       this.error('report-failed', { error: describeError(error) }, 'The rebalance could not be logged')
     }
     this.measure(metrics => metrics.rebalanced(this, this.labels, report))
-    publishRebalance(report)
-    this.watchForStorm(report)
-    const { onRebalance } = this.options
+    rebalanceChannel.publish(report)
+    const { stormWatch, onRebalance } = this.options
+    const storm = stormWatch !== false && this.storms.observe(report, now(), stormWatch)
+    if (storm) {
+      this.log('warn', storm)
+      this.measure(metrics => metrics.stormed(this.labels))
+    }
     if (onRebalance) void this.call('onRebalance', () => onRebalance(report), onRebalanceMs)
   }
 
   private logRound(report: RebalanceReport): void {
     const { plan, finished, strategy } = report
     if (plan && finished) {
-      const { fields, message } = rebalanceLine(report, plan, finished)
-      this.log.info(fields, message)
+      this.log('info', rebalanceLine(report, plan, finished))
+      const message = `No member runs stock kafkajs any more: the group uses ${strategy} now`
       if (this.lastStrategy === stockName && strategy !== stockName)
-        this.log.info(
-          { event: 'changed-over', groupId: this.groupId, strategy },
-          `No member runs stock kafkajs any more: the group uses ${strategy} now`,
-        )
-    } else if (plan) {
-      const { fields, message } = roundLine(report, plan)
-      this.log.debug(fields, message)
-    }
+        this.log('info', { event: 'changed-over', strategy, message })
+    } else if (plan) this.log('debug', roundLine(report, plan))
     // A rebalance can take several rounds, and the leader logs `changed-over` (above) only in the last. So the leader keeps the
     // old `lastStrategy` until then, or it would not notice that the strategy has changed.
     if (finished || !plan) this.lastStrategy = strategy
     const assignment = assignmentLine(report)
-    if (assignment) this.log.info(assignment.fields, assignment.message)
+    if (assignment) this.log('info', assignment)
   }
 
-  private reportOf(round: Round): Omit<RebalanceReport, 'finished'> {
-    const { memberId, generation, leaderId, protocol, reason, durationMs, joinMs, afterLoss, before, assigned, plan } =
-      round
+  private reportOf(round: Round): RebalanceReport {
+    const { memberId, leaderId, durationMs, joinMs, afterLoss, before, assigned, plan } = round
     const planMs = plan?.planMs ?? 0
     const { spent } = this
     this.spent = { revoke: 0, assign: 0 }
     return {
       groupId: this.groupId,
       memberId,
-      generation,
-      strategy: protocol,
+      generation: round.generation,
+      strategy: round.protocol,
       protocol: round.isCooperative ? 'cooperative' : 'eager',
       role: !leaderId ? 'broker-assigned' : leaderId === memberId ? 'leader' : 'follower',
-      reason,
+      reason: round.reason,
       durationMs,
       phasesMs: { join: joinMs, plan: planMs, sync: durationMs - joinMs - planMs, ...spent },
       assigned: partitionsByTopic(assigned),
@@ -170,12 +141,13 @@ export class Reporter {
       gaveUp: partitionsByTopic(subtract(before, afterLoss ? [] : assigned)),
       lostMembership: afterLoss,
       plan,
+      finished: this.totals.add(round, now()),
     }
   }
 
   /** Publishes a state change on the diagnostics channel. `what` is `member`, `hand-over`, or a partition such as `orders-3`. */
   stateChanged(what: string, state: string): void {
-    publishState({ groupId: this.groupId, clientId: this.clientId, what, state })
+    stateChannel.publish({ groupId: this.groupId, clientId: this.clientId, what, state })
   }
 
   handOverChanged(from: HandOverState | null, to: HandOverState | null): void {
@@ -202,17 +174,7 @@ export class Reporter {
   /** Reports that the consumer has stopped. `remains` is true if it did not leave the group (static membership). */
   left(gaveUp: number, remains = false): void {
     this.totals = new RebalanceTotals()
-    const partitions = counted(gaveUp, 'partition')
-    if (remains)
-      this.log.info(
-        { event: 'away', groupId: this.groupId, partitions: gaveUp },
-        `Stopped, but stays a member until its session times out, and keeps ${partitions}`,
-      )
-    else
-      this.log.info(
-        { event: 'left', groupId: this.groupId, ...(gaveUp > 0 ? { gaveUp } : {}) },
-        gaveUp > 0 ? `Left the group and gave up ${partitions}` : 'Left the group',
-      )
+    this.log('info', leftLine(gaveUp, remains))
     this.measure(metrics => metrics.ended(this, this.labels))
   }
 
@@ -251,27 +213,9 @@ export class Reporter {
     if (!(await within(run(), timeoutMs))) failed(`did not finish within ${timeoutMs} ms; the group continues`)
   }
 
-  private watchForStorm(report: RebalanceReport): void {
-    const { stormWatch } = this.options
-    if (stormWatch === false) return
-    this.storms ??= new StormWatch(stormWatch)
-    const storm = this.storms.observe(report, now())
-    if (!storm) return
-    const { rebalances, partition, moves, windowMs, cause } = storm
-    this.warn(
-      'rebalance-storm',
-      { rebalances, windowMs, partition, moves, cause },
-      `${partition ? `${partition} was assigned or revoked ${moves} times` : `The group rebalanced ${rebalances} times`} in ` +
-        `${Math.round(windowMs / 6000) / 10} minutes; likely cause: ${cause}`,
-    )
-    this.measure(metrics => metrics.stormed(this.labels))
-  }
-
   private measure(record: (metrics: RebalanceMetrics) => void): void {
-    const { metrics } = this.options
-    if (!metrics) return
     try {
-      record(metrics)
+      if (this.options.metrics) record(this.options.metrics)
     } catch (error) {
       if (this.logged.has('metrics-failed')) return
       this.logged.add('metrics-failed')

@@ -108,10 +108,8 @@ export class Rounds {
     this.handOver.roundEnded(round, extension, gained)
     void this.ownership.accept(gained)
     reporter.rebalanced(round)
-    this.listener.joined(
-      round,
-      received.map(({ topic }) => topic),
-    )
+    const assignedTopics = received.map(({ topic }) => topic)
+    this.listener.joined(round, assignedTopics)
   }
 
   private decode(bytes: Buffer) {
@@ -145,8 +143,9 @@ export class Rounds {
       // A coordinator that reloads the group after a restart forgets which protocols the members offer. Every member has just
       // sent its protocols again in JoinGroup, so `ProtocolProbe.checkAfterReload` need not start a rebalance for that.
       coordinator.mayHaveReloaded = false
-      this.topicWatch.lead(plan.topics)
-    } else if (coordinator.instanceId && !this.membership.lastRound) this.topicWatch.afterRestart(subscription.topics)
-    else this.topicWatch.follow(subscription.topics)
+      void this.topicWatch.watch([...plan.topics.keys()], plan.topics)
+    } else if (coordinator.instanceId && !this.membership.lastRound)
+      void this.topicWatch.afterRestart(subscription.topics)
+    else void this.topicWatch.watch(subscription.topics)
   }
 }

@@ -7,21 +7,17 @@ import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 /** How long `afterRestart` waits before it counts assigned partitions. It would miss those that are still changing owner. */
 const handOverMs = 2000
 
+/** Each topic's partitions as they were when the current plan was made. Null means that the topic was missing. */
+type Baseline = ReadonlyMap<string, TopicRacks | null>
+
 /**
  * Polls topic metadata, and requests a rebalance if a topic has changed since the leader planned the current assignment.
  * Followers poll too, because a leader that runs another Kafka client may watch only the topics that it subscribes to.
  */
 export class TopicWatch {
   private timer: NodeJS.Timeout | undefined
-  /**
-   * Each topic's partitions as they were when the current plan was made. A check compares fresh metadata with them. Null means
-   * that the topic was missing. Undefined means that this member is a follower and has not checked yet.
-   */
-  private planned: Map<string, TopicRacks | null | undefined> = new Map()
-  /** Whether a detected change triggers a rebalance. A follower ignores the first detection, so that the leader can act first. */
-  private mayRejoin = false
-  /** The time until the next check while a subscribed topic is missing. It starts at one second, and doubles with each check. */
-  private missingTopicIntervalMs = 0
+  /** Counts the calls of `stop()`. If it changes during a request, the response is out of date. */
+  private stops = 0
   private isCheckingDeleted = false
 
   constructor(
@@ -29,17 +25,29 @@ export class TopicWatch {
     private readonly onChange: (reason: string) => void,
   ) {}
 
-  /** Starts watching as the leader. `planned` is the topic metadata that it planned with; null stands for a missing topic. */
-  lead(planned: ReadonlyMap<string, TopicRacks | null>): void {
-    this.start(new Map(planned), true)
-  }
-
   /**
-   * Starts watching as a follower. A follower does not know which metadata the leader planned with, so it uses the result of its
-   * own first check instead. Its cached metadata will not do: that may be older than the leader's.
+   * Starts watching. The leader passes the topic metadata that it has `planned` with. A follower does not know those, so it uses
+   * the result of its own first check instead. Its cached metadata will not do: that may be older than the leader's.
    */
-  follow(topics: readonly string[]): void {
-    this.start(new Map(topics.map(topic => [topic, undefined])), false)
+  async watch(topics: readonly string[], planned?: Baseline, firstMs = this.group.cluster.maxAgeMs): Promise<void> {
+    const stops = this.stop()
+    // A follower ignores the first change that it detects, so that the leader can act first.
+    let mayRejoin = planned !== undefined
+    let missingTopicMs = 500
+    for (let ms = firstMs; topics.length > 0; ms = this.group.cluster.maxAgeMs) {
+      // A missing topic may be created soon. So check again after one second, then at doubling intervals.
+      if (planned && [...planned.values()].includes(null)) ms = Math.min(ms, (missingTopicMs *= 2))
+      await this.sleep(ms)
+      const current = await this.group.topics.read(topics).catch(() => undefined)
+      if (stops !== this.stops) return
+      // A check that fails is repeated at the next interval.
+      if (!current) continue
+      // A follower stores no racks, because only the leader knows whether the plan depends on them.
+      planned ??= baselineOf(topics, topic => current.found.get(topic)?.length)
+      const reason = firstChange(planned, current)
+      if (reason && mayRejoin) return this.onChange(reason)
+      mayRejoin ||= reason !== undefined
+    }
   }
 
   /**
@@ -47,18 +55,16 @@ export class TopicWatch {
    * it does not know which metadata the assignment was planned with, and a topic may have changed while it was down. To detect
    * that, it compares each topic's partition count with the number of that topic's partitions that are assigned in the group.
    */
-  afterRestart(topics: readonly string[]): void {
-    this.stop()
-    const { planned } = this
-    this.timer = timers
-      .setTimeout(async () => {
-        const assigned = await this.countAssigned()
-        if (planned !== this.planned) return
-        // No counts are known if DescribeGroups has failed, or if the group uses the new consumer protocol (KIP-848).
-        if (assigned.size === 0) return this.follow(topics)
-        this.start(new Map([...assigned].map(([topic, count]) => [topic, baselineOf(count)])), true, 0)
-      }, handOverMs)
-      .unref()
+  async afterRestart(subscribed: readonly string[]): Promise<void> {
+    const stops = this.stop()
+    await this.sleep(handOverMs)
+    const assigned = await this.countAssigned()
+    if (stops !== this.stops) return
+    // No counts are known if DescribeGroups has failed, or if the group uses the new consumer protocol (KIP-848).
+    if (assigned.size === 0) return this.watch(subscribed)
+    const topics = [...assigned.keys()]
+    const planned = baselineOf(topics, topic => assigned.get(topic))
+    return this.watch(topics, planned, 0)
   }
 
   /** Counts each topic's partitions that are assigned to subscribers of that topic. Empty if DescribeGroups fails. */
@@ -96,61 +102,22 @@ export class TopicWatch {
     if (deleted !== undefined) this.onChange(`topic ${deleted} was deleted`)
   }
 
-  private start(
-    planned: Map<string, TopicRacks | null | undefined>,
-    mayRejoin: boolean,
-    ms = this.group.cluster.maxAgeMs,
-  ): void {
-    this.stop()
-    this.planned = planned
-    this.mayRejoin = mayRejoin
-    this.missingTopicIntervalMs = 1000
-    if (planned.size > 0) this.schedule(ms)
-  }
-
-  stop(): void {
+  stop(): number {
     timers.clearTimeout(this.timer)
-    this.planned = new Map()
+    return ++this.stops
   }
 
-  private schedule(ms = this.group.cluster.maxAgeMs): void {
-    const { planned } = this
-    // A missing topic (null in `planned`) may be created soon. So check again early, then at doubling intervals.
-    if ([...planned.values()].includes(null)) {
-      ms = Math.min(ms, this.missingTopicIntervalMs)
-      this.missingTopicIntervalMs *= 2
-    }
-    this.timer = timers
-      .setTimeout(async () => {
-        // A check that fails is repeated at the next interval.
-        const reason = await this.check().catch(() => undefined)
-        // If `start()` or `stop()` has replaced `this.planned` during the check, the result is out of date.
-        if (planned !== this.planned) return
-        if (reason && this.mayRejoin) return this.onChange(reason)
-        this.mayRejoin ||= reason !== undefined
-        this.schedule()
-      }, ms)
-      .unref()
-  }
-
-  private async check(): Promise<string | undefined> {
-    const { planned } = this
-    const current = await this.group.topics.read(planned.keys())
-    // On a follower the first check stores each topic's partition count, for later checks to compare with. Racks are not
-    // stored, because only the leader knows whether the plan depends on them.
-    for (const [topic, before] of planned)
-      if (before === undefined) planned.set(topic, baselineOf(current.found.get(topic)?.length))
-    return firstChange(planned, current)
+  /** Resolves after `ms`, or never if `stop()` is called before. Does not keep the process alive. */
+  private sleep(ms: number): Promise<void> {
+    return new Promise(resolve => (this.timer = timers.setTimeout(resolve, ms).unref()))
   }
 }
 
-/** Turns a partition count into the metadata that later checks compare with. A count of 0 gives null: the topic is missing. */
-const baselineOf = (partitions = 0) => (partitions > 0 ? withoutRacks(partitions) : null)
+/** Turns partition counts into the metadata that later checks compare with. A count of 0 gives null: the topic is missing. */
+const baselineOf = (topics: readonly string[], countOf: (topic: string) => number | undefined): Baseline =>
+  new Map(topics.map(topic => [topic, countOf(topic) ? withoutRacks(countOf(topic)!) : null]))
 
-function firstChange(
-  planned: ReadonlyMap<string, TopicRacks | null | undefined>,
-  { found, failed }: TopicStates,
-): string | undefined {
+function firstChange(planned: Baseline, { found, failed }: TopicStates): string | undefined {
   for (const [topic, before] of planned) {
     const current = found.get(topic)
     if (!current && before && failed.get(topic) === topicErrors.unknown) return `topic ${topic} was deleted`
@@ -166,8 +133,5 @@ function firstChange(
 
 /** Compares two lists of a partition's replica racks. Missing rack data counts as equal, so that it triggers no rebalance. */
 const haveSameRacks = (a: readonly (string | null)[], b: readonly (string | null)[]) =>
-  a.length === 0 ||
-  b.length === 0 ||
-  a.includes(null) ||
-  b.includes(null) ||
+  [a, b].some(racks => racks.length === 0 || racks.includes(null)) ||
   (a.length === b.length && a.every(rack => b.includes(rack)))

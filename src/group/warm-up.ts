@@ -1,51 +1,22 @@
 import { nameOf } from '../cluster/requests'
 import { describeError } from '../errors'
+import type { MemberOptions } from '../options'
 import type { AssignmentExtension, PartitionList } from '../protocol'
-import { type PartitionsByTopic, partitionsByTopic } from '../report/topics'
+import type { Arrival } from '../report/log-lines'
+import { counted, partitionsByTopic } from '../report/topics'
 import { now, timers } from '../timing'
 import { listOf } from './partitions'
-
-/** The argument of `onWarmUp`. */
-export interface WarmUpEvent {
-  /** The partition ids by topic, in ascending order. Their owner is still consuming them. */
-  readonly partitions: PartitionsByTopic
-  /**
-   * Aborts a running warm-up if it times out, if the consumer stops, if the partitions' owner is gone so that they arrive at
-   * once, or if some are no longer coming; `onWarmUp` is then called again for the rest. After the warm-up it still aborts if
-   * none of the partitions arrives.
-   */
-  readonly signal: AbortSignal
-}
-
-/** The type of the option `onWarmUp`. The partitions move when its result has settled, or after `handOverTimeoutMs`. */
-export type WarmUpCallback = (event: WarmUpEvent) => unknown
+import type { Reporter } from './reporter'
 
 /** A partition that is on its way to this member. */
-export interface Incoming {
-  readonly topic: string
-  readonly id: number
-  /** The member id of its owner. */
-  from: string
-  /** When the leader first announced it, and when it told the owner to revoke it; by `now()`. */
-  readonly announcedAt: number
-  revokedAt: number | null
-  /** When this member became ready for it; null until then. */
-  readyAt: number | null
-}
+type Incoming = Arrival & { readonly topic: string; readonly id: number }
 
 /** One call of `onWarmUp`. */
 interface Call {
   readonly partitions: readonly Incoming[]
   readonly controller: AbortController
-  /** The timeout of the call while it is running; null afterwards. */
-  timer: NodeJS.Timeout | null
-}
-
-export interface WarmUpListener {
-  /** Called when this member has become ready for partitions that their owner still consumes. */
-  ready(): void
-  failed(what: string): void
-  timedOut(partitions: number): void
+  /** The timeout of the call while it is running; undefined afterwards. */
+  timer: NodeJS.Timeout | undefined
 }
 
 /** Keeps track of the partitions that are on their way to this member, and calls `onWarmUp` for them. */
@@ -54,9 +25,10 @@ export class WarmUps {
   private readonly calls = new Set<Call>()
 
   constructor(
-    private readonly onWarmUp: WarmUpCallback | undefined,
-    private readonly timeoutMs: number,
-    private readonly listener: WarmUpListener,
+    private readonly options: MemberOptions,
+    private readonly reporter: Reporter,
+    /** Called when this member has become ready for partitions that their owner still consumes. */
+    private readonly onReady: () => void,
   ) {}
 
   /** The incoming partitions, and those among them that this member is not ready for. */
@@ -95,9 +67,8 @@ export class WarmUps {
     const coming = new Set(this.incoming.values())
     for (const call of this.calls) {
       const { partitions, timer } = call
-      const isOutdated = timer
-        ? !partitions.every(each => coming.has(each))
-        : !partitions.some(each => coming.has(each))
+      const stillComing = partitions.filter(each => coming.has(each)).length
+      const isOutdated = timer ? stillComing < partitions.length : stillComing === 0
       const hasServed = !timer && partitions.some(each => arrived.has(each))
       if (isOutdated || hasServed) this.calls.delete(call)
       if (isOutdated && !hasServed) abort(call)
@@ -111,36 +82,34 @@ export class WarmUps {
       each => each.readyAt === null && each.revokedAt === null && !covered.has(each),
     )
     if (partitions.length === 0) return
-    const { onWarmUp, listener } = this
-    const call: Call = { partitions, controller: new AbortController(), timer: null }
+    const { onWarmUp, handOverTimeoutMs } = this.options
+    const call: Call = { partitions, controller: new AbortController(), timer: undefined }
     const { signal } = call.controller
     const end = () => {
-      timers.clearTimeout(call.timer ?? undefined)
-      call.timer = null
+      timers.clearTimeout(call.timer)
+      call.timer = undefined
       for (const partition of partitions) partition.readyAt = now()
-      listener.ready()
+      this.onReady()
     }
-    if (!onWarmUp) {
-      end()
-      return
-    }
+    if (!onWarmUp) return void end()
     const timedOut = () => {
-      listener.timedOut(partitions.length)
+      const advice = `onWarmUp has not finished, so ${counted(partitions.length, 'partition')} will move without it. Make it faster, or raise handOverTimeoutMs and the grace period for a stop`
+      this.reporter.handOverTimedOut('warm-up', handOverTimeoutMs, advice)
       abort(call)
       end()
     }
     // The time counts from the announcement, so that a second call for the same partitions does not prolong the wait.
     const announcedAt = partitions.reduce((first, each) => Math.min(first, each.announcedAt), now())
-    call.timer = timers.setTimeout(timedOut, Math.max(0, announcedAt + this.timeoutMs - now()))
+    call.timer = timers.setTimeout(timedOut, Math.max(0, announcedAt + handOverTimeoutMs - now()))
     this.calls.add(call)
     void Promise.resolve()
       .then(() => onWarmUp({ partitions: partitionsByTopic(listOf(partitions)), signal }))
-      .catch(error => signal.aborted || listener.failed(`threw ${describeError(error)}`))
+      .catch(error => signal.aborted || this.reporter.callbackFailed('onWarmUp', `threw ${describeError(error)}`))
       .then(() => signal.aborted || end())
   }
 }
 
 function abort({ timer, controller }: Call): void {
-  timers.clearTimeout(timer ?? undefined)
+  timers.clearTimeout(timer)
   controller.abort()
 }

@@ -2,8 +2,8 @@ import type { RejectedClaims } from '../planner/types'
 import { list } from './log-lines'
 import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './rebalance-report'
 
-/** What the leader needs to estimate how long moved partitions had no reader (`FinishedRebalance.noReaderMs`). */
-export interface GroupTiming {
+/** A round, with what the leader needs to estimate how long moved partitions had no reader (`FinishedRebalance.noReaderMs`). */
+export interface PlannedRound extends Pick<RebalanceReport, 'plan' | 'reason'> {
   /** The last time (`now()` in timing.ts) at which this member knew that no rebalance was in progress; 0 if never. */
   readonly stableAt: number
   /** This member's session timeout in ms. The estimate assumes that a killed member had the same timeout. */
@@ -36,11 +36,7 @@ export class RebalanceTotals {
   private hasJoined = false
 
   /** Adds a round to the totals. Returns them if this member led the round and no further round has to follow, or else null. */
-  add(
-    { plan, reason }: Pick<RebalanceReport, 'plan' | 'reason'>,
-    { stableAt, sessionMs }: GroupTiming,
-    now: number,
-  ): FinishedRebalance | null {
+  add({ plan, reason, stableAt, sessionMs }: PlannedRound, now: number): FinishedRebalance | null {
     const { sum, hasJoined } = this
     this.sum = noRounds
     this.hasJoined = true

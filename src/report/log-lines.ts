@@ -1,16 +1,24 @@
 import { now } from '../timing'
-import type { LogFields } from './logger'
 import { type FinishedRebalance, type GroupPlanReport, type RebalanceReport, stockName } from './rebalance-report'
-import { counted, describePartitions, type PartitionsByTopic, sizeOf } from './topics'
+import { counted, describePartitions, type PartitionsByTopic, partitionLists, sizeOf } from './topics'
 
-export interface LogLine {
-  readonly fields: LogFields
-  readonly message: string
+/** The fields of a log line. Values are only strings and numbers, because some loggers, such as NestJS', throw on a BigInt. */
+export type LogFields = Record<string, string | number>
+
+/** A logger whose methods take the fields first and the message second. A pino logger can be passed as it is. */
+export interface FieldsFirstLogger {
+  /** If this method is missing, the package's debug lines are dropped. */
+  debug?(fields: LogFields, message: string): void
+  info(fields: LogFields, message: string): void
+  warn(fields: LogFields, message: string): void
+  error(fields: LogFields, message: string): void
 }
+
+export type LogLine = LogFields & { readonly event: string; readonly message: string }
 
 /** Builds the log line `rebalance`, which the leader writes when a rebalance has finished: its cause, and what moved. */
 export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, finished: FinishedRebalance): LogLine {
-  const { groupId, generation, strategy } = report
+  const { generation, strategy } = report
   const { members, partitions } = plan
   const { moved, kept, minimumMoves, noReaderMs } = finished
   const joined = clients(finished.joined)
@@ -18,22 +26,19 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   const handedOver = clients(finished.handedOver)
   const causes = [joined && `${joined} joined`, left && `${left} left`, handedOver && `${handedOver} handed over`]
   const cause = causes.filter(Boolean).join(', ') || finished.reason
-  const group = { event: 'rebalance', groupId, generation, strategy, members, partitions }
+  const group = { event: 'rebalance', generation, strategy, members, partitions }
   // Stock kafkajs members do not report their previous partitions. So moves cannot be counted, and this line leaves them out.
-  if (strategy === stockName)
-    return {
-      fields: { ...group, ...unlessEmpty({ joined, left }) },
-      message: `${cause}: all partitions were paused and reassigned, because a member runs stock kafkajs`,
-    }
+  if (strategy === stockName) {
+    const message = `${cause}: all partitions were paused and reassigned, because a member runs stock kafkajs`
+    return { ...group, ...unlessEmpty({ joined, left }), message }
+  }
   return {
-    fields: {
-      ...group,
-      moved,
-      kept,
-      minimumMoves,
-      ...(noReaderMs === null ? {} : { noReaderMs: Math.round(noReaderMs) }),
-      ...unlessEmpty({ joined, left, handedOver, ...problemFields(plan, finished) }),
-    },
+    ...group,
+    moved,
+    kept,
+    minimumMoves,
+    ...(noReaderMs !== null && { noReaderMs: Math.round(noReaderMs) }),
+    ...unlessEmpty({ joined, left, handedOver, ...problemFields(plan, finished) }),
     message:
       partitions > 0 && moved + kept === 0
         ? `First assignment: ${counted(partitions, 'partition')} to ${counted(members, 'member')}`
@@ -43,26 +48,27 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
 
 /** Builds the log line `round`. The leader writes it when partitions cannot move until they are revoked, or a member is ready. */
 export function roundLine(
-  { groupId, generation }: RebalanceReport,
+  { generation }: RebalanceReport,
   { moved, kept, withheld, handOver }: GroupPlanReport,
 ): LogLine {
   const { waiting = [], warming = [], leaving = [] } = handOver ?? {}
   const roles = unlessEmpty({ waiting: clients(waiting), warming: clients(warming), leaving: clients(leaving) })
-  return {
-    fields: { event: 'round', groupId, generation, moved, kept, withheld, ...roles },
-    message:
-      withheld > 0
-        ? `${counted(withheld, 'partition')} will move in the next round, once revoked`
-        : 'A hand-over is being prepared',
-  }
+  const message =
+    withheld > 0
+      ? `${counted(withheld, 'partition')} will move in the next round, once revoked`
+      : 'A hand-over is being prepared'
+  return { event: 'round', generation, moved, kept, withheld, ...roles, message }
 }
 
-/** What the log line `hand-over` needs to know of a partition that has arrived. The times are values of `now()`. */
-interface Arrival {
-  readonly from: string
+/** The way of a partition to this member. The times are values of `now()`. */
+export interface Arrival {
+  /** The member id of its owner. */
+  from: string
+  /** When the leader first announced it, and when it told the owner to revoke it. */
   readonly announcedAt: number
-  readonly readyAt: number | null
-  readonly revokedAt: number | null
+  revokedAt: number | null
+  /** When this member became ready for it; null until then. */
+  readyAt: number | null
 }
 
 /** Builds the log line `hand-over`, which the member `memberId` writes when it gets partitions that were announced to it. */
@@ -74,24 +80,12 @@ export function handOverLine(
   const from = clients([...new Set(arrived.map(each => each.from || 'several members'))])
   const to = clients([memberId])
   const warmUpMs = longest(({ announcedAt, readyAt, revokedAt }) => (readyAt ?? revokedAt ?? now()) - announcedAt)
+  const fields = { event: 'hand-over', generation, from, to, partitions: arrived.length, warmUpMs }
+  const message = `${to} took over ${counted(arrived.length, 'partition')} from ${from} after ${seconds(warmUpMs)} of warm-up`
   // If the owner has left before it was told to revoke the partitions, this member cannot know when it stopped reading.
-  const pausedMs = arrived.every(({ revokedAt }) => revokedAt !== null)
-    ? longest(({ revokedAt }) => now() - revokedAt!)
-    : null
-  return {
-    fields: {
-      event: 'hand-over',
-      generation,
-      from,
-      to,
-      partitions: arrived.length,
-      warmUpMs,
-      ...(pausedMs !== null && { pausedMs }),
-    },
-    message:
-      `${to} took over ${counted(arrived.length, 'partition')} from ${from} after ${seconds(warmUpMs)} of warm-up` +
-      (pausedMs === null ? '' : `; they paused for ${seconds(pausedMs)}`),
-  }
+  if (arrived.some(({ revokedAt }) => revokedAt === null)) return { ...fields, message }
+  const pausedMs = longest(({ revokedAt }) => now() - revokedAt!)
+  return { ...fields, pausedMs, message: `${message}; they paused for ${seconds(pausedMs)}` }
 }
 
 /**
@@ -99,24 +93,30 @@ export function handOverLine(
  * Partitions that the member lost by dropping out of the group are left out, because the line `partitions-lost` reports them.
  */
 export function assignmentLine(report: RebalanceReport): LogLine | null {
-  const { groupId, generation, assigned, gained, lostMembership, role, strategy } = report
+  const { generation, assigned, gained, lostMembership, role, strategy } = report
   const gaveUp = lostMembership ? {} : report.gaveUp
   const [got, gave] = [sizeOf(gained), sizeOf(gaveUp)]
   if (got + gave === 0) return null
   const parts = [got > 0 && `got ${describe(gained)}`, gave > 0 && `gives up ${describe(gaveUp)}`].filter(Boolean)
   return {
-    fields: {
-      event: 'assignment',
-      groupId,
-      generation,
-      assigned: sizeOf(assigned),
-      ...unlessEmpty({ gained: got, gaveUp: gave }),
-    },
+    event: 'assignment',
+    generation,
+    assigned: sizeOf(assigned),
+    ...unlessEmpty({ gained: got, gaveUp: gave }),
     message:
       `Has ${counted(sizeOf(assigned), 'partition')}: ${parts.join(', ')}` +
       (role === 'broker-assigned' ? '; the broker assigns this group (KIP-848), strategies do not apply' : '') +
       (strategy === stockName ? '; a member runs stock kafkajs, so each rebalance pauses the whole group' : ''),
   }
+}
+
+/** Builds the log line of a consumer that has stopped: `away` if it `remains` in the group, otherwise `left`. */
+export function leftLine(gaveUp: number, remains: boolean): LogLine {
+  const partitions = counted(gaveUp, 'partition')
+  if (!remains && gaveUp === 0) return { event: 'left', message: 'Left the group' }
+  if (!remains) return { event: 'left', gaveUp, message: `Left the group and gave up ${partitions}` }
+  const message = `Stopped, but stays a member until its session times out, and keeps ${partitions}`
+  return { event: 'away', partitions: gaveUp, message }
 }
 
 /** Joins names for a log line. Names beyond the first `limit` are only counted, as in `a, b and 7 more`. */
@@ -128,10 +128,8 @@ export function list(names: readonly string[], limit = 10): string {
 
 /** Lists member ids for a log line, without the UUID that the broker appends. */
 function clients(memberIds: readonly string[]): string {
-  return list(
-    [...memberIds].sort().map(id => id.replace(/-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, '')),
-    2,
-  )
+  const names = memberIds.toSorted().map(id => id.replace(/-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, ''))
+  return list(names, 2)
 }
 
 function describePause({ noReaderMs, noReaderMsIfKilled }: FinishedRebalance): string {
@@ -158,9 +156,5 @@ function problemFields(
 const unlessEmpty = (fields: LogFields): LogFields =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value))
 
-const describe = (byTopic: PartitionsByTopic) =>
-  describePartitions(
-    Object.entries(byTopic).map(([topic, partitions]) => ({ topic, partitions })),
-    60,
-  )
+const describe = (byTopic: PartitionsByTopic) => describePartitions(partitionLists(byTopic), 60)
 const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`

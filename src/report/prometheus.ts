@@ -1,13 +1,6 @@
 import { type Check, hasMethods, validateAgainst } from '../option-checks'
 import type { RejectedClaimReason } from '../planner/types'
-import type {
-  ConsumerLabels,
-  GroupPlanReport,
-  HandOverState,
-  HandOverWait,
-  RebalanceMetrics,
-  RebalanceReport,
-} from './rebalance-report'
+import type { GroupPlanReport, HandOverState, HandOverWait, RebalanceMetrics } from './rebalance-report'
 import { type PartitionsByTopic, sizeOf } from './topics'
 
 type Labels = object
@@ -16,8 +9,7 @@ interface Counter {
   inc(labels: Labels, value?: number): void
 }
 
-interface Gauge {
-  inc(labels: Labels, value?: number): void
+interface Gauge extends Counter {
   set(labels: Labels, value: number): void
 }
 
@@ -53,13 +45,7 @@ export interface PrometheusOptions {
   readonly registry?: PrometheusRegistry | undefined
 }
 
-const callbacks = [
-  'onRebalance',
-  'onPartitionsRevoked',
-  'onPartitionsAssigned',
-  'onPartitionsLost',
-  'onWarmUp',
-] as const
+const callbacks = ['onRebalance', 'onPartitionsRevoked', 'onPartitionsAssigned', 'onPartitionsLost', 'onWarmUp']
 const handOverWaits: readonly HandOverWait[] = ['predecessor', 'warm-up', 'successor']
 const handOverStates: readonly HandOverState[] = ['waiting', 'warming-up', 'leaving']
 const reasons: readonly RejectedClaimReason[] = [
@@ -69,6 +55,9 @@ const reasons: readonly RejectedClaimReason[] = [
   'older-generation',
   'same-generation',
 ]
+/** The values of the label `change`, with the list in the plan's report that each of them counts. */
+const memberChanges = { joined: 'joined', left: 'left', resubscribed: 'resubscribed' } as const
+const topicChanges = { appeared: 'topicsAppeared', grown: 'topicsGrown', vanished: 'topicsVanished' } as const
 
 /** The histogram buckets for rebalance durations, in seconds. They range from a fast cooperative round to a session timeout. */
 const rebalanceBuckets = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120]
@@ -76,10 +65,8 @@ const planBuckets = [0.0001, 0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5]
 
 const checks: Record<keyof PrometheusOptions, Check> = {
   client: value =>
-    hasMethods(value, 'Counter', 'Gauge', 'Histogram')
-      ? undefined
-      : "prom-client: import * as client from 'prom-client'",
-  registry: value => (hasMethods(value, 'getSingleMetric') ? undefined : 'a registry of prom-client'),
+    hasMethods(value, 'Counter', 'Gauge', 'Histogram') || "prom-client: import * as client from 'prom-client'",
+  registry: value => hasMethods(value, 'getSingleMetric') || 'a registry of prom-client',
 }
 
 /**
@@ -93,10 +80,8 @@ export function prometheusMetrics(options: PrometheusOptions): RebalanceMetrics 
   const { client, registry = client?.register } = options
   // `validateAgainst` accepts undefined for any option, so check again with null to reject a missing client or registry.
   validateAgainst('prometheusMetrics', { client: client ?? null, registry: registry ?? null }, checks)
-  return new PrometheusMetrics(metricsOn(client, registry))
+  return recordingTo(metricsOn(client, registry))
 }
-
-type Metrics = ReturnType<typeof metricsOn>
 
 /** Creates all metrics in the registry. Reuses those of an earlier call, because registering a name twice would throw. */
 function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
@@ -169,90 +154,65 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
   }
 }
 
-class PrometheusMetrics implements RebalanceMetrics {
-  private readonly assignedTo = new WeakMap<object, PartitionsByTopic>()
-  private readonly lastWithheld = new WeakMap<object, number>()
+function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
+  /** What the last round has left behind, by consumer: its partitions, and how many partitions its plan withheld. */
+  const last = new WeakMap<object, { assigned: PartitionsByTopic; withheld: number }>()
 
-  constructor(private readonly metrics: Metrics) {}
-
-  rebalanced(consumer: object, labels: ConsumerLabels, report: RebalanceReport): void {
-    this.metrics.rebalances.inc({ ...labels, protocol: report.protocol }, 1)
-    this.metrics.durations.observe({ ...labels, phase: 'total' }, report.durationMs / 1000)
-    for (const [phase, ms] of Object.entries(report.phasesMs))
-      this.metrics.durations.observe({ ...labels, phase }, ms / 1000)
-    this.startAtZero(labels)
-    this.metrics.gained.inc(labels, sizeOf(report.gained))
-    const gone = report.lostMembership ? this.metrics.lost : this.metrics.revoked
-    gone.inc(labels, sizeOf(report.gaveUp))
-    this.metrics.last.set(labels, Date.now() / 1000)
-    this.assign(consumer, labels, report.assigned)
-    if (report.plan) this.planned(consumer, labels, report.plan)
-    else this.lastWithheld.delete(consumer)
-  }
-
-  ended(consumer: object, labels: ConsumerLabels): void {
-    this.assign(consumer, labels, {})
-    this.lastWithheld.delete(consumer)
-  }
-
-  callbackFailed(labels: ConsumerLabels, callback: string): void {
-    this.metrics.callbackErrors.inc({ ...labels, callback }, 1)
-  }
-
-  stormed(labels: ConsumerLabels): void {
-    this.metrics.storms.inc(labels, 1)
-  }
-
-  handOverChanged(labels: ConsumerLabels, from: HandOverState | null, to: HandOverState | null): void {
-    if (from) this.metrics.handOvers.inc({ ...labels, state: from }, -1)
-    if (to) this.metrics.handOvers.inc({ ...labels, state: to }, 1)
-  }
-
-  handOverTimedOut(labels: ConsumerLabels, waitingFor: HandOverWait): void {
-    this.metrics.handOverTimeouts.inc({ ...labels, waiting_for: waitingFor }, 1)
+  /** Sets this consumer's share of the gauge of assigned partitions. `set()` would overwrite consumers with the same labels. */
+  function remember(consumer: object, labels: Labels, assigned: PartitionsByTopic, withheld = 0): void {
+    const before = last.get(consumer)?.assigned ?? {}
+    for (const [topic, { length }] of Object.entries(before)) metrics.assigned.inc({ ...labels, topic }, -length)
+    for (const [topic, { length }] of Object.entries(assigned)) metrics.assigned.inc({ ...labels, topic }, length)
+    last.set(consumer, { assigned, withheld })
   }
 
   /** Starts each counter at 0. If it first appeared as 1, Prometheus would see no increase, and no alert would fire. */
-  private startAtZero(labels: Labels): void {
-    const { revoked, lost, storms, moved, kept, withheld, minimum, followUps } = this.metrics
+  function startAtZero(labels: Labels): void {
+    const { revoked, lost, storms, moved, kept, withheld, minimum, followUps } = metrics
     for (const counter of [revoked, lost, storms, moved, kept, withheld, minimum, followUps]) counter.inc(labels, 0)
-    const { callbackErrors, rejected, memberChanges, topicChanges } = this.metrics
-    for (const callback of callbacks) callbackErrors.inc({ ...labels, callback }, 0)
-    for (const waiting_for of handOverWaits) this.metrics.handOverTimeouts.inc({ ...labels, waiting_for }, 0)
-    for (const state of handOverStates) this.metrics.handOvers.inc({ ...labels, state }, 0)
-    for (const reason of reasons) rejected.inc({ ...labels, reason }, 0)
-    for (const change of ['joined', 'left', 'resubscribed']) memberChanges.inc({ ...labels, change }, 0)
-    for (const change of ['appeared', 'grown', 'vanished']) topicChanges.inc({ ...labels, change }, 0)
+    for (const callback of callbacks) metrics.callbackErrors.inc({ ...labels, callback }, 0)
+    for (const waiting_for of handOverWaits) metrics.handOverTimeouts.inc({ ...labels, waiting_for }, 0)
+    for (const state of handOverStates) metrics.handOvers.inc({ ...labels, state }, 0)
+    for (const reason of reasons) metrics.rejected.inc({ ...labels, reason }, 0)
+    for (const change in memberChanges) metrics.memberChanges.inc({ ...labels, change }, 0)
+    for (const change in topicChanges) metrics.topicChanges.inc({ ...labels, change }, 0)
   }
 
-  private planned(consumer: object, labels: Labels, plan: GroupPlanReport): void {
-    this.metrics.moved.inc(labels, plan.moved)
-    this.metrics.kept.inc(labels, plan.kept)
-    this.metrics.withheld.inc(labels, plan.withheld)
-    this.metrics.minimum.inc(labels, plan.minimumMoves)
-    this.metrics.planning.observe(labels, plan.planMs / 1000)
-    this.metrics.imbalance.set(labels, plan.balance.max - plan.balance.min)
-    this.metrics.imbalanceBefore.set(labels, plan.balanceBefore.max - plan.balanceBefore.min)
-    const { memberChanges, topicChanges } = this.metrics
-    memberChanges.inc({ ...labels, change: 'joined' }, plan.joined.length)
-    memberChanges.inc({ ...labels, change: 'left' }, plan.left.length)
-    memberChanges.inc({ ...labels, change: 'resubscribed' }, plan.resubscribed.length)
-    topicChanges.inc({ ...labels, change: 'appeared' }, plan.topicsAppeared.length)
-    topicChanges.inc({ ...labels, change: 'grown' }, plan.topicsGrown.length)
-    topicChanges.inc({ ...labels, change: 'vanished' }, plan.topicsVanished.length)
+  function planned(labels: Labels, plan: GroupPlanReport): void {
+    for (const name of ['moved', 'kept', 'withheld'] as const) metrics[name].inc(labels, plan[name])
+    metrics.minimum.inc(labels, plan.minimumMoves)
+    metrics.planning.observe(labels, plan.planMs / 1000)
+    metrics.imbalance.set(labels, plan.balance.max - plan.balance.min)
+    metrics.imbalanceBefore.set(labels, plan.balanceBefore.max - plan.balanceBefore.min)
+    for (const [change, list] of Object.entries(memberChanges))
+      metrics.memberChanges.inc({ ...labels, change }, plan[list].length)
+    for (const [change, list] of Object.entries(topicChanges))
+      metrics.topicChanges.inc({ ...labels, change }, plan[list].length)
     const hadOwner = plan.kept + plan.transferred + plan.withheld
-    this.metrics.stickiness.set(labels, hadOwner === 0 ? 1 : plan.kept / hadOwner)
-    for (const { reason, count: claims } of plan.rejectedClaims)
-      this.metrics.rejected.inc({ ...labels, reason }, claims)
-    this.metrics.followUps.inc(labels, (this.lastWithheld.get(consumer) ?? 0) > 0 ? 1 : 0)
-    this.lastWithheld.set(consumer, plan.withheld)
+    metrics.stickiness.set(labels, hadOwner === 0 ? 1 : plan.kept / hadOwner)
+    for (const { reason, count } of plan.rejectedClaims) metrics.rejected.inc({ ...labels, reason }, count)
   }
 
-  /** Sets this consumer's share of the gauge of assigned partitions. `set()` would overwrite consumers with the same labels. */
-  private assign(consumer: object, labels: Labels, now: PartitionsByTopic): void {
-    const before = this.assignedTo.get(consumer) ?? {}
-    for (const [topic, { length }] of Object.entries(before)) this.metrics.assigned.inc({ ...labels, topic }, -length)
-    for (const [topic, { length }] of Object.entries(now)) this.metrics.assigned.inc({ ...labels, topic }, length)
-    this.assignedTo.set(consumer, now)
+  return {
+    rebalanced(consumer, labels, { protocol, durationMs, phasesMs, assigned, gained, gaveUp, lostMembership, plan }) {
+      metrics.rebalances.inc({ ...labels, protocol }, 1)
+      for (const [phase, ms] of Object.entries({ total: durationMs, ...phasesMs }))
+        metrics.durations.observe({ ...labels, phase }, ms / 1000)
+      startAtZero(labels)
+      metrics.gained.inc(labels, sizeOf(gained))
+      metrics[lostMembership ? 'lost' : 'revoked'].inc(labels, sizeOf(gaveUp))
+      metrics.last.set(labels, Date.now() / 1000)
+      if (plan) planned(labels, plan)
+      if (plan && last.get(consumer)?.withheld) metrics.followUps.inc(labels, 1)
+      remember(consumer, labels, assigned, plan?.withheld)
+    },
+    ended: (consumer, labels) => remember(consumer, labels, {}),
+    callbackFailed: (labels, callback) => metrics.callbackErrors.inc({ ...labels, callback }, 1),
+    stormed: labels => metrics.storms.inc(labels, 1),
+    handOverChanged(labels, from, to) {
+      if (from) metrics.handOvers.inc({ ...labels, state: from }, -1)
+      if (to) metrics.handOvers.inc({ ...labels, state: to }, 1)
+    },
+    handOverTimedOut: (labels, waiting_for) => metrics.handOverTimeouts.inc({ ...labels, waiting_for }, 1),
   }
 }

@@ -1,4 +1,6 @@
+import type { LogLine } from './log-lines'
 import type { RebalanceReport } from './rebalance-report'
+import { partitionLists } from './topics'
 
 /** The thresholds for the warning `rebalance-storm`, which says that the group rebalances, or a partition moves, too often. */
 export interface StormLimits {
@@ -14,74 +16,46 @@ export interface StormLimits {
   readonly windowMs?: number | undefined
 }
 
-interface Storm {
-  readonly rebalances: number
-  /** The partition that this member gained or gave up most often, and how often. Empty and 0 if none exceeded the limit. */
-  readonly partition: string
-  readonly moves: number
-  readonly windowMs: number
-  /** The likely cause of the frequent rebalances, as text for the log. It is inferred from this member's own reports only. */
-  readonly cause: string
-}
-
-interface RoundSummary {
-  readonly at: number
-  /** Whether this round counts as a rebalance: the member is the leader and the round was the last, or it lost its membership. */
-  readonly isCounted: boolean
-  readonly changed: readonly string[]
-  readonly lostMembership: boolean
-  readonly joined: number
-  readonly left: number
-  readonly unreadable: readonly string[]
-}
-
 /** Detects a group that rebalances too often. */
 export class StormWatch {
-  private readonly limits: { rebalances: number; moves: number; windowMs: number }
   private seen: RoundSummary[] = []
   /** Whether the previous plan had a leaving member. Its departure causes one more round, which is part of the hand-over. */
   private expectsDeparture = false
   private silentUntil = Number.NEGATIVE_INFINITY
 
-  constructor({ rebalances = 50, moves = 10, windowMs = 600_000 }: StormLimits = {}) {
-    this.limits = { rebalances, moves, windowMs }
-  }
-
-  /** Takes note of a report. Returns the details for a warning if a limit is exceeded, but at most once per `windowMs`. */
-  observe(report: RebalanceReport, now: number): Storm | null {
-    const { limits } = this
-    this.seen = this.seen.filter(({ at }) => at > now - limits.windowMs)
+  /** Takes note of a report. Returns the warning if a limit is exceeded, but at most once per `windowMs`. */
+  observe(report: RebalanceReport, now: number, limits: StormLimits = {}): LogLine | null {
+    const { rebalances: maxRebalances = 50, moves: maxMoves = 10, windowMs = 600_000 } = limits
+    this.seen = this.seen.filter(({ at }) => at > now - windowMs)
     const handOver = report.plan?.handOver
     this.seen.push(summarize(report, now, Boolean(handOver) || this.expectsDeparture))
     this.expectsDeparture = Boolean(handOver?.leaving.length)
     if (now < this.silentUntil) return null
-    const { partition, moves } = this.mostMoved()
-    const flapping = moves > limits.moves
+    const { partition, moves } = this.mostMoved(maxMoves)
     const rebalances = this.seen.filter(({ isCounted }) => isCounted).length
-    if (rebalances <= limits.rebalances && !flapping) return null
-    this.silentUntil = now + limits.windowMs
-    return {
-      rebalances,
-      partition: flapping ? partition : '',
-      moves: flapping ? moves : 0,
-      windowMs: limits.windowMs,
-      cause: this.cause(),
-    }
+    if (rebalances <= maxRebalances && !partition) return null
+    this.silentUntil = now + windowMs
+    const cause = this.cause()
+    const what = partition
+      ? `${partition} was assigned or revoked ${moves} times`
+      : `The group rebalanced ${rebalances} times`
+    const message = `${what} in ${Math.round(windowMs / 6000) / 10} minutes; likely cause: ${cause}`
+    return { event: 'rebalance-storm', rebalances, windowMs, partition, moves, cause, message }
   }
 
-  private mostMoved(): { partition: string; moves: number } {
+  /** The partition that this member gained or gave up most often, and how often. Empty and 0 if none exceeded the limit. */
+  private mostMoved(limit: number): { partition: string; moves: number } {
     const counts = new Map<string, number>()
     let most = { partition: '', moves: 0 }
-    for (const { changed } of this.seen) {
-      for (const partition of changed) {
-        const moves = (counts.get(partition) ?? 0) + 1
-        counts.set(partition, moves)
-        if (moves > most.moves) most = { partition, moves }
-      }
+    for (const partition of this.seen.flatMap(({ changed }) => changed)) {
+      const moves = (counts.get(partition) ?? 0) + 1
+      counts.set(partition, moves)
+      if (moves > Math.max(limit, most.moves)) most = { partition, moves }
     }
     return most
   }
 
+  /** The likely cause of the frequent rebalances, as text for the log. It is inferred from this member's own reports only. */
   private cause(): string {
     const sum = (of: (seen: RoundSummary) => number) => this.seen.reduce((total, seen) => total + of(seen), 0)
     const losses = sum(seen => Number(seen.lostMembership))
@@ -103,19 +77,21 @@ export class StormWatch {
   }
 }
 
-function summarize(report: RebalanceReport, at: number, isHandOver: boolean): RoundSummary {
-  const { plan } = report
-  return {
-    at,
-    isCounted: (report.finished !== null && !isHandOver) || report.lostMembership,
-    changed: [...partitionNames(report.gained), ...partitionNames(report.gaveUp)],
-    lostMembership: report.lostMembership,
-    joined: plan?.joined.length ?? 0,
-    left: plan?.left.length ?? 0,
-    unreadable: plan?.unreadableMembers.map(({ memberId }) => memberId) ?? [],
-  }
-}
+type RoundSummary = ReturnType<typeof summarize>
 
-function partitionNames(byTopic: Readonly<Record<string, readonly number[]>>): string[] {
-  return Object.entries(byTopic).flatMap(([topic, partitions]) => partitions.map(p => `${topic}-${p}`))
-}
+const summarize = (
+  { plan, finished, gained, gaveUp, lostMembership }: RebalanceReport,
+  at: number,
+  isHandOver: boolean,
+) => ({
+  at,
+  /** Whether this round counts as a rebalance: the member is the leader and the round was the last, or it lost its membership. */
+  isCounted: (finished !== null && !isHandOver) || lostMembership,
+  changed: [gained, gaveUp]
+    .flatMap(partitionLists)
+    .flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`)),
+  lostMembership,
+  joined: plan?.joined.length ?? 0,
+  left: plan?.left.length ?? 0,
+  unreadable: plan?.unreadableMembers.map(({ memberId }) => memberId) ?? [],
+})

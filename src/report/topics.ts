@@ -7,15 +7,12 @@ export type PartitionsByTopic = Record<string, number[]>
 export function partitionsByTopic(list: readonly PartitionList[]): PartitionsByTopic {
   const byTopic = Object.create(null) as PartitionsByTopic
   for (const { topic, partitions } of [...list].sort((a, b) => compare(a.topic, b.topic)))
-    if (partitions.length > 0) byTopic[topic] = [...partitions].sort((a, b) => a - b)
+    if (partitions.length > 0) byTopic[topic] = [...(byTopic[topic] ?? []), ...partitions].sort((a, b) => a - b)
   return byTopic
 }
 
-export function mergeByTopic(all: readonly PartitionsByTopic[]): PartitionsByTopic {
-  const merged = new Map<string, number[]>()
-  for (const [topic, ids] of all.flatMap(Object.entries)) merged.set(topic, [...(merged.get(topic) ?? []), ...ids])
-  return partitionsByTopic([...merged].map(([topic, partitions]) => ({ topic, partitions })))
-}
+export const partitionLists = (byTopic: PartitionsByTopic): PartitionList[] =>
+  Object.entries(byTopic).map(([topic, partitions]) => ({ topic, partitions }))
 
 export function sizeOf(byTopic: Readonly<Record<string, readonly number[]>>): number {
   return Object.values(byTopic).reduce((sum, { length }) => sum + length, 0)

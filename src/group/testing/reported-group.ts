@@ -1,21 +1,15 @@
 import type { AssignorOptions } from '../../options'
 import { plan } from '../../planner'
 import type { PartitionList, PlanMember, Strategy } from '../../planner/types'
+import type { LogFields } from '../../report/log-lines'
 import type { RebalanceReport } from '../../report/rebalance-report'
 import { changesSince, type PlannedGroup, plannedGroup } from '../changes'
 import { Reporter } from '../reporter'
-import { withoutRacks } from '../topics'
-
-export interface Line {
-  readonly level: 'debug' | 'info' | 'warn' | 'error'
-  readonly fields: Record<string, string | number>
-  readonly message: string
-}
 
 /** Test helper: plans rounds with the real planner, passes them to a Reporter, and collects its output. */
 export class ReportedGroup {
   readonly reports: RebalanceReport[] = []
-  readonly lines: Line[] = []
+  readonly lines: { level: string; fields: LogFields; message: string }[] = []
   readonly reporter: Reporter
   private last: PlannedGroup | null = null
   private owned = new Map<string, readonly PartitionList[]>()
@@ -25,11 +19,10 @@ export class ReportedGroup {
     private readonly strategy: Strategy,
     options: AssignorOptions = {},
   ) {
-    const write = (level: Line['level']) => (fields: Line['fields'], message: string) =>
+    const write = (level: string) => (fields: LogFields, message: string) =>
       void this.lines.push({ level, fields, message })
     const logger = { debug: write('debug'), info: write('info'), warn: write('warn'), error: write('error') }
-    const defaultLog = { debug() {}, info() {}, warn() {}, error() {} }
-    this.reporter = new Reporter('orders-service', defaultLog)
+    this.reporter = new Reporter('orders-service', console)
     this.reporter.clientId = 'orders-1'
     this.reporter.configure({ logger, onRebalance: report => void this.reports.push(report), ...options })
   }
@@ -55,8 +48,10 @@ export class ReportedGroup {
       generation: this.generation,
       ...says[memberId],
     }))
-    const planned = plan({ strategy: this.strategy, topics, members })
-    const now = plannedGroup(members, new Map(Object.entries(topics).map(([topic, n]) => [topic, withoutRacks(n)])))
+    const request = { strategy: this.strategy, topics, members }
+    const planned = plan(request)
+    const changes = changesSince(this.last, plannedGroup(request), formerLeader)
+    const report = { ...planned.report, ...changes, planMs: 1, fallback: false, unreadableMembers: [] }
     const before = this.owned.get(own) ?? []
     this.owned = new Map(memberIds.map(memberId => [memberId, planned.assignment(memberId)]))
     this.reporter.rebalanced({
@@ -73,21 +68,12 @@ export class ReportedGroup {
       sessionMs: 10_000,
       before,
       assigned: planned.assignment(own),
-      plan:
-        leaderId === own
-          ? {
-              ...planned.report,
-              planMs: 1,
-              fallback: false,
-              unreadableMembers: [],
-              ...changesSince(this.last, now, formerLeader),
-            }
-          : null,
+      plan: leaderId === own ? report : null,
     })
-    if (leaderId === own) this.last = now
+    if (leaderId === own) this.last = plannedGroup(request)
   }
 
-  takeLines(): Line[] {
+  takeLines() {
     return this.lines.splice(0).filter(({ level }) => level !== 'debug')
   }
 }
