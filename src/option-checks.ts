@@ -9,13 +9,19 @@ export function validateAgainst(callee: string, options: unknown, allowed: Reado
     throw invalidOption('options', `${callee}: expected an object of options, got ${describeValue(options)}`)
   for (const [name, value] of Object.entries(options)) {
     const check = Object.hasOwn(allowed, name) ? allowed[name] : undefined
-    if (!check)
-      throw invalidOption(name, `${callee}: unknown option "${name}"; use one of ${Object.keys(allowed).join(', ')}`)
+    if (!check) throw invalidOption(name, `${callee}: unknown option "${name}"; use ${alternatives(name, allowed)}`)
     const expected = value === undefined || check(value)
     if (expected !== true)
       throw invalidOption(name, `${callee}: option "${name}" must be ${expected}, got ${describeValue(value)}`)
   }
   return { ...options }
+}
+
+/** The one option that `name` is the start of, ignoring case; otherwise all options. */
+function alternatives(name: string, allowed: object): string {
+  const names = Object.keys(allowed)
+  const similar = names.filter(each => each.toLowerCase().startsWith(name.toLowerCase()))
+  return similar.length === 1 ? similar[0]! : `one of ${names.join(', ')}`
 }
 
 export function invalidOption(option: string, message: string): StickyAssignorError {

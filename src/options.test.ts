@@ -6,7 +6,9 @@ import { memberOptions, mergeOptions, validateOptions } from './options'
 
 test.each([
   ['logger', 'write cooperativeStickyAssignor({ logger })', pino()],
-  ['rack', 'unknown option "rack"', { rack: 'a' }],
+  ['colour', 'unknown option "colour"; use one of logger, ', { colour: 'red' }],
+  ['onWarmup', 'unknown option "onWarmup"; use onWarmUp', { onWarmup() {} }],
+  ['handoverTimeout', 'use handOverTimeoutMs', { handoverTimeout: 1 }],
   ['heartbeatIntervalMs', '20 or more, got number 19', { heartbeatIntervalMs: 19 }],
   ['groupInstanceId', 'got string "pod 1"', { groupInstanceId: 'pod 1' }],
   ['stormWatch', 'rebalances, moves, windowMs', { stormWatch: { moves: 0 } }],

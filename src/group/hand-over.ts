@@ -138,7 +138,7 @@ export class HandOver {
     if (outcome === 'timeout')
       this.timedOut(
         'successor',
-        `No successor has taken ${counted(departure.remaining.length, 'partition')}. That is expected when the group shrinks. In a deploy, start the new member before this one has exited, or raise handOverTimeoutMs and the grace period for a stop`,
+        `No successor has taken ${counted(departure.remaining.length, 'partition')}. That is expected when the group shrinks. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member sooner, or raise handOverTimeoutMs and the grace period for a stop`,
       )
     return resultOf(outcome, departure)
   }

@@ -119,9 +119,9 @@ export function leftLine(gaveUp: number, remains: boolean): LogLine {
   return { event: 'away', partitions: gaveUp, message }
 }
 
-/** Joins names for a log line. Names beyond the first `limit` are only counted, as in `a, b and 7 more`. */
+/** Joins names for a log line. Two or more names beyond the first `limit` are only counted, as in `a, b and 7 more`. */
 export function list(names: readonly string[], limit = 10): string {
-  return names.length > limit
+  return names.length > limit + 1
     ? `${names.slice(0, limit).join(', ')} and ${names.length - limit} more`
     : names.join(', ')
 }
