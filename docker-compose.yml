@@ -19,8 +19,6 @@ services:
       KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "1"
       KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: "1"
       KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: "1"
-      KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: "1"
-      KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: "1"
       KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
       # These three settings make the demo react sooner: a new group's first rebalance does not wait for more members, and a
       # killed broker can register again after 3 s.
@@ -47,7 +45,6 @@ services:
     command: examples/orders/topics.js
     environment: &environment
       BROKERS: kafka:19092
-      PARTITIONS: "12"
       # The consumers' assignor: cooperative-sticky, sticky, range, roundrobin, or `kafkajs` for stock kafkajs' round robin.
       ASSIGNOR: ${ASSIGNOR:-cooperative-sticky}
       LOG_LEVEL: ${LOG_LEVEL:-info}
@@ -60,7 +57,7 @@ services:
     command: examples/orders/producer.js
     init: true
     environment: *environment
-    depends_on:
+    depends_on: &after-topics
       topics:
         condition: service_completed_successfully
 
@@ -75,9 +72,7 @@ services:
       METRICS_PORT: "9400"
       # How long handOver() waits for a successor. `docker compose down` starts none, and takes this long.
       HAND_OVER_TIMEOUT_MS: "5000"
-    depends_on:
-      topics:
-        condition: service_completed_successfully
+    depends_on: *after-topics
 
   # `docker compose --profile monitoring up -d` adds a dashboard of the consumers at http://127.0.0.1:3000.
   prometheus:

@@ -43,7 +43,4 @@ process.once('SIGTERM', async () => {
 })
 process.once('SIGINT', () => consumer.disconnect())
 
-main().catch(error => {
-  console.error(error)
-  process.exit(1)
-})
+main()

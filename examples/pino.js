@@ -34,7 +34,4 @@ process.once('SIGTERM', async () => {
 })
 process.once('SIGINT', () => consumer.disconnect())
 
-main().catch(error => {
-  logger.fatal(error)
-  process.exit(1)
-})
+main()

@@ -1,27 +1,30 @@
 'use strict'
 // One instance of a service that handles orders. The environment variable ASSIGNOR chooses the partition assignor. The log
 // lines with "event":"rebalance" and "event":"assignment" say what each rebalance did.
+const { createServer } = require('node:http')
+const client = require('prom-client')
 const assignors = require('kafkajs-sticky-assignor')
-const { serveMetrics } = require('./metrics')
-const { groupId, kafka, logger, topic, runUntilSignal } = require('./settings')
+const { prometheusMetrics } = require('kafkajs-sticky-assignor/metrics')
+const { kafka, logger, topic } = require('./settings')
 
+const { ASSIGNOR = 'cooperative-sticky', GROUP, VERSION, HAND_OVER_TIMEOUT_MS = '20000', METRICS_PORT } = process.env
 const choices = {
   sticky: assignors.stickyAssignor,
   'cooperative-sticky': assignors.cooperativeStickyAssignor,
   range: assignors.rangeAssignor,
   roundrobin: assignors.roundRobinAssignor,
+  kafkajs: () => undefined,
 }
-const { ASSIGNOR = 'cooperative-sticky', VERSION, HAND_OVER_TIMEOUT_MS = '20000', METRICS_PORT } = process.env
+if (!choices[ASSIGNOR]) throw new Error(`ASSIGNOR must be one of ${Object.keys(choices).join(', ')}`)
 
-function createAssignor() {
-  if (!choices[ASSIGNOR]) throw new Error(`ASSIGNOR must be one of ${Object.keys(choices).join(', ')}, kafkajs`)
-  const handOverTimeoutMs = Number(HAND_OVER_TIMEOUT_MS)
-  return choices[ASSIGNOR]({ logger, version: VERSION, handOverTimeoutMs, metrics: serveMetrics(METRICS_PORT) })
-}
-
-const assignor = ASSIGNOR === 'kafkajs' ? undefined : createAssignor()
+const assignor = choices[ASSIGNOR]({
+  logger,
+  version: VERSION,
+  handOverTimeoutMs: Number(HAND_OVER_TIMEOUT_MS),
+  metrics: prometheusMetrics({ client }),
+})
 const consumer = kafka.consumer({
-  groupId,
+  groupId: GROUP ?? 'orders-service',
   partitionAssigners: assignor && [assignor],
   sessionTimeout: 6000,
   heartbeatInterval: 500,
@@ -29,18 +32,27 @@ const consumer = kafka.consumer({
   maxWaitTimeInMs: 500,
 })
 
-runUntilSignal(
-  async () => {
-    await consumer.connect()
-    await consumer.subscribe({ topics: [topic], fromBeginning: true })
-    await consumer.run({
-      eachMessage: async ({ topic, partition, message }) => {
-        logger.debug({ event: 'handled', topic, partition, offset: Number(message.offset) }, 'handled')
-      },
-    })
-  },
-  async signal => {
-    if (signal === 'SIGTERM') await assignor?.handOver()
-    await consumer.disconnect()
-  },
-)
+const metricsServer = createServer(async (_, response) => {
+  response.setHeader('content-type', client.register.contentType)
+  response.end(await client.register.metrics())
+})
+
+async function main() {
+  if (METRICS_PORT) metricsServer.listen(Number(METRICS_PORT))
+  await consumer.connect()
+  await consumer.subscribe({ topics: [topic], fromBeginning: true })
+  await consumer.run({
+    eachMessage: async ({ topic, partition, message }) => {
+      logger.debug({ event: 'handled', topic, partition, offset: Number(message.offset) }, 'handled')
+    },
+  })
+}
+
+async function stop(signal) {
+  if (signal === 'SIGTERM') await assignor?.handOver()
+  await consumer.disconnect()
+  process.exit()
+}
+process.once('SIGTERM', stop).once('SIGINT', stop)
+
+main()

@@ -11,7 +11,7 @@ const logger = pino({ level: env.LOG_LEVEL ?? 'info', base: { instance: name } }
 
 exports.logger = logger
 exports.topic = env.TOPIC ?? 'orders'
-exports.groupId = env.GROUP ?? 'orders-service'
+exports.partitions = Number(env.PARTITIONS ?? 12)
 
 exports.kafka = new Kafka({
   clientId: name,
@@ -25,19 +25,3 @@ exports.kafka = new Kafka({
   // Retries are few and short, so that the client soon gives up on a dead broker, restarts and finds the live brokers.
   retry: { retries: 5, initialRetryTime: 100, maxRetryTime: 1000 },
 })
-
-/** Runs `start`. On SIGTERM or SIGINT, or if `start` fails, runs `stop` and exits. */
-exports.runUntilSignal = async (start, stop) => {
-  const end = async signal => {
-    await stop(signal)
-    process.exit()
-  }
-  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, end)
-  try {
-    await start()
-  } catch (error) {
-    logger.error({ err: error }, 'failed')
-    process.exitCode = 1
-    await end()
-  }
-}
