@@ -16,19 +16,23 @@ const mayInstall = process.getuid?.() === 0 && has('apt-get')
 export const setsUpEverything = mayInstall && !process.env.KAFKA_BROKER && !process.env.DOCKER_HOST
 
 export async function setUp() {
-  if (!process.env.CHROMIUM && !['chromium', 'chromium-browser', 'google-chrome'].some(has))
-    await install(['chromium', 'fonts-dejavu-core'], "the page's tests")
-  await ensurePrometheus()
+  const hasBrowser = process.env.CHROMIUM || ['chromium', 'chromium-browser', 'google-chrome'].some(has)
+  const missing = hasBrowser ? [] : ['chromium', 'fonts-dejavu-core']
+  const needsEngine = setsUpEverything && !hasEngine()
+  if (needsEngine && !has('dockerd')) missing.push('docker.io', 'iptables')
   if (setsUpEverything) {
-    if (!hasEngine()) await startEngine()
-    if (!has('javac')) await install(['openjdk-17-jdk-headless'], 'brokers and Java members')
-    if (!has('mvn')) await install(['maven'], "fetching Kafka's jars")
+    if (!has('javac')) missing.push('openjdk-17-jdk-headless')
+    if (!has('mvn')) missing.push('maven')
     if (process.env.FULL && !has('docker-compose') && !output('docker', ['compose', 'version']))
-      await install(['docker-compose'], 'the test of docker-compose.yml')
+      missing.push('docker-compose')
   }
+  if (missing.length > 0) await install(missing)
+  await Promise.all([ensurePrometheus(), needsEngine && startEngine()])
   if (process.env.KAFKA_BROKER === 'process' || !hasEngine()) return
-  await ensureImage('KAFKA_IMAGE', 'apache/kafka:4.3.1', 'kafka')
-  await ensureImage('NODE_IMAGE', 'node:20-bookworm-slim', 'node')
+  await Promise.all([
+    ensureImage('KAFKA_IMAGE', 'apache/kafka:4.3.1', 'kafka'),
+    ensureImage('NODE_IMAGE', 'node:20-bookworm-slim', 'node'),
+  ])
 }
 
 /** Starts Docker for as long as this process runs. */
@@ -42,9 +46,9 @@ async function startEngine() {
 let updated: Promise<number> | undefined
 const updatePackageLists = () => (updated ??= run('apt-get', ['update', '-qq']))
 
-async function install(packages: string[], purpose: string) {
-  if (!mayInstall) return console.log(`${packages[0]} is missing for ${purpose}`)
-  console.log(`apt-get install ${packages.join(' ')}, for ${purpose}`)
+async function install(packages: string[]) {
+  if (!mayInstall) return console.log(`Some tests need what is missing here: ${packages.join(' ')}`)
+  console.log(`apt-get install ${packages.join(' ')}`)
   await updatePackageLists()
   const env = { DEBIAN_FRONTEND: 'noninteractive' }
   await run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...packages], { env })
@@ -73,5 +77,5 @@ async function ensureImage(variable: string, official: string, kind: 'kafka' | '
   }
   const standIn = `localhost/${/(\w+:[\d.]+)/.exec(official)![1]}`
   console.log(`${kind} image: a stand-in, ${standIn}, because ${official} is not here and cannot be pulled`)
-  if ((await run('bash', ['.ci/images/build.sh', kind])) === 0) process.env[variable] = standIn
+  if ((await run('bash', ['.ci/images/build.sh', kind, standIn])) === 0) process.env[variable] = standIn
 }

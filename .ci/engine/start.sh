@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs and starts Docker, unless a Docker daemon responds already. Needs root on Debian. The daemon keeps running after
-# this script has ended, and logs to $ENGINE_LOG.
+# Starts Docker, unless a Docker daemon responds already. Needs root. The daemon keeps running after this script has
+# ended, and logs to $ENGINE_LOG.
 set -euo pipefail
 
 ENGINE_LOG=${ENGINE_LOG:-/var/log/dockerd.log}
@@ -23,19 +23,7 @@ if version=$(running_version); then
   echo "engine: $version responds"
   exit 0
 fi
-if [ "$(id -u)" != 0 ]; then
-  echo 'engine: none responds, and only root can start one (try: sudo systemctl start docker)' >&2
-  exit 1
-fi
-if ! command -v dockerd >/dev/null; then
-  command -v apt-get >/dev/null || { echo 'engine: dockerd is missing and there is no apt-get to install it' >&2; exit 1; }
-  echo 'engine: installing docker.io, because no engine responds and none is installed'
-  export DEBIAN_FRONTEND=noninteractive
-  apt-get update -qq
-  apt-get install -yqq --no-install-recommends docker.io iptables >/dev/null
-fi
 
-began=$SECONDS
 for attempt in 1 2 3; do
   drop_stale_pid_file /var/run/docker.pid dockerd
   drop_stale_pid_file /var/run/docker/containerd/containerd.pid containerd
@@ -43,7 +31,7 @@ for attempt in 1 2 3; do
   daemon=$!
   for _ in $(seq 300); do
     if version=$(running_version); then
-      echo "engine: $version started in $((SECONDS - began)) s, log in $ENGINE_LOG"
+      echo "engine: $version started in $SECONDS s, log in $ENGINE_LOG"
       exit 0
     fi
     kill -0 "$daemon" 2>/dev/null || break
