@@ -1,6 +1,7 @@
 /**
  * The demo: a stock kafkajs group and a group with this package read the same topic on a real Kafka. Both gain a
- * consumer, lose one, and go through a rolling deploy. It fails if a record is lost.
+ * consumer, lose one, and go through a rolling deploy. It fails if a record is lost. At its exit, watchdog.ts removes
+ * the broker and the consumers.
  */
 import { styleText } from 'node:util'
 import { fewestMoves, type Owners } from '../test/support/broker-view'
@@ -41,28 +42,23 @@ async function main(): Promise<number> {
     options: { version: '1' },
   })
   const groups = [await ours.beside({ groupId: "kafkajs' default", assigner: 'stock' }), ours]
-  try {
-    console.log(`Two groups read the ${partitions} partitions of a topic. Each consumer is a process.\n`)
-    console.log(row('', 'moved', 'least possible', 'who reads partition 0, 1, …'))
-    let before: Owners[] = []
-    for (const [title, change] of steps) {
-      const start = now()
-      const after = await Promise.all(groups.map(group => change(group).then(() => readers(group))))
-      console.log(title)
-      for (const [i, group] of groups.entries()) printStep(group, start, before[i], after[i]!)
-      console.log()
-      before = after
-    }
-    for (const { groupId, producer, ledger } of groups) {
-      await producer.stop()
-      await ledger.nothingLost()
-      console.log(`${groupId}: all ${ledger.produced} records handled, ${ledger.duplicates().length} of them twice.`)
-    }
-    return 0
-  } finally {
-    await Promise.all(groups.map(group => group.close()))
-    await kafka.remove()
+  console.log(`Two groups read the ${partitions} partitions of a topic. Each consumer is a process.\n`)
+  console.log(row('', 'moved', 'least possible', 'who reads partition 0, 1, …'))
+  let before: Owners[] = []
+  for (const [title, change] of steps) {
+    const start = now()
+    const after = await Promise.all(groups.map(group => change(group).then(() => readers(group))))
+    console.log(title)
+    for (const [i, group] of groups.entries()) printStep(group, start, before[i], after[i]!)
+    console.log()
+    before = after
   }
+  for (const { groupId, producer, ledger } of groups) {
+    await producer.stop()
+    await ledger.nothingLost()
+    console.log(`${groupId}: all ${ledger.produced} records handled, ${ledger.duplicates().length} of them twice.`)
+  }
+  return 0
 }
 
 /** Waits until the group is stable and has caught up, and returns who reads which partition. */

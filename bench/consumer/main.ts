@@ -9,8 +9,8 @@ import { BrokerProxy } from '../../test/support/proxy'
 import { runMain } from '../../test/support/run-main'
 import { createTopics } from '../../test/support/topics'
 import { sleep } from '../../test/support/wait'
-import { type Broker, ensureBacklog, withBroker, withTraffic } from '../live/broker'
-import { Child } from '../live/child'
+import { type Broker, ensureBacklog, startBroker, withTraffic } from '../live/broker'
+import { startChild } from '../live/child'
 import { compare, comparisonOptions, comparisonTable } from '../live/compare'
 import type { Contender } from '../live/measured'
 import { type Cell, origin, select } from '../live/page'
@@ -21,14 +21,13 @@ async function main(argv: string[]): Promise<number> {
   const { values } = parseArgs({ args: argv, options: comparisonOptions })
   const chosen = select(rows, values.only?.split(','))
   const lines: Cell[][] = []
-  await withBroker(async broker => {
-    // A discarded run warms up the broker's JVM, because a cold broker would slow down the first client.
-    await measure(broker, chosen[0]![1], 'stock')
-    for (const [name, row] of chosen) {
-      const cells = await compare(name, Number(values.runs), contender => measure(broker, row, contender))
-      for (const metric of row.shows) lines.push([`\`${name}\`: ${units[metric]}`, ...cells(each => each[metric]!)])
-    }
-  })
+  const broker = await startBroker()
+  // A discarded run warms up the broker's JVM, because a cold broker would slow down the first client.
+  await measure(broker, chosen[0]![1], 'stock')
+  for (const [name, row] of chosen) {
+    const cells = await compare(name, Number(values.runs), contender => measure(broker, row, contender))
+    for (const metric of row.shows) lines.push([`\`${name}\`: ${units[metric]}`, ...cells(each => each[metric]!)])
+  }
   console.log(`${origin('bench:consumer', argv)}\n\n${comparisonTable(values.runs, lines)}`)
   return 0
 }
@@ -44,7 +43,7 @@ async function measure(broker: Broker, row: Row, contender: Contender): Promise<
   const proxy = await BrokerProxy.start(broker.address, { posesAsBroker: true })
   proxy.impairment = { delayMs: roundTripMs / 2 }
   const { address } = roundTripMs || load === 'idle' ? proxy : broker
-  const child = new Child<ServiceCommands>('bench/consumer/service.ts')
+  const child = startChild<ServiceCommands>('bench/consumer/service.ts')
   const start = (records: number, warmUp = 0) =>
     child.call('start', { contender, broker: address, groupId, topic, row, records, warmUp })
   try {

@@ -2,13 +2,10 @@
 import type { ConsumerRunConfig, KafkaMessage } from 'kafkajs'
 import { percentile } from '../../test/support/figures'
 import { now, sleep } from '../../test/support/wait'
-import { type Contender, consumerOf, cpuSeconds, peakMegabytes, serve } from '../live/measured'
+import { consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
 import type { Figures, Row } from './rows'
 
-export interface Job {
-  contender: Contender
-  broker: string
-  groupId: string
+interface Job extends Target {
   topic: string
   row: Row
   /** The consumer is measured for `records` records after the first `warmUp`. */
@@ -45,8 +42,8 @@ function handlerFor({ row: { delay, load }, records, warmUp }: Job) {
 
 const commands = {
   async start(job: Job) {
-    const { contender, broker, groupId, topic, row } = job
-    const consumer = consumerOf(contender, { brokers: [broker] }, { groupId, ...row.consumer })
+    const { contender, topic, row } = job
+    const consumer = consumerOf(job, row.consumer)
     consumer.on(consumer.events.CRASH, ({ payload }) => console.error(`${contender} crashed: ${payload.error}`))
     if (row.hasListener) consumer.on(consumer.events.GROUP_JOIN, () => {})
     await consumer.connect()

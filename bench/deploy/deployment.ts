@@ -7,7 +7,7 @@ import type { GroupDriver } from '../../test/support/driver'
 import { kafkajsMember } from '../../test/support/member-process'
 import { root } from '../../test/support/root'
 import { sleep, Unrecoverable, until } from '../../test/support/wait'
-import type { ControlPlane } from './control-plane'
+import type { Api } from './control-plane'
 
 const deployments = '/apis/apps/v1/namespaces/default/deployments'
 const pods = '/api/v1/namespaces/default/pods'
@@ -40,7 +40,7 @@ export class Deployment {
   private revision = 0
 
   constructor(
-    private readonly kubernetes: ControlPlane,
+    private readonly kubernetes: Api,
     readonly group: GroupDriver,
   ) {}
 

@@ -1,12 +1,14 @@
 /** `npm run bench:deploy`: Kubernetes' own controllers deploy and scale a consumer group. See bench/README.md. */
+import { delimiter, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { percentile } from '../../test/support/figures'
 import { startKafka } from '../../test/support/kafka'
 import { runMain } from '../../test/support/run-main'
 import { seconds } from '../../test/support/wait'
+import { comparisonOptions } from '../live/compare'
 import { origin, select, table, whole } from '../live/page'
-import { ControlPlane, findPrograms, howToInstall } from './control-plane'
-import { type Figures, measure, partitions, pods, type Row, scenarios } from './measure'
+import { howToInstall, isInstalled, startControlPlane } from './control-plane'
+import { type Figures, measure, partitions, pods, scenarios } from './measure'
 
 const columns: [head: string, figure: keyof Figures, format: (value: number) => string][] = [
   ['partitions moved', 'moves', whole],
@@ -20,36 +22,27 @@ const columns: [head: string, figure: keyof Figures, format: (value: number) => 
 async function main(argv: string[]): Promise<number> {
   const { values } = parseArgs({
     args: argv,
-    options: {
-      bin: { type: 'string' },
-      only: { type: 'string' },
-      'state-seconds': { type: 'string', default: '3' },
-      runs: { type: 'string', default: '3' },
-    },
+    options: { ...comparisonOptions, bin: { type: 'string' }, 'state-seconds': { type: 'string', default: '3' } },
   })
-  const programs = findPrograms(values.bin)
-  if (!programs) {
+  if (values.bin) process.env.PATH = resolve(values.bin) + delimiter + process.env.PATH
+  if (!isInstalled()) {
     console.error(howToInstall)
     return 1
   }
-  const rows = values['state-seconds'].split(',').flatMap(state =>
-    select(scenarios, values.only?.split(',')).map(([name, scenario]): Row => {
-      return { name: `${name}-${Number(state) * 1000}`, scenario, loadMs: Number(state) * 1000 }
-    }),
-  )
-  const [kafka, kubernetes] = await Promise.all([
+  const chosen = select(scenarios, values.only?.split(','))
+  const [kafka, api] = await Promise.all([
     startKafka({}, { kind: 'process', why: 'a container would be measured too' }),
-    ControlPlane.start(programs),
+    startControlPlane(),
   ])
   const cells: string[][] = []
-  try {
-    for (const row of rows) {
-      const runsOf = (side: 'stock' | 'ours') => measure(kafka, kubernetes, row, side, Number(values.runs))
-      cells.push(cellsOf(row, [await runsOf('stock'), await runsOf('ours')]))
+  for (const loadMs of values['state-seconds'].split(',').map(state => Number(state) * 1000))
+    for (const [name, scenario] of chosen) {
+      const row = { name: `${name}-${loadMs}`, scenario, loadMs }
+      const stock = await measure(kafka, api, row, 'stock', Number(values.runs))
+      const ours = await measure(kafka, api, row, 'ours', Number(values.runs))
+      const pairs = columns.map(([, key, format]) => `${format(median(stock, key))} / ${format(median(ours, key))}`)
+      cells.push([scenario.title, loadMs ? seconds(loadMs) : '–', whole(median(ours, 'least')), ...pairs])
     }
-  } finally {
-    await Promise.all([kafka.remove(), kubernetes.stop()])
-  }
   console.log(`${origin('bench:deploy', argv)}
 ${pods} pods, ${partitions} partitions. Each cell reads kafkajs' default / this package, as the median of ${values.runs} runs. No record was lost.
 
@@ -57,14 +50,9 @@ ${table(['', 'state loads in', 'least possible moves', ...columns.map(([head]) =
   return 0
 }
 
-function cellsOf({ scenario, loadMs }: Row, sides: Figures[][]): string[] {
-  const median = (side: number, figure: keyof Figures) =>
-    percentile(
-      sides[side]!.map(run => run[figure]),
-      0.5,
-    )
-  const pairs = columns.map(([, figure, format]) => `${format(median(0, figure))} / ${format(median(1, figure))}`)
-  return [scenario.title, loadMs ? seconds(loadMs) : '–', whole(median(1, 'least')), ...pairs]
+function median(runs: Figures[], key: keyof Figures): number {
+  const values = runs.map(run => run[key])
+  return percentile(values, 0.5)
 }
 
 runMain(main)

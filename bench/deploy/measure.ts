@@ -4,7 +4,8 @@ import { GroupDriver } from '../../test/support/driver'
 import { countMoves, percentile, waitsOf } from '../../test/support/figures'
 import type { KafkaAddress } from '../../test/support/kafka'
 import { now, say, until } from '../../test/support/wait'
-import type { ControlPlane } from './control-plane'
+import type { Contender } from '../live/measured'
+import type { Api } from './control-plane'
 import { Deployment, type Rollout } from './deployment'
 
 export const pods = 8
@@ -37,13 +38,7 @@ export interface Row {
 export type Figures = Awaited<ReturnType<typeof measureChange>>
 
 /** Returns the figures of each run of one side. A side is measured alone, because starting pods take a whole core. */
-export async function measure(
-  kafka: KafkaAddress,
-  kubernetes: ControlPlane,
-  row: Row,
-  side: 'stock' | 'ours',
-  runs: number,
-) {
+export async function measure(kafka: KafkaAddress, api: Api, row: Row, side: Contender, runs: number) {
   const { scenario, loadMs } = row
   const name = `${row.name}-${side}`
   const group = await GroupDriver.start(kafka, {
@@ -58,7 +53,7 @@ export async function measure(
     handOver: true,
     ...(side === 'stock' && { assigner: 'stock' }),
   })
-  const deployment = new Deployment(kubernetes, group)
+  const deployment = new Deployment(api, group)
   const results: Figures[] = []
   try {
     // A broker names the leaders of new partitions before it has created their logs.
@@ -87,13 +82,11 @@ async function measureChange(deployment: Deployment, { change }: Scenario) {
   await group.caughtUp(1000)
   const records = waitsOf(group.ledger, start, end + 1000)
   const waits = records.map(({ waitMs }) => waitMs)
-  const { assignments, running } = group
+  const { assignments } = group
+  const names = group.running.map(({ name }) => name)
   return {
     moves: countMoves(assignments, start),
-    least: fewestMoves(
-      before,
-      running.map(({ name }) => name),
-    ),
+    least: fewestMoves(before, names),
     mostOnPod: Math.max(...assignments.filter(({ at }) => at >= start).map(({ partitions }) => partitions.length)),
     longestWaitMs: Math.round(percentile(waits, 1)),
     records: records.length,

@@ -1,29 +1,21 @@
 /** Starts the broker for a benchmark, and produces the records that the measured consumers read. */
-import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs'
+import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { startKafka } from '../../test/support/kafka'
 import { createTopics } from '../../test/support/topics'
 import { now, sleep, until } from '../../test/support/wait'
 
-export interface Broker {
-  address: string
-  admin: Admin
-  producer: Producer
-}
+export type Broker = Awaited<ReturnType<typeof startBroker>>
 
-export async function withBroker<T>(measure: (broker: Broker) => Promise<T>): Promise<T> {
+/** The broker needs no teardown: watchdog.ts removes it when the benchmark exits. */
+export async function startBroker() {
   // The test broker's default heap of 256 MB is too small for thousands of partitions.
   process.env._JAVA_OPTIONS ??= '-Xms1g -Xmx1g'
-  const kafka = await startKafka({}, { kind: 'process', why: 'a container would be measured too' })
-  const client = new Kafka({ brokers: kafka.brokers, logLevel: logLevel.NOTHING, retry: { retries: 10 } })
+  const { brokers } = await startKafka({}, { kind: 'process', why: 'a container would be measured too' })
+  const client = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { retries: 10 } })
   const admin = client.admin()
   const producer = client.producer({ createPartitioner: Partitioners.DefaultPartitioner })
-  try {
-    await Promise.all([admin.connect(), producer.connect()])
-    return await measure({ address: kafka.brokers[0]!, admin, producer })
-  } finally {
-    await Promise.all([admin.disconnect(), producer.disconnect()])
-    await kafka.remove()
-  }
+  await Promise.all([admin.connect(), producer.connect()])
+  return { address: brokers[0]!, admin, producer }
 }
 
 export interface Backlog {
@@ -44,13 +36,11 @@ export async function ensureBacklog({ admin, producer }: Broker, backlog: Backlo
   await until(`that ${topic} can be read`, () => admin.fetchTopicOffsets(topic))
   const value = Buffer.alloc(recordBytes)
   // One request has one batch for each partition.
-  for (let sent = 0; sent < records; sent += partitions * recordsPerBatch) {
-    const messages = Array.from({ length: partitions * recordsPerBatch }, (_, i) => ({
-      value,
-      partition: i % partitions,
-    }))
-    await producer.send({ topic, messages })
-  }
+  const messages = Array.from({ length: partitions * recordsPerBatch }, (_, i) => ({
+    value,
+    partition: i % partitions,
+  }))
+  for (let sent = 0; sent < records; sent += messages.length) await producer.send({ topic, messages })
 }
 
 export interface Traffic {

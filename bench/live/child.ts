@@ -1,38 +1,25 @@
-import { type ChildProcess, fork } from 'node:child_process'
+import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { compile } from '../../test/support/compile'
 import type { Commands } from './measured'
 
-const timeoutMs = 120_000
-
-/** A child process that runs the consumers of a benchmark. The child responds to each command through `serve` in measured.ts. */
-export class Child<Served extends Commands> {
-  private readonly process: ChildProcess
-  private readonly exited: Promise<unknown[]>
-
-  constructor(program: string) {
-    this.process = fork(compile(program), { execArgv: [] })
-    this.exited = once(this.process, 'exit')
-  }
-
-  /**
-   * Sends a command to the child and resolves to its result. Rejects if the child exits or does not respond within two
-   * minutes. Responses carry no id, so await each call before making the next.
-   */
-  async call<Name extends keyof Served & string>(
-    command: Name,
-    ...[argument]: Parameters<Served[Name]>
-  ): Promise<Awaited<ReturnType<Served[Name]>>> {
-    this.process.send({ command, argument })
-    const [{ result }] = await Promise.race([
-      once(this.process, 'message', { signal: AbortSignal.timeout(timeoutMs) }),
-      this.exited.then(([code, signal]) => Promise.reject(new Error(`exit with ${code ?? signal} during ${command}`))),
-    ])
-    return result
-  }
-
-  async kill(): Promise<void> {
-    this.process.kill('SIGKILL')
-    await this.exited
+/** Starts a child process that runs the consumers of a benchmark, and responds to commands through `serve` in measured.ts. */
+export function startChild<Served extends Commands>(program: string) {
+  const child = fork(compile(program), { execArgv: [] })
+  const exited = once(child, 'exit')
+  return {
+    /**
+     * Sends a command to the child and resolves to its result. Rejects if the child exits or does not respond within two
+     * minutes. Responses carry no id, so await each call before making the next.
+     */
+    async call<Name extends keyof Served & string>(command: Name, ...[argument]: Parameters<Served[Name]>) {
+      child.send({ command, argument })
+      const [{ result }] = await Promise.race([
+        once(child, 'message', { signal: AbortSignal.timeout(120_000) }),
+        exited.then(([code, signal]) => Promise.reject(new Error(`exit with ${code ?? signal} during ${command}`))),
+      ])
+      return result as Awaited<ReturnType<Served[Name]>>
+    },
+    kill: () => child.kill('SIGKILL') && exited,
   }
 }

@@ -1,5 +1,5 @@
 /** Helpers for the child processes whose CPU and memory the benchmarks measure. */
-import { type ConsumerConfig, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
+import { type ConsumerConfig, Kafka, logLevel } from 'kafkajs'
 
 /** `ours` is kafkajs with this package's cooperative assignor, and `stock` is kafkajs without it. */
 export type Contender = 'stock' | 'ours'
@@ -16,17 +16,32 @@ let peakBytes = 0
 setInterval(() => (peakBytes = Math.max(peakBytes, process.memoryUsage.rss())), 50)
 export const peakMegabytes = () => peakBytes / 2 ** 20
 
-export function consumerOf(contender: Contender, client: KafkaConfig, options: ConsumerConfig) {
+/** What a measured consumer connects to, and as which contender. */
+export interface Target {
+  contender: Contender
+  broker: string
+  groupId: string
+}
+
+export function consumerOf(
+  { contender, broker, groupId }: Target,
+  config?: Partial<ConsumerConfig>,
+  clientId = 'kafkajs',
+) {
   // Only `ours` loads the package, so that its code does not count as stock's memory.
   const sticky: typeof import('../../src') | false = contender === 'ours' && require('kafkajs-sticky-assignor')
   // kafkajs' default connection timeout of one second is too short when hundreds of consumers connect at once.
-  const kafka = new Kafka({ ...client, connectionTimeout: 10_000, logLevel: logLevel.NOTHING })
-  return kafka.consumer(sticky ? { ...options, partitionAssigners: [sticky.cooperativeStickyAssignor()] } : options)
+  const kafka = new Kafka({ brokers: [broker], clientId, connectionTimeout: 10_000, logLevel: logLevel.NOTHING })
+  return kafka.consumer({
+    groupId,
+    ...config,
+    ...(sticky && { partitionAssigners: [sticky.cooperativeStickyAssignor()] }),
+  })
 }
 
 export type Commands = Record<string, (argument: never) => unknown>
 
-/** Runs the commands that the parent process sends through `Child`, and exits when the parent does. */
+/** Runs the commands that the parent process sends through child.ts, and exits when the parent does. */
 export function serve(commands: Commands): void {
   process.on('message', async ({ command, argument }: { command: string; argument: never }) =>
     process.send!({ result: await commands[command]!(argument) }),

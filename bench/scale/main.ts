@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util'
 import { runMain } from '../../test/support/run-main'
 import { createTopics } from '../../test/support/topics'
 import { sleep } from '../../test/support/wait'
-import { withBroker, withTraffic } from '../live/broker'
+import { startBroker, withTraffic } from '../live/broker'
 import { compare, comparisonOptions, comparisonTable } from '../live/compare'
 import { origin, select } from '../live/page'
 import { measure, type Size, type Step } from './measure'
@@ -56,13 +56,12 @@ async function main(argv: string[]): Promise<number> {
   if (!Number.isInteger(partitions)) throw new Error('--partitions must be a multiple of --topics')
   if (size.processes < 2) throw new Error('--processes must be 2 or more')
 
-  const cells = await withBroker(async broker => {
-    for (const topic of topics) await createTopics(broker.admin, { [topic]: partitions })
-    return withTraffic(broker, { topics, partitions, perSecond: 50 }, async () => {
-      // Wait before measuring, because the broker stays busy with the new partitions long after it reports them as ready.
-      await sleep(Number(values['settle-seconds']) * 1000)
-      return compare('scale', Number(values.runs), contender => measure(broker, contender, size, wanted))
-    })
+  const broker = await startBroker()
+  for (const topic of topics) await createTopics(broker.admin, { [topic]: partitions })
+  const cells = await withTraffic(broker, { topics, partitions, perSecond: 50 }, async () => {
+    // Wait before measuring, because the broker stays busy with the new partitions long after it reports them as ready.
+    await sleep(Number(values['settle-seconds']) * 1000)
+    return compare('scale', Number(values.runs), contender => measure(broker, contender, size, wanted))
   })
   const lines = chosen.flatMap(([name, shown]) =>
     shown.map(key => [`\`${name}\`: ${units[key]}`, ...cells(steps => steps[name]![key])]),

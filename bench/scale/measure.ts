@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto'
 import { movedBetween, type Owners } from '../../test/support/broker-view'
 import { now, sleep, until } from '../../test/support/wait'
 import type { Broker } from '../live/broker'
-import { Child } from '../live/child'
+import { startChild } from '../live/child'
 import type { Contender } from '../live/measured'
-import type { Join, MembersCommands } from './members'
+import type { MembersCommands } from './members'
 
 export interface Size {
   members: number
@@ -25,17 +25,20 @@ export type Step = Record<'seconds' | 'moved' | 'cpuSeconds' | 'crashes' | 'mega
  */
 export async function measure(broker: Broker, contender: Contender, size: Size, wanted: string[]) {
   const groupId = randomUUID()
-  const children = Array.from({ length: size.processes }, () => new Child<MembersCommands>('bench/scale/members.ts'))
+  const children = Array.from({ length: size.processes }, () => startChild<MembersCommands>('bench/scale/members.ts'))
   const names = Array.from({ length: size.members }, (_, i) => `member-${i}`)
   const namesIn = (process: number) => names.filter((_, i) => i % size.processes === process)
-  const group = { contender, broker: broker.address, groupId, topics: size.topics }
-  const start = (process: number) => children[process]!.call('start', { ...group, names: namesIn(process) })
+  const target = { contender, broker: broker.address, groupId, topics: size.topics }
+  const start = (process: number) => children[process]!.call('start', { ...target, names: namesIn(process) })
   const usage = () => Promise.all(children.map(child => child.call('usage')))
   let owners: Owners = new Map()
 
   async function stableJoins(members: number) {
     const joins = (await Promise.all(children.map(child => child.call('joins')))).flat()
-    if (joins.length < members || !isComplete(joins, size.partitions)) return false
+    const owned = joins.flatMap(({ partitions }) => partitions)
+    const shares = joins.map(({ partitions }) => partitions.length)
+    const isOwnedOnce = owned.length === size.partitions && new Set(owned).size === size.partitions
+    if (joins.length < members || !isOwnedOnce || Math.max(...shares) - Math.min(...shares) > 1) return false
     const { groups } = await broker.admin.describeGroups([groupId])
     return groups[0]!.state === 'Stable' && joins
   }
@@ -72,11 +75,4 @@ export async function measure(broker: Broker, contender: Contender, size: Size, 
   } finally {
     await Promise.all(children.map(child => child.kill()))
   }
-}
-
-/** Whether every partition has one owner and the members' shares differ by one at most. */
-function isComplete(joins: Join[], total: number): boolean {
-  const owned = joins.flatMap(({ partitions }) => partitions)
-  const shares = joins.map(({ partitions }) => partitions.length)
-  return owned.length === total && new Set(owned).size === total && Math.max(...shares) - Math.min(...shares) <= 1
 }

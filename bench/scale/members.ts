@@ -2,29 +2,16 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Consumer } from 'kafkajs'
 import { now } from '../../test/support/wait'
-import { type Contender, consumerOf, cpuSeconds, peakMegabytes, serve } from '../live/measured'
-
-interface Group {
-  contender: Contender
-  broker: string
-  groupId: string
-  topics: string[]
-}
-
-/** A member's latest GROUP_JOIN event. */
-export interface Join {
-  name: string
-  at: number
-  partitions: string[]
-}
+import { consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
 
 const loopDelay = monitorEventLoopDelay({ resolution: 20 })
 const consumers: Consumer[] = []
-const lastJoins = new Map<string, Join>()
+/** Each member's latest GROUP_JOIN event. */
+const lastJoins = new Map<string, { name: string; at: number; partitions: string[] }>()
 let crashes = 0
 
-async function startMember(name: string, { contender, broker, groupId, topics }: Group): Promise<void> {
-  const consumer = consumerOf(contender, { brokers: [broker], clientId: name }, { groupId })
+async function startMember(name: string, target: Target, topics: string[]): Promise<void> {
+  const consumer = consumerOf(target, {}, name)
   consumers.push(consumer)
   consumer.on(consumer.events.CRASH, () => crashes++)
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
@@ -53,8 +40,8 @@ const commands = {
       return response
     }
   },
-  async start({ names, ...group }: Group & { names: string[] }) {
-    const started = names.map(name => startMember(name, group))
+  async start({ names, topics, ...target }: Target & { names: string[]; topics: string[] }) {
+    const started = names.map(name => startMember(name, target, topics))
     // Event loop delays are measured only from here on, so that loading the package does not count as a delay.
     loopDelay.enable()
     await Promise.all(started)
