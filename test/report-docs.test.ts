@@ -18,19 +18,23 @@ function column(text: string, heading: string): string[] {
   return rows.flatMap(row => [...row.split(' | ')[0]!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!))
 }
 
-/** Returns a fake group that has produced the reports and log lines of three rebalances: `a` starts, `b` joins, `b` leaves. */
-function observe(): ReportedGroup {
-  const group = new ReportedGroup('sticky')
-  group.round(['a'], { orders: 4 })
-  group.round(['a', 'b'], { orders: 4 }, { stableAt: 1 })
-  group.round(['a'], { orders: 4 }, { stableAt: 1 })
-  return group
-}
+const api = page('api.md')
+const observability = page('observability.md')
+
+// A fake group produces the reports and log lines of three rebalances: `a` starts, `b` joins, `b` leaves.
+const group = new ReportedGroup('sticky')
+group.round(['a'], { orders: 4 })
+group.round(['a', 'b'], { orders: 4 }, { stableAt: 1 })
+group.round(['a'], { orders: 4 }, { stableAt: 1 })
+
+const registry = new client.Registry()
+const metrics = prometheusMetrics({ client, registry })
+const metricNames = registry.getMetricsAsArray().map(({ name }) => name)
 
 test('every option has a section in docs/api.md that starts with its default, and nothing else has', () => {
   const options = found(source('options.ts'), /^ {2}readonly (\w+)\?:/gm)
   expect(options).toContain('plansOnly')
-  expect(found(page('api.md'), /^### `(\w+)`\n+Default: /gm)).toEqual(options)
+  expect(found(api, /^### `(\w+)`\n+Default: /gm)).toEqual(options)
 })
 
 test('every export is named in docs/api.md', () => {
@@ -40,12 +44,12 @@ test('every export is named in docs/api.md', () => {
     ...found(source('planner/types.ts'), /^export \w+ (\w+)/gm),
   ]
   expect(exported).toEqual(expect.arrayContaining(['stickyAssignor', 'HandOverResult', 'plan', 'PlanMember']))
-  const named = found(page('api.md'), /`(\w+)[`(]/g)
+  const named = found(api, /`(\w+)[`(]/g)
   expect(exported.filter(name => !named.includes(name))).toEqual([])
 })
 
 test('the tables of docs/api.md have the error codes, the outcomes of handOver() and the fields of status()', () => {
-  const named = (heading: string) => column(page('api.md'), heading).sort()
+  const named = (heading: string) => column(api, heading).sort()
   expect(named('Errors')).toEqual(found(source('errors.ts'), /'(STICKY_\w+)'/g))
   const [outcomes] = found(source('group/hand-over.ts'), /readonly outcome:(.*?)\/\*/gs)
   expect(named('`assignor.handOver()`')).toEqual(found(outcomes!, /'(.+?)'/g))
@@ -55,62 +59,49 @@ test('the tables of docs/api.md have the error codes, the outcomes of handOver()
 const headings = ['On every member', 'On the leader: `finished`', 'On the leader: `plan`']
 
 test('every field of the report is in the tables, and every name of the tables is a field', () => {
-  const { phasesMs, ...report } = observe().reports.at(-1)!
+  const { phasesMs, ...report } = group.reports.at(-1)!
   const expected = [
     [...Object.keys(report), ...Object.keys(phasesMs).map(phase => `phasesMs.${phase}`)],
     Object.keys(report.finished!),
     Object.keys(report.plan!),
   ]
-  const text = page('api.md')
-  expect(headings.map(heading => column(text, heading).sort())).toEqual(expected.map(names => names.sort()))
+  expect(headings.map(heading => column(api, heading).sort())).toEqual(expected.map(names => names.sort()))
 })
 
 test('every field of the log lines is in the tables', () => {
-  const text = page('api.md')
-  const named = headings.flatMap(heading => column(text, heading))
-  for (const { fields } of observe().lines)
+  const named = headings.flatMap(heading => column(api, heading))
+  for (const { fields } of group.lines)
     for (const field of Object.keys(fields)) if (field !== 'event') expect(named).toContain(field)
 })
 
 test('every event that is logged is in the table of docs/observability.md, and nothing else is', () => {
-  const src = join(__dirname, '../src')
-  const files = readdirSync(src, { recursive: true, encoding: 'utf8' }).filter(file => /(?<!\.test)\.ts$/.test(file))
-  const code = files.map(file => readFileSync(join(src, file), 'utf8')).join('\n')
+  const files = readdirSync(join(__dirname, '../src'), { recursive: true, encoding: 'utf8' })
+  const code = files.flatMap(file => (/(?<!\.test)\.ts$/.test(file) ? source(file) : [])).join('\n')
   const events = code.matchAll(
     /(?:\bevent: |reporter\.(?:warn|warnOnce|error)\(\s*|this\.(?:warn|error)\(\s*)'([a-z-]+)'/g,
   )
   const logged = new Set([...events].map(([, name]) => name))
-  const named = column(page('observability.md'), 'Log lines')
-  expect(named.sort()).toEqual([...logged].sort())
+  expect(column(observability, 'Log lines').sort()).toEqual([...logged].sort())
 })
 
-test('alert rules and dashboard query only existing metrics', async () => {
-  const registry = new client.Registry()
-  prometheusMetrics({ client, registry })
-  const known = (await registry.getMetricsAsJSON()).map(({ name }) => name)
+test('alert rules and dashboard query only existing metrics', () => {
   for (const file of ['prometheus/alerts.yml', 'grafana/dashboard.json'])
     for (const [name] of page(`../examples/monitoring/${file}`).matchAll(/kafka_\w+/g))
-      expect(known).toContain(name!.replace(/_(bucket|count|sum)$/, ''))
+      expect(metricNames).toContain(name!.replace(/_(bucket|count|sum)$/, ''))
 })
 
-test('every metric is in the tables of docs/observability.md, with its labels, and nothing else is', async () => {
-  const registry = new client.Registry()
-  prometheusMetrics({ client, registry })
-  const metrics = await registry.getMetricsAsJSON()
-  const text = page('observability.md')
-  const named = ['Of every member', 'Of the leader'].flatMap(heading => column(text, heading))
-  expect(named.sort()).toEqual(metrics.map(({ name }) => name).sort())
-  for (const { name } of metrics) {
+test('every metric is in the tables of docs/observability.md, with its labels, and nothing else is', () => {
+  const named = ['Of every member', 'Of the leader'].flatMap(heading => column(observability, heading))
+  expect(named.sort()).toEqual(metricNames.toSorted())
+  for (const name of metricNames) {
     const { labelNames } = registry.getSingleMetric(name) as unknown as { labelNames: string[] }
-    const row = text.split('\n').find(line => line.startsWith(`| \`${name}\``))!
+    const row = observability.split('\n').find(line => line.startsWith(`| \`${name}\``))!
     for (const label of labelNames.slice(2)) expect(row.split(' | ')[2]).toContain(`\`${label}\``)
   }
 })
 
 test('all counters exist after the first rebalance, even leader counters on a follower', async () => {
-  const registry = new client.Registry()
-  const group = new ReportedGroup('sticky', { metrics: prometheusMetrics({ client, registry }) })
-  group.round(['a', 'b'], { orders: 4 }, { leaderId: 'b' })
+  new ReportedGroup('sticky', { metrics }).round(['a', 'b'], { orders: 4 }, { leaderId: 'b' })
   const counters = (await registry.getMetricsAsJSON()).filter(({ type }) => String(type) === 'counter')
   expect(counters.filter(({ values }) => values.length === 0).map(({ name }) => name)).toEqual([])
 })
