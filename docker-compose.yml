@@ -70,6 +70,7 @@ services:
     environment:
       <<: *environment
       METRICS_PORT: "9400"
+      VERSION: ${VERSION:-1}
       # How long handOver() waits for a successor. `docker compose down` starts none, and takes this long.
       HAND_OVER_TIMEOUT_MS: "5000"
     depends_on: *after-topics
