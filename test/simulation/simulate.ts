@@ -38,8 +38,8 @@ const { values } = parseArgs({
  * tests. The first ten of both random kinds are marked to run `twice`, which checks that a seed always gives the same run.
  */
 function* suite(first: number, runs: number): Generator<Task> {
-  yield* savedFiles().flatMap(loadScenarios)
   yield* matchingScripts('.')
+  yield* savedFiles().flatMap(loadScenarios)
   const usual = ['cooperative', 'cooperative', 'sticky', 'cooperative', 'cooperative', 'range', 'roundrobin'] as const
   for (const [i, seed] of seeds(first, runs).entries()) {
     const options = { assigner: usual[i % usual.length]!, faults: i % 2 ? 'all' : 'joins', ms: 8000 } as const

@@ -1,7 +1,6 @@
 // The ways in which the package may differ from stock kafkajs. Any other difference fails a differential test.
 import type { PartitionSpec, Spec } from './generate'
 import { sum } from './helpers'
-import type { Duration, Phase } from './phases'
 
 /** The deliberate differences. A script names one as its `difference`, and its `expect` is then the ceiling. */
 export const deliberate = {
@@ -52,6 +51,13 @@ export function allowanceFor<Figure extends string, Difference extends Measured<
  * one-way), and 30 ms for three commits, each of which the simulated broker delays by up to 10 ms.
  */
 export const withNoise = ({ cluster }: Spec, ms: number) => 1.1 * ms + 8 * cluster.latency + 30
+
+export type Phase = 'start' | 'backlog' | 'traffic' | 'rewind' | 'wait' | 'stop'
+/**
+ * `idleMs` is the part of `ms` in which records waited although a worker was free.
+ * `calls` counts the handler's calls, and `rounds` the group's rounds.
+ */
+export type Duration = { ms: number; idleMs: number; calls: number; rounds: number }
 
 export interface Delay extends Measured<Duration> {
   phase: Phase
@@ -107,8 +113,10 @@ export const delays: Allowance<Delay>[] = [
     when: ({ spec, phase }) => phase === 'backlog' && spec.second,
     ceiling: delay => {
       const { assigner, consumer, cluster } = delay.spec
-      // Members learn of the second round from a heartbeat, after a quarter of the time since the first round.
-      const heartbeatMs = assigner === 'cooperative' ? Math.min(1000, delay.ours.ms / 4) : 0
+      // Members learn of a round from a heartbeat, after a quarter of the time since the last one. Stock learns of it
+      // seconds later, so it may finish the backlog first, and its time then lacks a round that the package's includes.
+      const hasMoreRounds = assigner === 'cooperative' || delay.ours.rounds > delay.stock.rounds
+      const heartbeatMs = hasMoreRounds ? Math.min(1000, delay.ours.ms / 4) : 0
       const fetchMs = consumer.minBytes ? consumer.maxWaitTimeInMs : 0
       return idleFor(heartbeatMs + fetchMs + 25 + 16 * cluster.latency, delay)
     },

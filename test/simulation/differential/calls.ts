@@ -3,7 +3,7 @@
 
 import type { Service } from '../driver/service'
 import { createRandom, mix } from '../runtime/random'
-import { at, outcome, quick, range, sleep, topic } from './helpers'
+import { after, type Expected, outcome, quick, range, sleep, topic } from './helpers'
 import type { Script } from './script'
 import type { Testbed } from './testbed'
 
@@ -50,18 +50,12 @@ export function randomCalls(seed: number): Script {
     handlerMs: random.pick([0, 20, 300]),
     decisionMs: random.pick([0, 0, 50, 3000]),
   }
-  const none = (count: number) => count === 0
-  return {
-    cluster: { brokers: random.pick([1, 3]), partitions: 2, latency: random.pick([0.3, 10]) },
-    run: sim => play(sim, plan),
-    expect: Object.fromEntries(Object.keys(flawless).map(figure => [figure, none])),
-  }
+  const setup = { brokers: random.pick([1, 3]), partitions: 2, latency: random.pick([0.3, 10]) }
+  return testbed => play(testbed(setup), plan, count => count === 0)
 }
 
-export const flawless = { unread: 0, uncommitted: 0, unwanted: 0, extraMembers: 0, pendingCalls: 0, leftovers: 0 }
-
 /** Plays `plan`, lets the consumer settle, and counts its flaws. Then disconnects it, and counts what is left. */
-export async function play(sim: Testbed, plan: Plan): Promise<typeof flawless> {
+export async function play(sim: Testbed, plan: Plan, none: Expected = 0) {
   sim.log(JSON.stringify(plan))
   const caller = new Caller(sim, plan)
   const { service } = caller
@@ -77,17 +71,16 @@ export async function play(sim: Testbed, plan: Plan): Promise<typeof flawless> {
   await sleep(20_000)
 
   const ends = range(2).map(id => Math.max(-1, ...sim.handled.filter(r => r.partition === id).map(r => r.offset + 1)))
-  const flaws = {
-    unread: caller.wish === 'running' ? sim.unhandled : 0,
-    uncommitted: caller.wish === 'running' ? ends.filter((end, id) => end > sim.committed[id]!).length : 0,
-    unwanted: caller.wish === 'ended' ? sim.handled.length - handledBefore + sim.group.all.length : 0,
-    extraMembers: Math.max(0, sim.group.all.length - 1),
-  }
+  const { wish } = caller
+  sim.check('unread', wish === 'running' ? sim.unhandled : 0, none)
+  sim.check('uncommitted', wish === 'running' ? ends.filter((end, id) => end > sim.committed[id]!).length : 0, none)
+  sim.check('unwanted', wish === 'ended' ? sim.handled.length - handledBefore + sim.members : 0, none)
+  sim.check('extraMembers', Math.max(0, sim.members - 1), none)
   await sim.time(caller.act(['disconnect']), 15_000)
   const requests = service.requests.length
   await sleep(20_000)
-  const leftovers = sim.openSockets + service.process.timers.size + service.requests.length - requests
-  return { ...flaws, pendingCalls: caller.pending.length, leftovers }
+  sim.check('pendingCalls', caller.pending.length, none)
+  sim.check('leftovers', sim.openSockets + service.process.timers.size + service.requests.length - requests, none)
 }
 
 /** Takes the steps of a plan, and keeps track of what the service may expect after them. */
@@ -162,10 +155,10 @@ class Caller {
     const { autoCommit = true, handlerMs } = plan
     const running = service.run({
       autoCommit,
-      eachMessage: async ({ partition, message }) => {
+      eachMessage: async payload => {
         if (handlerMs) await sleep(handlerMs)
         if (this.isFailing) throw new Error('the database is down')
-        if (!autoCommit) await service.consumer.commitOffsets([at(Number(message.offset) + 1, partition)])
+        if (!autoCommit) await service.consumer.commitOffsets([after(payload)])
       },
     })
     // kafkajs refuses run() with a warning until a pending stop has finished.

@@ -14,9 +14,9 @@ import {
   otherRebalanceEvents,
   withNoise,
 } from './allowed'
-import type { Finding } from './finding'
 import { sum } from './helpers'
 import type { Observed } from './phases'
+import type { Finding } from './script'
 
 type Runs = Measured<Observed>
 

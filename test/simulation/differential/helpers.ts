@@ -1,5 +1,7 @@
 // Helpers for the tests in scripts/. This file must not import runtime/clock.ts: the main process of simulate.ts imports the
 // scripts to list their names, and would lose its real timers.
+import type { EachMessagePayload } from 'kafkajs'
+import type { EachBatch } from '../driver/service'
 
 export const topic = 'orders'
 export const range = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i)
@@ -8,20 +10,50 @@ export const sleep = (ms: number) => new Promise<void>(resolve => setTimeout(res
 export const forever = () => new Promise<never>(() => {})
 /** Builds `{ topic, partition, offset }` for the test topic, as `consumer.seek()` and `consumer.commitOffsets()` take it. */
 export const at = (offset: number | string, partition = 0) => ({ topic, partition, offset: String(offset) })
+/** The offset to commit when the record is handled. */
+export const after = ({ partition, message }: EachMessagePayload) => at(Number(message.offset) + 1, partition)
 export const outcome = (promise: Promise<unknown>) =>
   promise.then(
     () => 'resolves',
     () => 'rejects',
   )
-export const longestWait = (records: { waitMs?: number }[]) =>
-  records.length > 0 ? Math.max(...records.map(r => r.waitMs ?? Number.NaN)) : Number.NaN
+export const fail = (message: string) => Promise.reject(new Error(message))
+
+/** An eachBatch that takes `ms` for each record, resolves it, and then calls `afterEach`. */
+export const oneByOne =
+  (ms: number, afterEach: EachBatch): EachBatch =>
+  async payload => {
+    for (const { offset } of payload.batch.messages) {
+      await sleep(ms)
+      payload.resolveOffset(offset)
+      await afterEach(payload)
+    }
+  }
+
+/** Starts three members one after another while records arrive. */
+export async function joinsInTraffic(sim: { stream(ms: number): () => void }, start: () => Promise<unknown>) {
+  const end = sim.stream(20)
+  for (const _ of range(3)) await start().then(() => sleep(2300))
+  end()
+}
 
 /** Consumer options with short timeouts. With the defaults, stock kafkajs takes several seconds to notice a rebalance or a seek. */
 export const quick = { sessionTimeout: 6000, heartbeatInterval: 500, maxWaitTimeInMs: 500 }
 
-// Predicates for the `expect` of a script. Each is called with the value measured with the package (`ours`) and with stock
-// kafkajs. For example, `atMost(1.1, 5)` allows 1.1 times stock's value plus 5.
+export const sasl = { mechanism: 'plain', username: 'alice', password: 'secret' } as const
+
+/** What a script expects of a figure: a value, `asStock`, or a predicate for the numbers of both runs. */
+export type Expected =
+  | number
+  | string
+  | boolean
+  | typeof asStock
+  | unknown[]
+  | ((ours: number, stock: number) => boolean)
+/** The figure must be equal in both runs. */
+export const asStock = Symbol('as stock')
 export const below = (limit: number) => (ours: number) => ours < limit
+/** `atMost(1.1, 5)` allows 1.1 times stock's value plus 5. */
 export const atMost =
   (timesStock: number, plus = 0) =>
   (ours: number, stock: number) =>

@@ -3,15 +3,12 @@
 import { check, type Violation } from '../../support/checker'
 import type { Service } from '../driver/service'
 import type { BatchOptions } from '../kafka/log'
+import type { Duration, Phase } from './allowed'
 import type { PartitionSpec, Spec } from './generate'
 import { Handler } from './handler'
 import { sleep } from './helpers'
 import type { Testbed } from './testbed'
 import { Workload } from './workload'
-
-export type Phase = 'start' | 'backlog' | 'traffic' | 'rewind' | 'wait' | 'stop'
-/** `idleMs` is the part of `ms` in which records waited although a worker was free. `calls` counts the handler's calls. */
-export type Duration = { ms: number; idleMs: number; calls: number }
 
 export interface Observed {
   sim: Testbed
@@ -21,7 +18,7 @@ export interface Observed {
   commits?: Record<'before' | 'after', number[]>
 }
 
-const lasting = (ms: number): Duration => ({ ms, idleMs: ms, calls: 0 })
+const lasting = (ms: number): Duration => ({ ms, idleMs: ms, calls: 0, rounds: 0 })
 
 /** Runs the service that `spec` describes in the simulation `sim`. Returns the observations that compare.ts compares. */
 export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
@@ -38,6 +35,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   const observed = () => {
     // Each of these services commits before its handler returns, so no hand-over may repeat a record.
     const history = sim.recorder.history(() => true, spec.consumer.readUncommitted)
+    for (const [phase, { ms }] of phases) sim.figures[phase] = ms
     return { sim, phases, violations: check({ ...history, mayLeaveUncommitted: () => false }) }
   }
 
@@ -85,7 +83,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
 /** Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. */
 async function measureReading(sim: Testbed, workload: Workload, begin?: () => unknown): Promise<Duration> {
   workload.update()
-  const [since, idleMs, calls] = [sim.now, workload.idleMs, workload.calls]
+  const [since, idleMs, calls, generation] = [sim.now, workload.idleMs, workload.calls, sim.group.generation]
   sim.log('a phase begins')
   await begin?.()
   for (let before = ''; workload.unread.length > 0 && before !== String([...workload.positions]); ) {
@@ -99,6 +97,7 @@ async function measureReading(sim: Testbed, workload: Workload, begin?: () => un
     ms: Math.round(sim.now - since),
     idleMs: Math.round(workload.idleMs - idleMs),
     calls: workload.calls - calls,
+    rounds: sim.group.generation - generation,
   }
 }
 

@@ -1,6 +1,7 @@
 // The environment for one of the two runs of a differential test: a simulated cluster with the topic `orders`, and consumer
 // services that use stock kafkajs in one run and the package in the other. Scripts receive it as `sim`.
 
+import type { Violation } from '../../support/checker'
 import type { Payloads } from '../driver/events'
 import { outsider } from '../driver/recorder'
 import { type Assigner, type RunOptions, Service, type ServiceOptions } from '../driver/service'
@@ -8,30 +9,73 @@ import { Simulation, type SimulationOptions } from '../driver/simulation'
 import type { BatchOptions } from '../kafka/log'
 import { sleep } from '../runtime/clock'
 import type { Link } from '../runtime/network'
-import { range, sum, topic } from './helpers'
+import type { Deliberate } from './allowed'
+import { type Expected, range, sum, topic } from './helpers'
 
-export interface ClusterOptions {
+export interface Setup {
   brokers?: number
   racks?: number
   /** The number of partitions of the topic `orders`. */
   partitions?: number
+  /** How many records each partition has at the start. */
+  records?: number
   /** The one-way latency of the network, in ms. */
   latency?: number
+  /** The package's factory to use. The default is 'cooperative'. */
+  assigner?: Assigner
+  /** The deliberate difference that the script shows. Stock kafkajs must then miss an expectation. */
+  difference?: Deliberate
+  /** Marks a bug of kafkajs. Stock kafkajs must then miss an expectation. */
+  stockFails?: true
+  /** The checker judges the package's run. These are the rules that the service itself breaks, each with the reason. */
+  breaks?: { [Rule in Violation['rule']]?: string }
 }
-type Options = ClusterOptions & Pick<SimulationOptions, 'seed' | 'modules' | 'trace'> & { assigner: Assigner }
+type Options = Pick<SimulationOptions, 'seed' | 'modules' | 'trace'> & { assigner: Assigner }
+
+/** The properties of the testbed that `expect()` knows. Of `handled` it takes the length. */
+type Figure =
+  | 'committed'
+  | 'offsets'
+  | 'handled'
+  | 'duplicates'
+  | 'unhandled'
+  | 'crashes'
+  | 'joins'
+  | 'members'
+  | 'openSockets'
+export type Expectations = { [Name in Figure]?: Expected }
 
 export class Testbed extends Simulation {
   /** What the services that are created from now on use: stock kafkajs, or one of the package's factories. */
   assigner: Assigner
   readonly services: Service[] = []
+  /** What the test has measured, and what it expects of that. */
+  readonly figures: Record<string, unknown> = {}
+  readonly expected = new Map<string, Expected>()
 
-  constructor({ assigner, brokers = 1, partitions = 1, latency = 1, ...options }: Options) {
-    super({ ...options, brokers, latency: [latency * 0.9, latency * 1.1] })
+  constructor(
+    readonly setup: Setup,
+    { assigner, ...options }: Options,
+  ) {
+    const { brokers = 1, racks, partitions = 1, records, latency = 1 } = setup
+    super({ ...options, brokers, racks, latency: [latency * 0.9, latency * 1.1] })
     this.assigner = assigner
     // Turn off the network's random latency spikes. They would hit only one of the two runs whose durations the test compares.
     this.network.spikeProbability = 0
     if (this.trace) this.cluster.onFetch = fetch => fetch.log(fetch.describe())
     this.createTopic(topic, partitions)
+    if (records) this.fill(records)
+  }
+
+  /** Notes a measurement for `judge()`. If `expected` is a value, stock kafkajs must normally measure that too. */
+  check(figure: string, value: unknown, expected: Expected) {
+    this.figures[figure] = value
+    this.expected.set(figure, expected)
+  }
+  /** Like `check()`, for the present values of the testbed's own figures. */
+  expect(expectations: Expectations) {
+    for (const [figure, expected] of Object.entries(expectations))
+      this.check(figure, figure === 'handled' ? this.handled.length : Reflect.get(this, figure), expected)
   }
 
   get now() {
@@ -52,6 +96,17 @@ export class Testbed extends Simulation {
   }
   get crashes() {
     return this.emitted('CRASH').length
+  }
+  get joins() {
+    return this.emitted('GROUP_JOIN').length
+  }
+  get members() {
+    return this.group.all.length
+  }
+  /** The longest time that a handled record has waited, of those that `counts`. */
+  longestWait(counts: (record: Testbed['handled'][number]) => boolean = () => true) {
+    const waits = this.handled.filter(counts).map(({ waitMs }) => waitMs ?? Number.NaN)
+    return waits.length > 0 ? Math.max(...waits) : Number.NaN
   }
   get openSockets() {
     return [...this.network.links].filter(({ socket }) => !socket.ended).length
@@ -141,16 +196,16 @@ export class Testbed extends Simulation {
     return Promise.race([promise.then(() => Math.round(this.now - since)), never])
   }
 
-  /** Runs `script(this)` in virtual time and returns its result. Rejects on any unhandled rejection. */
-  async run<Result extends object>(script: (sim: this) => Promise<Result>): Promise<Result> {
-    let result: Result | undefined
+  /** Advances virtual time until `script` has resolved, and returns its result. Rejects on any unhandled rejection. */
+  async run<Result>(script: Promise<Result>): Promise<Result> {
+    let hasFinished = false
     let failure: unknown
     const fail = (error: unknown) => (failure ??= error ?? new Error('a rejection without a reason'))
     process.on('unhandledRejection', fail)
-    this.clock.at(0, null, 3, () => script(this).then(value => (result = value), fail))
-    await this.clock.runUntil(2 * 3_600_000, () => Boolean(result ?? failure)).catch(fail)
+    script.then(() => (hasFinished = true), fail)
+    await this.clock.runUntil(2 * 3_600_000, () => hasFinished || failure).catch(fail)
     process.off('unhandledRejection', fail)
-    if (failure || !result) throw failure ?? new Error('the script has not finished after two virtual hours')
-    return result
+    if (failure || !hasFinished) throw failure ?? new Error('the script has not finished after two virtual hours')
+    return script
   }
 }

@@ -5,22 +5,25 @@ import failures from './failures'
 import handlers from './handlers'
 import lifecycle from './lifecycle'
 import listeners from './listeners'
+import liveness from './liveness'
 import positions from './positions'
 import rebalances from './rebalances'
 import scale from './scale'
 import sinks from './sinks'
 import speed from './speed'
+import stops from './stops'
 import surroundings from './surroundings'
-import usage from './usage'
 
 /** The hand-written differential tests, by name. */
 export const scripts: Scripts = {
-  ...speed,
+  // These come first, because counting calls discards the code that V8 has optimised so far.
   ...scale,
+  ...speed,
   ...handlers,
   ...listeners,
   ...sinks,
-  ...usage,
+  ...liveness,
+  ...stops,
   ...positions,
   ...commits,
   ...rebalances,

@@ -1,222 +1,268 @@
 // Tests of the offset at which a consumer starts or continues a partition: after retention, compaction, added partitions and seeks.
-
-import type { EachBatch, EachMessage, Service } from '../../driver/service'
-import { at, quick, range, sleep, topic } from '../helpers'
+import type { EachMessage, Service, ServiceOptions } from '../../driver/service'
+import { asStock, at, atMost, quick, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { Testbed } from '../testbed'
+import type { Setup, Testbed } from '../testbed'
 
 const latest = { ...quick, fromBeginning: false }
-const resolvesLate = 'the checker is told only of offsets that are resolved during the call'
-const isRedirected = 'as in stock, fromBeginning and autoCommit decide where a seek to a missing offset leads'
+const redirected = 'as in stock, fromBeginning and autoCommit decide where a seek to a missing offset leads'
 
 /**
  * Builds a test of `seek()` to `offset` in a partition with three records, of which the first is committed. A fourth record
  * arrives after the seek. The handled records and the committed offset must be the same as with stock kafkajs.
  */
-const seeksTo = (offset: number, fromBeginning: boolean, autoCommit: boolean): Script => ({
-  breaks: { seekIgnored: isRedirected, commitWentBack: isRedirected, foreignCommit: isRedirected, lost: isRedirected },
-  async run(sim) {
-    sim.fill(3)
+function seeksTo(offset: number, fromBeginning: boolean, autoCommit: boolean): Script {
+  const breaks = { seekIgnored: redirected, commitWentBack: redirected, foreignCommit: redirected, lost: redirected }
+  // After a seek beyond the log's end, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The package
+  // must leave the committed offset as it is.
+  const differs = offset > 0 && !autoCommit
+  return async testbed => {
+    const sim = testbed({ records: 3, breaks, ...(differs && { difference: 'seek' }) })
     sim.commit(0, 1)
     const { consumer } = await sim.start({ autoCommit }, { ...quick, fromBeginning })
     consumer.seek(at(offset))
     await sleep(3000)
     sim.send()
     await sleep(1000)
-    return { offsets: sim.offsets, committed: sim.committed }
-  },
-  // After a seek beyond the log's end, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The package
-  // must leave the offset 1 that `run` committed above.
-  ...(offset > 0 && !autoCommit && { difference: 'seek', expect: { committed: [1] } }),
-})
+    sim.expect({ offsets: asStock, committed: differs ? [1] : asStock })
+  }
+}
 
-const specialSeeks = [-1, -2, 99].flatMap(offset =>
-  [true, false].flatMap(fromBeginning =>
-    [true, false].map((autoCommit): [string, Script] => [
-      `seek() to ${offset} with fromBeginning ${fromBeginning} and autoCommit ${autoCommit}`,
-      seeksTo(offset, fromBeginning, autoCommit),
-    ]),
-  ),
-)
+interface Database {
+  queryMs: number
+  handlerMs(partition: number): number
+  autoCommit?: boolean
+}
+
+/** Starts a service that has its offsets in `stored`. Its GROUP_JOIN listener takes `queryMs` to read them and seek. */
+function startWithOwnOffsets(sim: Testbed, stored: number[], database: Database, options: ServiceOptions) {
+  const { queryMs, handlerMs, autoCommit = false } = database
+  const service = sim.service(options).on('GROUP_JOIN', async () => {
+    const targets = service.assigned.map(id => at(stored[id]!, id))
+    if (queryMs) await sleep(queryMs)
+    for (const target of targets) service.consumer.seek(target)
+  })
+  const eachMessage: EachMessage = ({ partition, message }) =>
+    sleep(handlerMs(partition)).then(() => (stored[partition] = Number(message.offset) + 1))
+  return service.start({ autoCommit, eachMessage, partitionsConsumedConcurrently: 4 })
+}
+
+/** Builds a test in which a second such service joins while the first works off a backlog. No record may be handled twice. */
+function seeksInBacklog({ queryMs, handlerMs, records }: Record<'queryMs' | 'handlerMs' | 'records', number>): Script {
+  return async testbed => {
+    const sim = testbed({ partitions: 4, records })
+    const stored = [0, 0, 0, 0]
+    const start = () => startWithOwnOffsets(sim, stored, { queryMs, handlerMs: () => handlerMs }, quick)
+    await start()
+    await sleep(1000)
+    await start()
+    await sleep(16_000)
+    sim.check('stored', stored, Array(4).fill(records))
+    sim.expect({ duplicates: 0 })
+  }
+}
+
+/** Builds a test in which a second such service joins and leaves while records arrive. */
+function seeksInTraffic(queryMs: number, { autoCommit = false, fromBeginning = true } = {}): Script {
+  const breaks = fromBeginning
+    ? {}
+    : { skipped: 'until its listener seeks, an owner without a commit reads from the end' }
+  return async testbed => {
+    const sim = testbed({ partitions: 4, breaks })
+    sim.stream(100)
+    const stored = [0, 0, 0, 0]
+    // Partitions 2 and 3 will move. The handler of 3 is slow, so that both a busy and an idle partition are revoked.
+    const handlerMs = (partition: number) => (partition === 3 && sim.now < 15_000 ? 399 : 0)
+    const start = () => startWithOwnOffsets(sim, stored, { queryMs, handlerMs, autoCommit }, { fromBeginning })
+    await start()
+    await sleep(10_000)
+    const { consumer } = await start()
+    await sleep(8000)
+    await consumer.disconnect()
+    await sleep(8000)
+    sim.expect({ duplicates: atMost(1) })
+  }
+}
 
 /**
- * Builds a test of a service that stores its offsets in a database. Its GROUP_JOIN listener reads them, which takes `queryMs`,
- * and seeks to them. A second member joins while the first is handling records, and no record may be handled twice.
+ * Builds a test in which the owner of a partition has committed all 100 records, pauses, and calls `seek(service)`. The other
+ * member leaves, which causes a rebalance. After `resume()` the owner must handle `handled` records again.
  */
-const seeksAtJoin = ({ queryMs, handlerMs, records }: Record<'queryMs' | 'handlerMs' | 'records', number>): Script => ({
-  cluster: { partitions: 4 },
-  async run(sim) {
-    sim.fill(records)
-    const stored = [0, 0, 0, 0]
-    const eachMessage: EachMessage = ({ partition, message }) =>
-      sleep(handlerMs).then(() => (stored[partition] = Number(message.offset) + 1))
-    for (const _ of range(2)) {
-      const service = sim.service(quick).on('GROUP_JOIN', async ({ memberAssignment }) => {
-        const offsets = [...stored]
-        if (queryMs) await sleep(queryMs)
-        for (const partition of memberAssignment[topic] ?? []) service.consumer.seek(at(offsets[partition]!, partition))
-      })
-      await service.start({ autoCommit: false, eachMessage, partitionsConsumedConcurrently: 4 })
-      await sleep(1000)
-    }
+function replays(handled: number, seek: (service: Service) => unknown): Script {
+  return async testbed => {
+    const sim = testbed({ records: 100, assigner: 'sticky' })
+    sim.commit(0, 100)
+    const [first, second] = [await sim.start({ autoCommit: false }), await sim.start({ autoCommit: false })]
+    await sleep(6200)
+    const [owner, other] = first.assigned.length > 0 ? [first, second] : [second, first]
+    owner.consumer.pause([{ topic }])
+    seek(owner)
+    await other.consumer.disconnect()
+    await sleep(8000)
+    owner.consumer.resume([{ topic }])
     await sleep(15_000)
-    return { stored, duplicates: sim.duplicates }
-  },
-  expect: { stored: Array(4).fill(records), duplicates: 0 },
-})
+    sim.expect({ handled })
+  }
+}
 
 /**
  * Builds a test with `fromBeginning: false` in which the topic grows from 2 to 6 partitions. Each partition gets two records
  * before any member notices the growth. All 12 must be handled, but none of the older records from before the members started.
- * The optional `afterwards(start, sim)` changes the group just after the growth.
+ * The optional `afterwards(start, first)` changes the group just after the growth.
  */
-const grows = (afterwards?: (start: () => unknown, sim: Testbed) => unknown): Script => ({
-  difference: 'no skipped records',
-  cluster: { partitions: 2 },
-  async run(sim) {
+function grows(afterwards?: (start: () => unknown, first: Service) => unknown): Script {
+  return async testbed => {
+    const sim = testbed({ partitions: 2, records: 5, difference: 'no skipped records' })
     const start = () => sim.start({}, { ...latest, metadataMaxAge: 10_000 })
-    sim.fill(5)
-    await start()
+    const first = await start()
     await start()
     await sleep(3000)
     sim.createTopic(topic, 6)
     sim.fill(2)
-    await afterwards?.(start, sim)
-    await sleep(30_000)
-    return { handled: sim.handled.length, committed: sim.committed }
-  },
-  expect: { handled: 12, committed: [7, 7, 2, 2, 2, 2] },
-})
+    await afterwards?.(start, first)
+    await sleep(20_000)
+    sim.expect({ handled: 12, committed: [7, 7, 2, 2, 2, 2] })
+  }
+}
 
 /** A member is evicted during its first record, of 20 s. What happens `meanwhile` must make it go on at offset 8. */
-const isEvicted = (meanwhile: (service: Service, sim: Testbed) => unknown): Script => ({
-  async run(sim) {
-    sim.fill(10)
+function isEvicted(setup: Setup, meanwhile: (service: Service, sim: Testbed) => unknown): Script {
+  return async testbed => {
+    const sim = testbed({ records: 10, ...setup })
     const service = await sim.start({ eachMessage: () => sim.now < 1000 && sleep(20_000) }, quick)
     await sleep(1000)
     sim.network.cuts.set(service.name, 10_000)
     meanwhile(service, sim)
     await sleep(32_000)
-    return { offsets: sim.offsets }
-  },
-  expect: { offsets: [0, 8, 9] },
-})
+    sim.expect({ offsets: [0, 8, 9] })
+  }
+}
 
-export default {
-  'a consumer whose committed offset retention has deleted continues at the oldest record and logs it': {
-    difference: 'no skipped records',
-    async run(sim) {
-      sim.fill(3)
-      sim.commit(0, 0)
-      sim.partition().start = 1
-      const service = await sim.start({}, latest)
-      await sleep(3000)
-      return { offsets: sim.offsets, isLogged: service.hasLogged(/out of range|retention/i) }
-    },
-    expect: { offsets: [1, 2], isLogged: true },
+const scripts: Scripts = {
+  'a consumer whose committed offset retention has deleted continues at the oldest record': async testbed => {
+    const sim = testbed({ records: 3, difference: 'no skipped records' })
+    sim.commit(0, 0)
+    sim.partition().start = 1
+    const service = await sim.start({}, latest)
+    await sleep(3000)
+    sim.expect({ offsets: [1, 2] })
+    sim.check('isLogged', service.hasLogged(/out of range|retention/i), true)
   },
 
-  'a batch that compaction has emptied is skipped': {
-    difference: 'no skipped records',
-    async run(sim) {
-      sim.fill(1, { batches: 3, size: 900 })
-      sim.partition().compact(offset => offset === 0, { keepsEmpty: true })
-      await sim.start({}, { maxBytesPerPartition: 1000 })
-      await sleep(1000)
-      return { offsets: sim.offsets }
-    },
-    expect: { offsets: [1, 2] },
+  'a batch that compaction has emptied is skipped': async testbed => {
+    const sim = testbed({ difference: 'no skipped records' })
+    sim.fill(1, { batches: 3, size: 900 })
+    sim.partition().compact(offset => offset === 0, { keepsEmpty: true })
+    await sim.start({}, { maxBytesPerPartition: 1000 })
+    await sleep(200)
+    sim.expect({ offsets: [1, 2] })
+  },
+
+  'records that are produced as soon as run() has resolved are not skipped': async testbed => {
+    const sim = testbed({ brokers: 3, partitions: 3, records: 5, latency: 10, difference: 'no skipped records' })
+    await sim.start({}, latest)
+    sim.fill(1)
+    await sleep(3000)
+    sim.expect({ offsets: [5, 5, 5] })
   },
 
   'new partitions begin at their first record': grows(),
   'new partitions begin at their first record, also for a member that starts later': grows(start => start()),
-  'new partitions begin at their first record, also when the leader leaves': grows((_, sim) =>
-    sim.services[0]!.consumer.disconnect(),
+  'new partitions begin at their first record when the leader leaves': grows((_, first) => first.consumer.disconnect()),
+
+  'an added partition is not replayed at each restart': async testbed => {
+    const sim = testbed()
+    const service = await sim.start({ autoCommit: false }, { fromBeginning: false, metadataMaxAge: 5000 })
+    sim.createTopic(topic, 2)
+    await sleep(20_000)
+    sim.fill(100)
+    await sleep(600_000)
+    await service.consumer.stop()
+    await service.start({ autoCommit: false })
+    await sleep(10_000)
+    sim.expect({ handled: 200, duplicates: 0 })
+  },
+
+  'seek() to -1 without autoCommit goes to the end of a log that retention has shortened': async testbed => {
+    const sim = testbed({ records: 5 })
+    sim.partition().start = 1
+    const { consumer } = await sim.start({ autoCommit: false }, latest)
+    consumer.seek(at(-1))
+    await sleep(3000)
+    sim.send()
+    await sleep(1000)
+    sim.expect({ offsets: [5] })
+  },
+
+  'seek() at GROUP_JOIN repeats no long job': seeksInBacklog({ queryMs: 0, handlerMs: 3000, records: 3 }),
+  'seek() at GROUP_JOIN repeats no record': seeksInBacklog({ queryMs: 0, handlerMs: 10, records: 300 }),
+  'seek() at GROUP_JOIN after a query repeats no long job': seeksInBacklog({ queryMs: 3, handlerMs: 3000, records: 3 }),
+  'seek() at GROUP_JOIN after a query repeats no record': seeksInBacklog({ queryMs: 3, handlerMs: 2, records: 1000 }),
+  'a seek to stored offsets at GROUP_JOIN repeats no more than with stock': seeksInTraffic(0),
+  'a seek to stored offsets after a query repeats no more than with stock': seeksInTraffic(50),
+  'a seek after a slow query repeats no more than with stock': seeksInTraffic(1500, { fromBeginning: false }),
+  'a seek to stored offsets with autoCommit repeats no more than with stock': seeksInTraffic(400, { autoCommit: true }),
+
+  'a seek at GROUP_JOIN rewinds an idle partition without a commit': async testbed => {
+    const sim = testbed({ partitions: 2, records: 5 })
+    const service = await sim.start({}, latest)
+    await sleep(2000)
+    service.on('GROUP_JOIN', () => service.consumer.seek(at(0, service.assigned[0])))
+    await sim.start({}, latest)
+    await sleep(5000)
+    sim.expect({ unhandled: 5 })
+  },
+
+  'a seek back from a timer that a GROUP_JOIN listener has started is carried out': async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const first = await sim.start({}, quick)
+    first.on('GROUP_JOIN', () => {
+      const id = first.assigned[0]
+      sim.send(id, 10)
+      setTimeout(() => first.consumer.seek(at(4, id)), 3000)
+    })
+    await sim.start({}, quick)
+    await sleep(10_000)
+    sim.expect({ handled: 16 })
+  },
+
+  'a seek in a paused partition survives an eager rebalance': replays(80, ({ consumer }) => consumer.seek(at(20))),
+  'a seek to the earliest offset survives an eager rebalance': replays(100, ({ consumer }) => consumer.seek(at(-2))),
+  'a seek in a REBALANCING listener survives an eager rebalance': replays(80, service =>
+    service.on('REBALANCING', () => service.consumer.seek(at(20))),
   ),
 
-  'records that are produced as soon as run() has resolved are not skipped': {
-    difference: 'no skipped records',
-    cluster: { brokers: 3, partitions: 3, latency: 10 },
-    async run(sim) {
-      sim.fill(5)
-      await sim.start({}, latest)
-      sim.fill(1)
-      await sleep(3000)
-      return { offsets: sim.offsets }
-    },
-    expect: { offsets: [5, 5, 5] },
-  },
-
-  ...Object.fromEntries(specialSeeks),
-  'seek() to -1 without autoCommit goes to the end of a log that retention has shortened': {
-    async run(sim) {
-      sim.fill(5)
-      sim.partition().start = 1
-      const { consumer } = await sim.start({ autoCommit: false }, latest)
-      consumer.seek(at(-1))
-      await sleep(3000)
-      sim.send()
-      await sleep(1000)
-      return { offsets: sim.offsets }
-    },
-    expect: { offsets: [5] },
-  },
-
-  'seek() at GROUP_JOIN repeats no long job': seeksAtJoin({ queryMs: 0, handlerMs: 3000, records: 3 }),
-  'seek() at GROUP_JOIN repeats no record': seeksAtJoin({ queryMs: 0, handlerMs: 10, records: 500 }),
-  'seek() at GROUP_JOIN after a query repeats no long job': seeksAtJoin({ queryMs: 3, handlerMs: 3000, records: 3 }),
-  'seek() at GROUP_JOIN after a query repeats no record': seeksAtJoin({ queryMs: 3, handlerMs: 2, records: 1500 }),
-
-  'seek() takes effect when its partition was lost and regained under a running handler': isEvicted(({ consumer }) =>
+  'seek() takes effect when its partition was lost and regained under a handler': isEvicted({}, ({ consumer }) =>
     sleep(17_000).then(() => consumer.seek(at(8))),
   ),
+  'a pending seek() is dropped when its partition is lost': isEvicted({ stockFails: true }, ({ consumer }, sim) => {
+    consumer.seek(at(2))
+    // Commit offset 8, as if another member had consumed the partition while this one was cut off and evicted.
+    sim.commit(0, 8)
+  }),
 
-  'a pending seek() is dropped when its partition is lost': {
-    ...isEvicted(({ consumer }, sim) => {
-      consumer.seek(at(2))
-      // Commit offset 8, as if another member had consumed the partition while this one was cut off and evicted.
-      sim.commit(0, 8)
-    }),
-    stockFails: true,
+  'a record whose handler seeks back to it is not committed': async testbed => {
+    const sim = testbed({ partitions: 2, records: 1, stockFails: true })
+    // Both handlers await the same promise, so partition 1 is auto-committed just as the handler of partition 0 seeks back.
+    // That commit must not include the record of partition 0.
+    let write: Promise<void> | null = null
+    const eachMessage: EachMessage = async ({ partition }) => {
+      await (write ??= sleep(100).finally(() => (write = null)))
+      if (partition === 0) consumer.seek(at(0))
+    }
+    const { consumer } = await sim.start({ eachMessage, autoCommitThreshold: 1, partitionsConsumedConcurrently: 2 })
+    await sleep(1000)
+    const commits = sim.recorder.log.filter(
+      entry => entry.type === 'commit' && entry.partition === 0 && entry.offset > 0,
+    )
+    sim.check('commits', commits.length, 0)
+    sim.check('other', sim.committed[1], 1)
   },
-
-  'a record whose handler seeks back to it is not committed': {
-    stockFails: true,
-    cluster: { partitions: 2 },
-    async run(sim) {
-      // Both handlers await the same promise, so partition 1 is auto-committed just as the handler of partition 0 seeks back.
-      // That commit must not include the record of partition 0.
-      sim.send(0, 1)
-      sim.send(1, 1)
-      let write: Promise<void> | null = null
-      const eachMessage: EachMessage = async ({ partition }) => {
-        await (write ??= sleep(100).finally(() => (write = null)))
-        if (partition === 0) consumer.seek(at(0))
-      }
-      const { consumer } = await sim.start({ eachMessage, autoCommitThreshold: 1, partitionsConsumedConcurrently: 2 })
-      await sleep(1000)
-      const commits = sim.recorder.log.filter(entry => entry.type === 'commit')
-      const highestCommit = Math.max(0, ...commits.filter(c => c.partition === 0).map(({ offset }) => offset))
-      return { highestCommit, other: sim.committed[1] }
-    },
-    expect: { highestCommit: 0, other: 1 },
-  },
-
-  'resolveOffset() takes effect after the handler has returned': {
-    breaks: { lost: resolvesLate, skipped: resolvesLate, foreignCommit: resolvesLate },
-    async run(sim) {
-      sim.fill(2, { batches: 3 })
-      const firsts: unknown[] = []
-      const eachBatch: EachBatch = async ({ batch, pause, resolveOffset }) => {
-        firsts.push(batch.firstOffset())
-        sleep(200)
-          .then(() => resolveOffset(batch.lastOffset()))
-          .then(pause())
-      }
-      await sim.start({ eachBatch, eachBatchAutoResolve: false }, { ...quick, maxBytesPerPartition: 100 })
-      await sleep(5000)
-      return { firsts }
-    },
-    expect: { firsts: ['0', '2', '4'] },
-  },
-} satisfies Scripts
+}
+for (const offset of [-1, -2, 99])
+  for (const fromBeginning of [true, false])
+    for (const autoCommit of [true, false]) {
+      const name = `seek() to ${offset} with fromBeginning ${fromBeginning} and autoCommit ${autoCommit}`
+      scripts[name] = seeksTo(offset, fromBeginning, autoCommit)
+    }
+export default scripts

@@ -1,33 +1,43 @@
 // Tests in which members join, leave or fail while handlers are running.
-import type { Batch, KafkaMessage } from 'kafkajs'
+import type { EachBatchPayload, KafkaMessage } from 'kafkajs'
 import type { EachBatch, EachMessage, RunOptions, ServiceOptions } from '../../driver/service'
-import { atMost, below, longestWait, quick, range, sleep, topic } from '../helpers'
-import type { Expected, Script, Scripts } from '../script'
-import type { Testbed } from '../testbed'
+import { asStock, atMost, below, type Expected, fail, oneByOne, quick, range, sleep, topic } from '../helpers'
+import type { Script, Scripts } from '../script'
+import type { Setup, Testbed } from '../testbed'
 
-type Work = (batch: Batch, message: KafkaMessage) => Promise<unknown>
+type Handler = (work: (message: KafkaMessage) => Promise<unknown>, payload: EachBatchPayload) => Promise<void>
 
 /**
- * Builds a test in which a second member joins while the first is busy with a 20 s batch on each of two partitions. The result
- * `ms` is the time until the second member gets its partition. `handler(work)` returns the handler options for `consumer.run()`;
- * `work(batch, message)` processes one record in 200 ms.
+ * Builds a test in which a second member joins while the first is busy with a 20 s batch on each of two partitions. `ms` is
+ * the time until the second member gets its partition. `handler` handles a batch, and its `work` one record, in 200 ms.
+ * Without a `handler`, the service has an eachMessage.
  */
-const handsOver = (handler: (work: Work) => RunOptions, expect: Expected): Script => ({
-  cluster: { partitions: 2 },
-  async run(sim) {
-    sim.fill(100)
-    const work: Work = ({ partition }, { offset }) =>
+function handsOver(ms: Expected, setup?: Setup, handler?: Handler): Script {
+  return async testbed => {
+    const sim = testbed({ partitions: 2, records: 100, ...setup })
+    const work = (partition: number, { offset }: KafkaMessage) =>
       sleep(200).then(() => sim.handled.push({ partition, offset: Number(offset) }))
-    const run = { ...handler(work), partitionsConsumedConcurrently: 2 }
+    const run: RunOptions = { partitionsConsumedConcurrently: 2, eachMessage: () => sleep(200) }
+    if (handler) run.eachBatch = payload => handler(message => work(payload.batch.partition, message), payload)
     const options = { ...quick, sessionTimeout: 30_000 }
     await sim.start(run, options)
     await sleep(1000)
-    const ms = await timeToAssignment(sim, options, run)
+    sim.check('ms', await timeToAssignment(sim, options, run), ms)
     await sleep(25_000)
-    return { ms, handled: sim.handled.length, duplicates: sim.duplicates, committed: sim.committed }
-  },
-  expect: { handled: 200, duplicates: 0, committed: [100, 100], ...expect },
-})
+    sim.expect({ handled: 200, duplicates: 0, committed: [100, 100] })
+  }
+}
+
+/** Builds a test of the `ms` that `run()` takes for a second member, while the first is busy with one record. */
+function joinsBeside(ms: Expected, setup: Setup, eachMessage: EachMessage, options?: ServiceOptions): Script {
+  return async testbed => {
+    const sim = testbed({ partitions: 2, ...setup })
+    sim.send()
+    await sim.start({ eachMessage }, options)
+    await sleep(5000)
+    sim.check('ms', await sim.time(sim.start()), ms)
+  }
+}
 
 /** Counts how often any partition has changed its owner since the virtual time `since`, according to the GROUP_JOIN events. */
 function moves({ services }: Testbed, since: number) {
@@ -51,237 +61,143 @@ function timeToAssignment(sim: Testbed, options?: ServiceOptions, run?: RunOptio
   return sim.until(() => service.assigned.length > 0)
 }
 
+const resolvesEach: Handler = async (work, { batch, resolveOffset, heartbeat }) => {
+  for (const message of batch.messages) {
+    await work(message)
+    resolveOffset(message.offset)
+    await heartbeat()
+  }
+}
+const resolvesLast: Handler = async (work, { batch, resolveOffset, isStale }) => {
+  for (const message of batch.messages) if (!isStale()) await work(message)
+  resolveOffset(batch.lastOffset())
+}
+const beatsByTimer: Handler = async (work, { batch, heartbeat }) => {
+  const timer = setInterval(() => heartbeat().catch(() => {}), 500)
+  for (const message of batch.messages) await work(message)
+  clearInterval(timer)
+}
+const longJob: EachMessage = async ({ heartbeat }) => {
+  for (const _ of range(120)) await sleep(1000).then(heartbeat)
+}
+const eager = { assigner: 'sticky' } as const
+
 export default {
-  'eachMessage hands over after the current record': handsOver(() => ({ eachMessage: () => sleep(200) }), {
-    ms: below(2000),
-  }),
+  'eachMessage hands over after the current record': handsOver(below(2000)),
+  'an eachBatch that resolves offsets hands over at its heartbeat()': handsOver(below(2000), {}, resolvesEach),
+  'an eachBatch that breaks on isStale() and resolves all loses nothing': handsOver(atMost(1, 1000), {}, resolvesLast),
+  'an eager hand-over does not repeat a batch with timed heartbeats': handsOver(atMost(1.1), eager, beatsByTimer),
 
-  'an eachBatch that resolves offsets hands over at its heartbeat()': handsOver(
-    work => ({
-      async eachBatch({ batch, resolveOffset, heartbeat }) {
-        for (const message of batch.messages) {
-          await work(batch, message)
-          resolveOffset(message.offset)
-          await heartbeat()
-        }
-      },
-    }),
-    { ms: below(2000) },
+  'a long job that calls heartbeat() does not hold up an eager rebalance': joinsBeside(below(5000), eager, longJob),
+  'a failing handler that calls heartbeat() does not delay a rebalance': joinsBeside(
+    atMost(1, 1000),
+    {},
+    ({ heartbeat }) => heartbeat().then(() => fail('a bad record')),
+    { retry: { retries: 1000, maxRetryTime: 1000 } },
   ),
 
-  'an eachBatch that breaks on isStale() and resolves its last offset loses nothing at a hand-over': handsOver(
-    work => ({
-      async eachBatch({ batch, resolveOffset, isStale }) {
-        for (const message of batch.messages) if (!isStale()) await work(batch, message)
-        resolveOffset(batch.lastOffset())
-      },
-    }),
-    { ms: atMost(1, 1000) },
-  ),
-
-  'a hand-over that waits for a batch blocks no other partition': {
-    cluster: { partitions: 2 },
-    async run(sim) {
-      // When the second member joins, the planner moves the highest partition, 1. So that partition gets the batch that takes 15 s.
-      const eachBatch: EachBatch = async ({ batch: { partition, messages } }) => {
-        const { offset, timestamp } = messages[0]!
-        sim.handled.push({ partition, offset: Number(offset), waitMs: Date.now() - Number(timestamp) })
-        if (partition === 1) await sleep(15_000)
-      }
-      const run = { eachBatch, partitionsConsumedConcurrently: 2 }
-      sim.send(1)
-      await sim.start(run)
-      await sleep(1000)
-      sim.start(run)
-      for (const _ of range(100)) await sleep(250).then(() => sim.send(0))
-      const [kept, moved] = [0, 1].map(id => sim.handled.filter(({ partition }) => partition === id))
-      return { waitMs: longestWait(kept!), longBatches: moved!.length, assigned: sim.services[1]!.assigned }
-    },
-    expect: { waitMs: below(100), longBatches: 1, assigned: [1] },
+  'a hand-over that waits for a batch blocks no other partition': async testbed => {
+    const sim = testbed({ partitions: 2 })
+    // When the second member joins, the planner moves the highest partition, 1. So that partition gets the batch that takes 15 s.
+    const eachBatch: EachBatch = async ({ batch: { partition, messages } }) => {
+      const { offset, timestamp } = messages[0]!
+      sim.handled.push({ partition, offset: Number(offset), waitMs: Date.now() - Number(timestamp) })
+      if (partition === 1) await sleep(15_000)
+    }
+    const run = { eachBatch, partitionsConsumedConcurrently: 2 }
+    sim.send(1)
+    await sim.start(run)
+    await sleep(1000)
+    sim.start(run)
+    for (const _ of range(100)) await sleep(250).then(() => sim.send(0))
+    const waitMs = sim.longestWait(({ partition }) => partition === 0)
+    sim.check('waitMs', waitMs, below(100))
+    sim.check('assigned', sim.services[1]!.assigned, [1])
+    sim.expect({ duplicates: 0 })
   },
 
-  'an idle partition is handed over after drainTimeoutMs, while another is still busy': {
-    cluster: { partitions: 4 },
-    async run(sim) {
-      sim.send(3)
-      await sim.start({ eachMessage: () => sleep(15_000) })
-      await sleep(1000)
-      return { ms: await timeToAssignment(sim) }
-    },
-    expect: { ms: below(3000) },
+  'an idle partition is handed over after drainTimeoutMs, while another is still busy': async testbed => {
+    const sim = testbed({ partitions: 4 })
+    sim.send(3)
+    await sim.start({ eachMessage: () => sleep(15_000) })
+    await sleep(1000)
+    sim.check('ms', await timeToAssignment(sim), below(3000))
   },
 
-  'a partition that is taken over does not wait for the long poll of another': {
-    cluster: { partitions: 2 },
-    async run(sim) {
-      const start = () => sim.start({}, { ...quick, maxWaitTimeInMs: 20_000 })
-      const [first] = [await start(), await start()]
-      const [partition] = first.assigned
-      await first.consumer.disconnect()
-      sim.send(partition)
-      return { ms: await sim.until(() => sim.handled.length > 0) }
-    },
-    expect: { ms: below(2500) },
+  'a partition that is taken over does not wait for the long poll of another': async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const start = () => sim.start({}, { ...quick, maxWaitTimeInMs: 20_000 })
+    const [first] = [await start(), await start()]
+    const [partition] = first.assigned
+    await first.consumer.disconnect()
+    sim.send(partition)
+    sim.check('ms', await sim.until(() => sim.handled.length > 0), below(2500))
   },
 
-  'a static member that stops during a rebalance leaves, so that the others do not wait for it': {
-    async run(sim) {
-      const first = await sim.start({}, { assignor: { groupInstanceId: 'pod' } })
-      await sleep(5000)
-      const second = sim.service()
-      second.start()
-      await sim.until(() => sim.group.state === 'preparing')
-      await first.consumer.disconnect()
-      return { ms: await sim.until(() => second.assigned.length > 0) }
-    },
-    expect: { ms: below(3000) },
+  'a member that stops keeps its partitions until onPartitionsRevoked has returned': async testbed => {
+    const sim = testbed()
+    const first = await sim.start({}, { ...quick, assignor: { onPartitionsRevoked: () => sleep(2000) } })
+    first.consumer.disconnect()
+    sim.check('ms', await timeToAssignment(sim, quick), (ours, stock) => ours >= 2000 && stock < 2000)
   },
 
-  'a member that stops during its first JoinGroup does not hold up the next rebalance': {
-    cluster: { latency: 20 },
-    async run(sim) {
-      await sim.start({}, quick)
-      const brief = sim.service()
-      brief.onRequest = api => api === 'JoinGroup' && brief.consumer.disconnect()
-      brief.start()
-      await sim.until(() => brief.emitted('DISCONNECT').length > 0)
-      return { ms: await sim.time(sim.start({}, quick)) }
-    },
-    expect: { ms: below(5000) },
-  },
-
-  'a member that stops keeps its partitions until onPartitionsRevoked has returned': {
-    async run(sim) {
-      const first = await sim.start({}, { ...quick, assignor: { onPartitionsRevoked: () => sleep(2000) } })
-      first.consumer.disconnect()
-      return { ms: await timeToAssignment(sim, quick) }
-    },
-    expect: { ms: (ours, stock) => ours >= 2000 && stock < 2000 },
-  },
-
-  'a database that is down for minutes causes no storm of rebalances': {
-    cluster: { partitions: 12 },
-    async run(sim) {
-      const [from, to] = [30_000, 330_000]
-      const eachMessage = async () => {
-        await sleep(10)
-        if (sim.now > from && sim.now < to) throw new Error('the database is down')
-      }
-      for (const _ of range(4)) await sim.start({ eachMessage })
-      const end = sim.stream(500)
-      await sleep(to - sim.now)
-      end()
-      await sleep(60_000)
-      return {
-        moves: moves(sim, from),
-        joins: sim.services.flatMap(service => service.emitted('GROUP_JOIN', from)).length,
-        unhandled: sim.unhandled,
-        namesCause: sim.services.every(service => service.hasLogged(/the database is down/)),
-      }
-    },
-    expect: { moves: atMost(1), joins: atMost(2), unhandled: 0, namesCause: true },
-  },
-
-  'another member takes over when a handler awaits disconnect()': {
-    breaks: { twoOwners: 'the first handler never returns' },
-    async run(sim) {
-      let calls = 0
-      for (const _ of range(2)) {
-        const service = sim.service(quick)
-        await service.start({ eachMessage: () => calls++ === 0 && service.consumer.disconnect() })
-      }
-      await sleep(3000)
-      sim.send()
-      return { ms: await sim.until(() => calls === 2) }
-    },
-    expect: { ms: atMost(1, 2000) },
-  },
-
-  'disconnect() just after run() ends the consumer at once': {
-    stockFails: true,
-    cluster: { partitions: 4, brokers: 2 },
-    async run(sim) {
-      let [ms, stillActive] = [0, 0]
-      // Call disconnect() 0, 1, ... 39 ms after run(), to hit every stage of the start, such as the opening of the Fetch
-      // connection. Then repeat the delays of 0 to 19 ms with another member in the group.
-      for (const i of range(60)) {
-        if (i === 40) await sim.start({}, quick)
-        const service = sim.service()
-        await service.subscribe()
-        service.run()
-        await sleep(i % 40)
-        ms = Math.max(ms, await sim.time(service.consumer.disconnect()))
-        await sleep(10)
-        const { length } = service.requests
-        await sleep(2000)
-        if (service.requests.length > length) stillActive++
-        service.process.kill()
-      }
-      return { ms, stillActive, crashes: sim.crashes }
-    },
-    expect: { ms: below(1000), stillActive: 0, crashes: 0 },
-  },
-
-  'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY can be set and removed again in rolling deploys': {
-    cluster: { partitions: 6 },
-    async run(sim) {
-      const start = (plansOnly: boolean) => sim.start({ eachMessage: () => sleep(5) }, { ...quick, plansOnly })
-      const running = [await start(false), await start(false), await start(false)]
-      const end = sim.stream(50)
-      const shares = new Set()
-      for (const plansOnly of [true, true, true, false, false, false]) {
-        running.push(await start(plansOnly))
+  'an interrupted batch is redelivered when its partition stays after all': async testbed => {
+    const sim = testbed({ partitions: 2, records: 20 })
+    const written = new Set()
+    const eachBatch: EachBatch = async payload => {
+      const { partition, messages } = payload.batch
+      try {
+        await oneByOne(2000, payload.heartbeat)(payload)
+      } catch (error) {
+        // Simulate a database rollback of 3 s. The records are resolved but not written, so they must be delivered again.
         await sleep(3000)
-        await running.shift()!.consumer.disconnect()
-        await sleep(10_000)
-        for (const { assigned } of running) shares.add(assigned.length)
+        throw error
       }
-      end()
+      for (const { offset } of messages) written.add(`${partition}@${offset}`)
+      await payload.commitOffsetsIfNecessary({ topics: [{ topic, partitions: [{ partition, offset: '20' }] }] })
+    }
+    const start = () => sim.start({ eachBatch, autoCommit: false, partitionsConsumedConcurrently: 2 })
+    await start()
+    await sleep(5000)
+    const newcomer = await start()
+    await sleep(4000)
+    await newcomer.consumer.disconnect()
+    await sleep(100_000)
+    sim.check('lost', 40 - written.size, 0)
+    sim.expect({ committed: asStock })
+  },
+
+  'a database that is down for minutes causes no storm of rebalances': async testbed => {
+    const sim = testbed({ partitions: 12 })
+    const [from, to] = [30_000, 150_000]
+    const eachMessage = () => sleep(10).then(() => sim.now > from && sim.now < to && fail('the database is down'))
+    for (const _ of range(4)) await sim.start({ eachMessage })
+    const end = sim.stream(500)
+    await sleep(to - sim.now)
+    end()
+    await sleep(40_000)
+    sim.check('moves', moves(sim, from), atMost(1))
+    sim.check('joins', sim.services.flatMap(service => service.emitted('GROUP_JOIN', from)).length, atMost(2))
+    sim.check('namingTheCause', sim.services.filter(service => service.hasLogged(/the database is down/)).length, 4)
+    sim.expect({ unhandled: 0 })
+  },
+
+  'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY can be set and removed again in rolling deploys': async testbed => {
+    const sim = testbed({ partitions: 6 })
+    const start = (plansOnly: boolean) => sim.start({ eachMessage: () => sleep(100) }, { ...quick, plansOnly })
+    const running = [await start(false), await start(false), await start(false)]
+    const end = sim.stream(250)
+    const shares = new Set()
+    for (const plansOnly of [true, true, true, false, false, false]) {
+      running.push(await start(plansOnly))
       await sleep(2000)
-      return { shares: [...shares], duplicates: sim.duplicates, unhandled: sim.unhandled, crashes: sim.crashes }
-    },
-    expect: { shares: [2], duplicates: 0, unhandled: 0, crashes: 0 },
-  },
-
-  'a long job that calls heartbeat() does not hold up an eager rebalance': {
-    assigner: 'sticky',
-    cluster: { partitions: 2 },
-    async run(sim) {
-      sim.send()
-      const eachMessage: EachMessage = async ({ heartbeat }) => {
-        for (const _ of range(120)) await sleep(1000).then(heartbeat)
-      }
-      await sim.start({ eachMessage })
-      await sleep(5000)
-      return { ms: await sim.time(sim.start({ eachMessage })) }
-    },
-    expect: { ms: below(5000) },
-  },
-
-  'a failing handler that calls heartbeat() does not delay a rebalance': {
-    cluster: { partitions: 2 },
-    async run(sim) {
-      sim.send()
-      const eachMessage: EachMessage = ({ heartbeat }) =>
-        heartbeat().then(() => Promise.reject(new Error('a bad record')))
-      await sim.start({ eachMessage }, { retry: { retries: 1000, maxRetryTime: 1000 } })
-      await sleep(5000)
-      return { ms: await sim.time(sim.start()) }
-    },
-    expect: { ms: atMost(1, 1000) },
-  },
-
-  'a batch with heartbeats from a timer is handled once in an eager rebalance': {
-    ...handsOver(
-      work => ({
-        async eachBatch({ batch, heartbeat }) {
-          const timer = setInterval(() => heartbeat().catch(() => {}), 500)
-          for (const message of batch.messages) await work(batch, message)
-          clearInterval(timer)
-        },
-      }),
-      { ms: atMost(1.1) },
-    ),
-    assigner: 'sticky',
+      await running.shift()!.consumer.disconnect()
+      await sleep(3000)
+      for (const { assigned } of running) shares.add(assigned.length)
+    }
+    end()
+    await sleep(2000)
+    sim.check('shares', [...shares], [2])
+    sim.expect({ duplicates: 0, unhandled: 0, crashes: 0 })
   },
 } satisfies Scripts

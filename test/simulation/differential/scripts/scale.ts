@@ -3,7 +3,7 @@ import { Session } from 'node:inspector/promises'
 import type { Consumer } from 'kafkajs'
 import type { RunOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
-import { below, range, sleep, sum } from '../helpers'
+import { after, below, range, sleep, sum } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -37,24 +37,24 @@ async function callsPerPartition(sim: Testbed, usage: Usage, topics: number): Pr
   return calls / partitions.length
 }
 
-const costsTheSame = (usage: Usage): Script => ({
-  async run(sim) {
-    if (sim.assigner === 'stock') return {}
+function costsTheSame(usage: Usage): Script {
+  return async testbed => {
+    const sim = testbed()
+    if (sim.assigner === 'stock') return
     const few = await callsPerPartition(sim, usage, 2)
     const many = await callsPerPartition(sim, usage, 25)
-    return { growth: many / few }
-  },
-  // The partitions grow twelvefold. The second group also reads for longer, and each heartbeat looks at all partitions.
-  expect: { growth: below(2) },
-})
+    // The partitions grow twelvefold. The second group also reads for longer, and each heartbeat looks at all partitions.
+    sim.check('growth', many / few, below(2))
+  }
+}
 
 /**
  * For 10 s, three brokers reject 60 partitions of a new topic, as they do while they create the logs. The member also
  * reads a healthy topic, whose metadata alone take 9 kB. With `hasCommits` it gets as far as Fetch.
  */
-const whileCreating = (hasCommits: boolean): Script => ({
-  cluster: { brokers: 3, partitions: 200, latency: 25 },
-  async run(sim) {
+function whileCreating(hasCommits: boolean): Script {
+  return async testbed => {
+    const sim = testbed({ brokers: 3, partitions: 200, latency: 25 })
     let isCreating = true
     sim.createTopic('new', 60)
     if (hasCommits) for (const id of range(60)) sim.commit(id, 0, 'new')
@@ -75,15 +75,15 @@ const whileCreating = (hasCommits: boolean): Script => ({
       }
     }
     await sleep(5000)
-    const perSecond = { requestsPerBroker: retries / 3 / 5, metadataBytes: metadataBytes / 5 }
+    sim.check('requestsPerBrokerAndSecond', retries / 3 / 5, below(2))
+    sim.check('metadataBytesPerSecond', metadataBytes / 5, below(4000))
     isCreating = false
     sim.cluster.produce('new', 59, 1, {})
-    return { ...perSecond, recoveryMs: await sim.until(() => sim.handled.length === 1) }
-  },
-  expect: { requestsPerBroker: below(2), metadataBytes: below(4000), recoveryMs: below(1500) },
-})
+    sim.check('recoveryMs', await sim.until(() => sim.handled.length === 1), below(1500))
+  }
+}
 
-const scripts: Scripts = {
+export default {
   'many partitions do not slow down eachMessage': costsTheSame(() => ({})),
   'many partitions do not slow down a worker for each partition': costsTheSame(() => ({
     partitionsConsumedConcurrently: 500,
@@ -106,8 +106,7 @@ const scripts: Scripts = {
   })),
   'many partitions do not slow down commitOffsets()': costsTheSame(consumer => ({
     autoCommit: false,
-    eachMessage: ({ topic, partition, message }) =>
-      consumer.commitOffsets([{ topic, partition, offset: String(Number(message.offset) + 1) }]),
+    eachMessage: each => consumer.commitOffsets([{ ...after(each), topic: each.topic }]),
   })),
   'many partitions do not slow down pause() and resume()': costsTheSame(consumer => ({
     async eachMessage({ topic, pause }) {
@@ -120,5 +119,4 @@ const scripts: Scripts = {
 
   'offset lookups are retried together while brokers create partitions': whileCreating(false),
   'fetches are retried together while brokers create partitions': whileCreating(true),
-}
-export default scripts
+} satisfies Scripts

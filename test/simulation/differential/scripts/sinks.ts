@@ -1,10 +1,10 @@
 // Tests of sinks: services that buffer records, and whose listener of REBALANCING or GROUP_JOIN discards or writes the buffer.
 
-import type { Assigner, Service, ServiceOptions } from '../../driver/service'
+import type { EachBatch, Service, ServiceOptions } from '../../driver/service'
 import { createRandom } from '../../runtime/random'
-import { at, atMost, quick, range, sleep, topic } from '../helpers'
+import { at, atMost, joinsInTraffic, quick, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
-import type { Testbed } from '../testbed'
+import type { Expectations, Setup, Testbed } from '../testbed'
 
 interface Sink {
   event?: 'REBALANCING' | 'GROUP_JOIN'
@@ -20,8 +20,10 @@ interface Sink {
   options?: ServiceOptions
   setUp?(service: Service): void
 }
+type Test = Setup & { lost?: number; expect?: Expectations }
 type Start = () => Promise<Service>
 type Play = (sim: Testbed, start: Start) => Promise<unknown>
+type BeforeJoin = (first: Service, sim: Testbed) => Promise<void>
 
 /** Starts a sink, which adds the records that it has written to `written`. */
 function startSink(sim: Testbed, written: Set<string>, sink: Sink): Promise<Service> {
@@ -66,33 +68,26 @@ function startSink(sim: Testbed, written: Set<string>, sink: Sink): Promise<Serv
   })
 }
 
-/** Builds a test in which `play` produces records and starts sinks. Each record must be written. */
-const losesNothing = (play: Play, sink: Sink | ((sim: Testbed) => Sink) = {}): Script => ({
-  cluster: { partitions: 6 },
-  async run(sim) {
+/** Builds a test in which `play` produces records and starts sinks. Each record must be written, except for `lost`. */
+function losesNothing(play: Play, sink: Sink | ((sim: Testbed) => Sink) = {}, test: Test = {}): Script {
+  return async testbed => {
+    const { lost = 0, expect, ...setup } = test
+    const sim = testbed({ partitions: 6, ...setup })
     const written = new Set<string>()
     const settings = typeof sink === 'function' ? sink(sim) : sink
     await play(sim, () => startSink(sim, written, settings))
     await sim.until(() => written.size === sim.sent)
-    return { lost: sim.sent - written.size, crashes: sim.crashes }
-  },
-  expect: { lost: 0, crashes: 0 },
-})
-
-/** Like `losesNothing`, and the handlers get no more records again than with stock kafkajs. */
-function repeatsNoMore(play: Play, sink: Sink = {}): Script {
-  const { run, expect, ...script } = losesNothing(play, sink)
-  return {
-    ...script,
-    run: async sim => ({ ...(await run(sim)), duplicates: sim.duplicates }),
-    expect: { ...expect, duplicates: atMost(1) },
+    sim.check('lost', sim.sent - written.size, lost)
+    sim.expect({ crashes: 0, ...expect })
   }
 }
 
+/** Like `losesNothing`, and the handlers get no more records again than with stock kafkajs. */
+const repeatsNoMore = (play: Play, sink?: Sink) => losesNothing(play, sink, { expect: { duplicates: atMost(1) } })
+
 /** A second member joins while the first has a full buffer, and has not committed yet. */
-const joinsEarly =
-  (beforeJoin?: (first: Service, sim: Testbed) => Promise<void>): Play =>
-  async (sim, start) => {
+function joinsEarly(beforeJoin?: BeforeJoin): Play {
+  return async (sim, start) => {
     const first = await start()
     await sleep(100)
     sim.fill(50)
@@ -100,11 +95,6 @@ const joinsEarly =
     await beforeJoin?.(first, sim)
     await start()
   }
-
-const joinsInTraffic: Play = async (sim, start) => {
-  const end = sim.stream(20)
-  for (const _ of range(3)) await start().then(() => sleep(12_300))
-  end()
 }
 
 const joinsInMidBatch: Play = async (sim, start) => {
@@ -115,30 +105,22 @@ const joinsInMidBatch: Play = async (sim, start) => {
 }
 
 /** Stock kafkajs does not wait for such a listener, so its commit is in time only if the round is slow. */
-const writesAtRebalancing = (assigner: Assigner): Script => ({
-  ...repeatsNoMore(joinsInTraffic, { listener: 'flushes', writeMs: 100 }),
-  assigner,
-  difference: 'rebalance',
-  expect: { lost: 0, crashes: 0, duplicates: 0 },
-})
-
-const slowly = { flushMs: 40_000 }
-const seeksAll = (service: Service, offset: number) => {
-  for (const id of service.assigned) service.consumer.seek(at(offset, id))
+function writesAtRebalancing(assigner: 'cooperative' | 'sticky') {
+  const test = { assigner, difference: 'rebalance', expect: { duplicates: 0 } } as const
+  return losesNothing(joinsInTraffic, { listener: 'flushes', writeMs: 100 }, test)
 }
 
+const slowly = { flushMs: 40_000 }
+const inBatches = { isBatch: true, recordMs: 30 }
+const discards = (sink?: Sink, beforeJoin?: BeforeJoin) => repeatsNoMore(joinsEarly(beforeJoin), { ...slowly, ...sink })
+
 export default {
-  'a sink that discards its buffer at REBALANCING loses nothing': repeatsNoMore(joinsEarly(), slowly),
-  'a sink that discards its buffer at GROUP_JOIN loses nothing': repeatsNoMore(joinsEarly(), {
-    ...slowly,
-    event: 'GROUP_JOIN',
-  }),
-  'a sink that has onPartitionsRevoked too loses nothing': repeatsNoMore(joinsEarly(), {
-    ...slowly,
+  'a sink that discards its buffer at REBALANCING loses nothing': discards(),
+  'a sink that discards its buffer at GROUP_JOIN loses nothing': discards({ event: 'GROUP_JOIN' }),
+  'a sink that has onPartitionsRevoked too loses nothing': discards({
     options: { assignor: { onPartitionsRevoked() {} } },
   }),
-  'a sink that seeks each partition that it gains to its start loses nothing': repeatsNoMore(joinsEarly(), {
-    ...slowly,
+  'a sink that seeks each partition that it gains to its start loses nothing': discards({
     event: 'GROUP_JOIN',
     setUp(service) {
       let had: number[] = []
@@ -148,13 +130,10 @@ export default {
       })
     },
   }),
-  'a sink that has sought back after a failed write loses nothing': repeatsNoMore(
-    joinsEarly(first => {
-      seeksAll(first, 49)
-      return sleep(7000)
-    }),
-    slowly,
-  ),
+  'a sink that has sought back after a failed write loses nothing': discards({}, ({ assigned, consumer }) => {
+    for (const id of assigned) consumer.seek(at(49, id))
+    return sleep(7000)
+  }),
   'a sink whose first records come during a round loses nothing': losesNothing(async (sim, start) => {
     const [first] = [await start(), await start()]
     await sleep(10_000)
@@ -162,23 +141,18 @@ export default {
     await start()
   }),
   'a sink loses nothing of a batch that it is buffering': losesNothing(joinsInMidBatch, {
-    isBatch: true,
-    recordMs: 30,
+    ...inBatches,
     flushMs: 1700,
   }),
-  'a sink with autoCommit that resolves what it has written loses nothing': losesNothing(joinsInMidBatch, {
-    isBatch: true,
-    recordMs: 30,
+  'a sink that resolves what it has written loses nothing': losesNothing(joinsInMidBatch, {
+    ...inBatches,
     commits: 'resolve',
   }),
-  'a sink goes back to the offset that a transaction has committed': repeatsNoMore(
-    joinsEarly(async (_, sim) => {
-      await sleep(40_000)
-      sim.fill(10)
-      await sleep(1000)
-    }),
-    { ...slowly, commits: 'transaction' },
-  ),
+  'a sink goes back to the offset of its last transaction': discards({ commits: 'transaction' }, async (_, sim) => {
+    await sleep(40_000)
+    sim.fill(10)
+    await sleep(1000)
+  }),
   'a sink gets the records of a transaction again that its listener has aborted': losesNothing(
     joinsEarly(first => {
       const partitions = range(6).map(id => at(50, id))
@@ -186,48 +160,43 @@ export default {
     }),
     slowly,
   ),
-  'a sink that commits uncommittedOffsets() does not commit what it has discarded': {
-    cluster: { partitions: 2 },
-    async run(sim) {
-      let buffered = 0
-      let commit = async () => {}
-      sim.fill(10)
-      const first = await sim.start({
-        autoCommit: false,
-        eachBatch({ batch, commitOffsetsIfNecessary, uncommittedOffsets }) {
-          buffered += batch.messages.length
-          commit = () => commitOffsetsIfNecessary(uncommittedOffsets())
-        },
-      })
-      first.on('GROUP_JOIN', () => {
-        buffered = 0
-        return commit()
-      })
-      await sleep(3000)
-      await sim.start({ autoCommit: false })
-      await sleep(15_000)
-      return { received: buffered + sim.handled.length, committed: sim.committed }
-    },
-    expect: { received: 20, committed: [-1, -1] },
+  'a sink that commits uncommittedOffsets() does not commit what it has discarded': async testbed => {
+    const sim = testbed({ partitions: 2, records: 10 })
+    let buffered = 0
+    let commit = async () => {}
+    const eachBatch: EachBatch = ({ batch, commitOffsetsIfNecessary, uncommittedOffsets }) => {
+      buffered += batch.messages.length
+      commit = () => commitOffsetsIfNecessary(uncommittedOffsets())
+    }
+    const first = await sim.start({ eachBatch, autoCommit: false })
+    first.on('GROUP_JOIN', () => {
+      buffered = 0
+      return commit()
+    })
+    await sleep(3000)
+    await sim.start({ autoCommit: false })
+    await sleep(15_000)
+    sim.check('received', buffered + sim.handled.length, 20)
+    sim.expect({ committed: [-1, -1] })
   },
   'a sink that commits at REBALANCING repeats nothing': repeatsNoMore(joinsInTraffic, { listener: 'flushes' }),
   'a sink that writes and then commits at REBALANCING repeats nothing': writesAtRebalancing('cooperative'),
-  'a sink that writes and then commits at REBALANCING repeats nothing in an eager rebalance':
-    writesAtRebalancing('sticky'),
+  'an eager sink that writes and then commits at REBALANCING repeats nothing': writesAtRebalancing('sticky'),
   'a sink repeats no more than with stock when pods join in quick succession': repeatsNoMore(async (sim, start) => {
     sim.fill(100)
     for (const _ of range(4)) await Promise.any([start().then(() => sleep(800)), sleep(800)])
   }, slowly),
 
-  'a sink without fromBeginning and without a commit gets the records of its kept partitions again': {
-    ...losesNothing(joinsEarly(), { ...slowly, options: { fromBeginning: false } }),
-    difference: 'no skipped records',
-    breaks: {
-      repeatedAfterCommit: 'the checker takes the end of the log, where the second member starts, for a commit',
+  // As with stock kafkajs, the new owner of the other three partitions starts at their end.
+  'a sink without fromBeginning and without a commit gets the records of its kept partitions again': losesNothing(
+    joinsEarly(),
+    { ...slowly, options: { fromBeginning: false } },
+    {
+      lost: 150,
+      difference: 'no skipped records',
+      breaks: { repeatedAfterCommit: 'the checker takes the end of the log, where m1 starts, for a commit' },
     },
-    // As with stock kafkajs, the new owner of the other three partitions starts at their end.
-    expect: { lost: 150, crashes: 0 },
-  },
+  ),
 
   'a random sink loses nothing while members come and go': losesNothing(
     async (sim, start) => {

@@ -2,11 +2,11 @@
 import { inspect } from 'node:util'
 import type { logCreator } from 'kafkajs'
 import type { RunOptions, ServiceOptions } from '../../driver/service'
-import { atMost, sleep } from '../helpers'
-import type { Expected, Script, Scripts } from '../script'
+import { asStock, atMost, type Expected, sleep, sum } from '../helpers'
+import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
 
-/** Reads a backlog and a later record, and disconnects. Where stock kafkajs does not manage, the package may. */
+/** Reads a backlog and a later record, and disconnects. Nothing of that may go worse than with stock kafkajs. */
 async function consume(sim: Testbed, options: ServiceOptions, run: RunOptions = {}) {
   sim.fill(2, { batches: 2 })
   const started = Promise.resolve().then(() => sim.start(run, options))
@@ -14,15 +14,14 @@ async function consume(sim: Testbed, options: ServiceOptions, run: RunOptions = 
   await sleep(1000)
   sim.send()
   await sim.until(() => sim.committed[0] === 5, 3000)
-  const { consumer } = sim.services[0] ?? {}
-  const crashes = sim.crashes
-  const stalls = Number(!error && crashes === 0 && sim.handled.length === 0)
-  await sim.time(consumer?.disconnect() ?? sleep(0), 10_000)
-  const uncommitted = sim.sent - sim.committed.reduce((sum, offset) => sum + Math.max(0, offset), 0)
-  return { error, crashes, stalls, unread: sim.unhandled, uncommitted }
+  sim.check('error', error, asStock)
+  sim.expect({ crashes: atMost(1) })
+  sim.check('stalls', Number(!error && sim.crashes === 0 && sim.handled.length === 0), atMost(1))
+  await sim.time(sim.services[0]?.consumer.disconnect() ?? sleep(0), 10_000)
+  sim.expect({ unhandled: atMost(1) })
+  sim.check('uncommitted', sim.sent - sum(sim.committed.map(offset => Math.max(0, offset))), atMost(1))
 }
 
-const noWorse = { crashes: atMost(1), stalls: atMost(1), unread: atMost(1), uncommitted: atMost(1) }
 const cluster = { partitions: 2, latency: 5 }
 
 /** Each option, with a value that a service might set. The tests pass that as a string. */
@@ -60,54 +59,46 @@ const options = {
   },
 }
 
-const withOption = (place: string, option: object): Script => ({
-  cluster,
-  run: sim =>
-    consume(
-      sim,
-      { client: { client: option }, consumer: option, retry: { retry: option } }[place] ?? {},
-      place === 'run' ? option : {},
-    ),
-  expect: noWorse,
-})
+function withOption(place: string, option: object): Script {
+  const options = { client: { client: option }, consumer: option, retry: { retry: option } }[place] ?? {}
+  return testbed => consume(testbed(cluster), options, place === 'run' ? option : {})
+}
 
 /** Formats each entry as kafkajs' console logger does. */
 const asJson: logCreator = () => entry => void JSON.stringify(entry.log)
 
-const withVariables = (variables: Record<string, string>): Script => ({
-  cluster,
-  async run(sim) {
+function consumesAll(options: ServiceOptions, variables: Record<string, string> = {}): Script {
+  return async testbed => {
+    const sim = testbed(cluster)
     Object.assign(process.env, variables)
-    try {
-      return await consume(sim, { client: { logCreator: asJson } })
-    } finally {
+    await consume(sim, options).finally(() => {
       for (const name of Object.keys(variables)) delete process.env[name]
-    }
-  },
-  expect: { crashes: 0, unread: 0, uncommitted: 0 },
-})
+    })
+    sim.expect({ crashes: 0, unhandled: 0, committed: [5, 4] })
+  }
+}
+const withVariables = (variables: Record<string, string>) => consumesAll({ client: { logCreator: asJson } }, variables)
 
-const isRefused = (field: string, options: ServiceOptions, run?: RunOptions): Script => ({
-  async run(sim) {
-    const error = await sim.start(run, options).catch(error => error)
-    return { code: error.code, field: error.field }
-  },
-  expect: { code: 'STICKY_ERR_INVALID_OPTION', field },
-  stockFails: true,
-})
+function isRefused(field: string, value: number): Script {
+  return async testbed => {
+    const sim = testbed({ stockFails: true })
+    const error = await sim.start({ [field]: value }, { [field]: value }).catch(error => error)
+    sim.check('error', [error.code, error.field], ['STICKY_ERR_INVALID_OPTION', field])
+  }
+}
 
 /** With kafkajs' own consume loop, the records, events and heartbeats must be exactly those of stock kafkajs. */
-const plansOnly = (options: ServiceOptions, expect: Expected): Script => ({
-  cluster,
-  async run(sim) {
-    const figures = await consume(sim, options, { eachMessage: () => sleep(200) })
-    const [service] = sim.services
-    const events = service!.events.map(({ type }) => type)
-    const warnings = service!.lines.filter(({ label }) => label === 'WARN').length
-    return { ...figures, offsets: sim.offsets, events, heartbeats: service!.sent('Heartbeat').length, warnings }
-  },
-  expect: { unread: 0, ...expect },
-})
+function plansOnly(options: ServiceOptions, warnings: Expected): Script {
+  return async testbed => {
+    const sim = testbed(cluster)
+    await consume(sim, options, { eachMessage: () => sleep(200) })
+    const service = sim.services[0]!
+    const events = service.events.map(({ type }) => type)
+    sim.check('seen', { events, heartbeats: service.sent('Heartbeat').length }, asStock)
+    sim.check('warnings', service.lines.filter(({ label }) => label === 'WARN').length, warnings)
+    sim.expect({ unhandled: 0, offsets: asStock, committed: asStock })
+  }
+}
 
 const scripts: Scripts = {
   'records are consumed with KAFKAJS_LOG_LEVEL=debug': withVariables({ KAFKAJS_LOG_LEVEL: 'debug' }),
@@ -116,30 +107,35 @@ const scripts: Scripts = {
     KAFKAJS_DEBUG_PROTOCOL_BUFFERS: '1',
     KAFKAJS_DEBUG_EXTENDED_PROTOCOL_BUFFERS: '1',
   }),
-  'run() fails at once with partitionsConsumedConcurrently 0': isRefused(
-    'partitionsConsumedConcurrently',
-    {},
-    { partitionsConsumedConcurrently: 0 },
-  ),
-  'run() fails at once with sessionTimeout NaN': isRefused('sessionTimeout', { sessionTimeout: Number.NaN }),
-  'with the option plansOnly, all is as with stock kafkajs, and no warning is logged': plansOnly(
-    { assignor: { plansOnly: true } },
-    { warnings: 0 },
-  ),
-  'with KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY, all is as with stock kafkajs': plansOnly(
-    { plansOnly: true },
-    { warnings: atMost(0, 1) },
-  ),
-  'records are consumed with maxBytesPerPartition 0': {
-    run: sim => consume(sim, { maxBytesPerPartition: 0 }),
-    expect: { unread: 0 },
+  'records are consumed with maxBytesPerPartition 0': consumesAll({ maxBytesPerPartition: 0 }),
+  'run() fails at once with partitionsConsumedConcurrently 0': isRefused('partitionsConsumedConcurrently', 0),
+  'run() fails at once with sessionTimeout NaN': isRefused('sessionTimeout', Number.NaN),
+  'with the option plansOnly, all is as with stock, without a warning': plansOnly({ assignor: { plansOnly: true } }, 0),
+  'with KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY, all is as with stock': plansOnly({ plansOnly: true }, atMost(0, 1)),
+
+  'the options of a service are not mutated': async testbed => {
+    const sim = testbed({ records: 1 })
+    const written = new Set()
+    // Record each write to an options object. Ignore `authenticationProvider`: kafkajs itself writes that to `sasl`.
+    const defineProperty = (target: object, key: string | symbol, value: PropertyDescriptor) => {
+      if (key !== 'authenticationProvider') written.add(key)
+      return Reflect.defineProperty(target, key, value)
+    }
+    const watched = <T extends object>(object: T) => new Proxy<T>(object, { defineProperty })
+    const sasl = watched({ mechanism: 'oauthbearer' as const, oauthBearerProvider: async () => ({ value: 'token' }) })
+    const options = { client: { sasl, retry: watched({}) }, retry: watched({}), assignor: watched({}) }
+    const { consumer } = await sim.start({}, options)
+    await sleep(1000)
+    await consumer.disconnect()
+    sim.check('written', [...written], [])
+    sim.expect({ offsets: [0] })
   },
 }
 for (const [place, examples] of Object.entries(options))
   for (const [name, example] of Object.entries(examples))
     for (const value of [String(example), Number.NaN, '', null, undefined])
       if (name !== 'sessionTimeout' || !Number.isNaN(value))
-        scripts[`the ${place} option ${name}: ${inspect(value)} works no worse than with stock`] = withOption(place, {
+        scripts[`the ${place} option ${name}: ${inspect(value)} is no worse than in stock`] = withOption(place, {
           [name]: value,
         })
 export default scripts

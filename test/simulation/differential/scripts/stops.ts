@@ -1,0 +1,166 @@
+// Tests of stop() and disconnect(): how long they take, what they commit, and what they leave behind.
+import type { EachBatch, EachMessage } from '../../driver/service'
+import { errors } from '../../kafka/protocol'
+import { asStock, at, atMost, below, fail, outcome, quick, range, sleep } from '../helpers'
+import type { Scripts } from '../script'
+
+export default {
+  'a handler can still commit during a stop': async testbed => {
+    const sim = testbed({ records: 2, difference: 'commits' })
+    const eachMessage = (): unknown => sleep(2000).then(() => consumer.commitOffsets([at(1)]))
+    const { consumer } = await sim.start({ eachMessage, autoCommit: false })
+    await sleep(1000)
+    await consumer.disconnect()
+    sim.expect({ offsets: asStock, committed: [1] })
+  },
+
+  'a batch that the handler leaves early during a stop is committed only as far as it was resolved': async testbed => {
+    const sim = testbed({ records: 10, difference: 'early return' })
+    const eachBatch: EachBatch = async ({ batch, resolveOffset, isRunning }) => {
+      for (const { offset } of batch.messages) if (isRunning()) await sleep(1000).then(() => resolveOffset(offset))
+    }
+    const { consumer } = await sim.start({ eachBatch })
+    await sleep(2500)
+    await consumer.disconnect()
+    sim.expect({ committed: [3] })
+  },
+
+  'a stop while a new coordinator loads the group commits all handled records': async testbed => {
+    const sim = testbed({ brokers: 2 })
+    const { consumer } = await sim.start()
+    sim.stream(100)
+    await sleep(1000)
+    sim.cluster.moveCoordinator(2, 8000)
+    await sleep(2000)
+    await consumer.disconnect()
+    sim.check('uncommitted', sim.handled.length - sim.committed[0]!, below(1))
+  },
+
+  'a stop does not wait for a commit whose generation the coordinator has lost in a failover': async testbed => {
+    const sim = testbed()
+    const eachMessage = (): unknown => consumer.commitOffsets([at(1)]).catch(() => {})
+    const { consumer } = await sim.start({ eachMessage, autoCommit: false }, { maxWaitTimeInMs: 500 })
+    sim.cluster.refusals.commit = errors.illegalGeneration
+    sim.send()
+    await sleep(1000)
+    sim.check('ms', await sim.time(consumer.disconnect()), below(5000))
+  },
+
+  'a stop whose handler awaits a commit ends within seconds while the broker is down': async testbed => {
+    const sim = testbed()
+    sim.stream(100)
+    const eachMessage: EachMessage = ({ message }) => sleep(90).then(() => consumer.commitOffsets([at(message.offset)]))
+    const { consumer } = await sim.start({ autoCommit: false, eachMessage })
+    await sleep(3050)
+    sim.cluster.kill(sim.cluster.broker(1))
+    await sleep(500)
+    sim.check('ms', await sim.time(consumer.disconnect()), below(10_000))
+  },
+
+  'a member that stops just before an outage ends still leaves the group': async testbed => {
+    const sim = testbed({ partitions: 4 })
+    const [{ consumer }] = await Promise.all([sim.start(), sim.start()])
+    await sleep(7300)
+    sim.outage(6000)
+    await sleep(5500)
+    await consumer.disconnect()
+    await sleep(1000)
+    sim.fill(1)
+    sim.check('ms', await sim.until(() => sim.handled.length === 4), atMost(1, 1000))
+  },
+
+  'a static member that stops during a rebalance leaves, so that the others do not wait for it': async testbed => {
+    const sim = testbed()
+    const { consumer } = await sim.start({}, { assignor: { groupInstanceId: 'pod' } })
+    await sleep(5000)
+    sim.start()
+    await sim.until(() => sim.group.state === 'preparing')
+    await consumer.disconnect()
+    sim.check('ms', await sim.until(() => sim.services[1]!.assigned.length > 0), below(3000))
+  },
+
+  'a member that stops during its first JoinGroup does not hold up the next rebalance': async testbed => {
+    const sim = testbed({ latency: 20 })
+    await sim.start({}, quick)
+    const brief = sim.service()
+    brief.onRequest = api => api === 'JoinGroup' && brief.consumer.disconnect()
+    brief.start()
+    await sim.until(() => brief.emitted('DISCONNECT').length > 0)
+    sim.check('ms', await sim.time(sim.start({}, quick)), below(5000))
+  },
+
+  'another member takes over when a handler awaits disconnect()': async testbed => {
+    const sim = testbed({ breaks: { twoOwners: 'the first handler never returns' } })
+    let calls = 0
+    for (const _ of range(2)) {
+      const service = sim.service(quick)
+      await service.start({ eachMessage: () => calls++ === 0 && service.consumer.disconnect() })
+    }
+    await sleep(3000)
+    sim.send()
+    sim.check('ms', await sim.until(() => calls === 2), atMost(1, 2000))
+  },
+
+  'disconnect() just after run() ends the consumer at once': async testbed => {
+    const sim = testbed({ partitions: 4, brokers: 2, stockFails: true })
+    // Call disconnect() 0, 1, ... 39 ms after run(), to hit every stage of the start, such as the opening of the Fetch
+    // connection. Then repeat the delays of 0 to 19 ms with another member in the group. Stock fails at the first delay.
+    let [ms, stillActive] = [0, 0]
+    for (let i = 0; i < 60 && stillActive === 0; i++) {
+      if (i === 40) await sim.start({}, quick)
+      const service = sim.service()
+      await service.subscribe()
+      service.run()
+      await sleep(i % 40)
+      ms = Math.max(ms, await sim.time(service.consumer.disconnect()))
+      await sleep(10)
+      const { length } = service.requests
+      await sleep(2000)
+      if (service.requests.length > length) stillActive++
+      service.process.kill()
+    }
+    sim.check('ms', ms, below(1000))
+    sim.check('stillActive', stillActive, 0)
+    sim.expect({ crashes: 0 })
+  },
+
+  'disconnect() during a crash ends the consumer': async testbed => {
+    const sim = testbed({ partitions: 2, records: 1 })
+    const eachMessage: EachMessage = ({ partition }) => (partition ? sleep(25_000) : fail('bad record'))
+    const { consumer } = await sim.start({ eachMessage, partitionsConsumedConcurrently: 2 })
+    await sleep(20_000)
+    await consumer.disconnect()
+    const { joins } = sim
+    await sleep(60_000)
+    sim.check('joinsAfterwards', sim.joins - joins, 0)
+  },
+
+  'disconnect() ends the connection attempts of a consumer that starts during an outage': async testbed => {
+    const sim = testbed({ stockFails: true })
+    const service = sim.service()
+    await service.subscribe()
+    sim.cluster.kill(sim.cluster.broker(1))
+    await sleep(100)
+    service.run()
+    await sleep(1000)
+    await service.consumer.disconnect()
+    await sleep(3000)
+    const { length } = service.requests
+    sim.cluster.start(1)
+    await sleep(60_000)
+    sim.check('requests', service.requests.length - length, 0)
+    sim.expect({ openSockets: 0 })
+  },
+
+  'a describeGroup() that is pending at disconnect() leaves no connection open': async testbed => {
+    const sim = testbed({ brokers: 3, stockFails: true })
+    const service = await sim.start({}, quick)
+    // Each describeGroup() call sends a request to a random broker, so after 20 calls there are connections to all three brokers.
+    for (const _ of range(20)) await service.consumer.describeGroup()
+    // kafkajs emits STOP just before it closes its connections, so this describeGroup() is pending when they close.
+    service.on('STOP', () => outcome(service.consumer.describeGroup()))
+    await service.consumer.disconnect()
+    await sleep(10_000)
+    sim.expect({ openSockets: 0 })
+  },
+} satisfies Scripts
