@@ -95,38 +95,31 @@ export class Health {
     if (!this.run) return notStarted
     const { membership, records } = this.run
     const [longest] = this.longestFirst
+    const standstillMs = longest ? now() - longest.since : 0
+    // A stalled partition is named in `reason`, but the consumer stays healthy: the cause may be a broker that is down, and
+    // restarting the pod would not fix that.
+    const stall = longest && standstillMs > membership.config.sessionTimeout ? describe(longest) : null
+    const problem = this.problemOf(this.run)
     return {
       state: membership.state,
       since: dateOf(membership.since),
       handOver: membership.handOver,
       partitions: membership.group.partitions.assigned.length,
       lastHandledAt: dateOf(records.handledAt),
-      standstillMs: longest ? now() - longest.since : 0,
+      standstillMs,
       ready: membership.isActive && membership.lastRound !== null,
-      ...this.liveness(this.run, longest),
+      healthy: problem === null,
+      reason: problem ?? stall ?? membership.state,
     }
   }
 
-  private liveness(
-    { membership, progress }: Watched,
-    longest?: Standstill,
-  ): Pick<ConsumerStatus, 'healthy' | 'reason'> {
-    const { state, options, config } = membership
-    if (this.failure) return { healthy: false, reason: describeError(this.failure) }
-    if (state === 'stuck')
-      return {
-        healthy: false,
-        reason: `no progress for ${options.maxPollIntervalMs} ms: the consumer has left the group`,
-      }
-    if (progress.longestSilenceMs > options.maxPollIntervalMs)
-      return { healthy: false, reason: `a handler has made no progress for ${seconds(progress.longestSilenceMs)}` }
-    if (membership.splitUnit && membership.isActive) return { healthy: false, reason: membership.splitUnit }
-    // A stalled partition is named in `reason`, but the consumer stays healthy: the cause may be a broker that is down, and
-    // restarting the pod would not fix that.
-    return {
-      healthy: true,
-      reason: longest && now() - longest.since > config.sessionTimeout ? describe(longest) : state,
-    }
+  /** Why the consumer is unhealthy; null if it is healthy. */
+  private problemOf({ membership, progress: { longestSilenceMs } }: Watched): string | null {
+    const { maxPollIntervalMs } = membership.options
+    if (this.failure) return describeError(this.failure)
+    if (membership.state === 'stuck') return `no progress for ${maxPollIntervalMs} ms: the consumer has left the group`
+    if (longestSilenceMs > maxPollIntervalMs) return `a handler has made no progress for ${seconds(longestSilenceMs)}`
+    return membership.isActive ? membership.splitUnit : null
   }
 
   private schedule(): void {
@@ -153,11 +146,8 @@ export class Health {
       const obstacle = progress.obstacleOf(partition)
       if (!obstacle) continue
       const last = before.get(partition)
-      this.standstills.set(partition, {
-        ...obstacle,
-        partition,
-        since: last && last.progress === obstacle.progress ? last.since : now(),
-      })
+      const since = last && last.progress === obstacle.progress ? last.since : now()
+      this.standstills.set(partition, { ...obstacle, partition, since })
     }
     if (blockedMs > sessionTimeout) {
       const message = `Nothing in this process ran for ${seconds(blockedMs)}, longer than the session timeout: its event loop was blocked, or it was paused`

@@ -157,13 +157,7 @@ export interface GroupDescription {
   state: string
   protocolType: string
   protocol: string
-  members: {
-    memberId: string
-    clientId: string
-    clientHost: string
-    memberMetadata: Buffer
-    memberAssignment: Buffer
-  }[]
+  members: (GroupMember & MemberAssignment & { clientId: string; clientHost: string })[]
 }
 
 export interface PartitionMetadata {

@@ -15,46 +15,28 @@ export interface HeartbeatListener {
   refused(error: unknown): void
 }
 
-/** Sends heartbeats from a background loop, which goes on while handlers run and during rebalances. */
-export class Heartbeats {
-  private readonly backoff = new Backoff()
-
-  constructor(
-    private readonly membership: Membership,
-    private readonly listener: HeartbeatListener,
-  ) {}
-
-  /** Runs the heartbeat loop. Resolves when the member has stopped or has had a fatal error. */
-  async run(): Promise<void> {
-    const { membership, listener } = this
-    let due = membership.heartbeatDue.wait(this.intervalMs)
-    while (membership.isAlive) {
-      await due
-      await listener.due()
-      const { lastContact, generation } = membership.group.coordinator
-      const isMember = membership.isAlive && membership.state !== 'stuck' && generation >= 0
-      const retryMs = isMember ? await this.send().catch(error => void listener.refused(error)) : undefined
-      if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? this.intervalMs)
-      // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another heartbeat at
-      // once. This loop would miss the request if `due` were not set already.
-      if (membership.group.coordinator.lastContact > lastContact) membership.changed.notify()
-    }
-  }
-
-  /**
-   * The time until the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A cooperative
-   * rebalance is often followed by a second one at once, and the member learns of that only from a heartbeat response.
-   */
-  private get intervalMs(): number {
-    const { syncedAt, options, config } = this.membership
-    const afterRound = minIntervalMs + (now() - syncedAt) / 4
-    return Math.max(minIntervalMs, Math.min(afterRound, options.heartbeatIntervalMs, config.sessionTimeout / 3))
+/**
+ * Sends heartbeats from a background loop, which goes on while handlers run and during rebalances. Resolves when the member has
+ * stopped or has had a fatal error.
+ */
+export async function sendHeartbeats(membership: Membership, listener: HeartbeatListener): Promise<void> {
+  const { coordinator } = membership.group
+  const backoff = new Backoff()
+  let due = membership.heartbeatDue.wait(intervalOf(membership))
+  while (membership.isAlive) {
+    await due
+    await listener.due()
+    const { lastContact, generation } = coordinator
+    const isMember = membership.isAlive && membership.state !== 'stuck' && generation >= 0
+    const retryMs = isMember ? await send().catch(error => void listener.refused(error)) : undefined
+    if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? intervalOf(membership))
+    // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another heartbeat at
+    // once. This loop would miss the request if `due` were not set already.
+    if (coordinator.lastContact > lastContact) membership.changed.notify()
   }
 
   /** Sends one heartbeat. Returns a back-off in ms if the heartbeat should be retried. Throws the errors that are not retried. */
-  private async send(): Promise<number | undefined> {
-    const { membership, listener } = this
-    const { coordinator } = membership.group
+  async function send(): Promise<number | undefined> {
     const { generation } = coordinator
     const sentAt = now()
     try {
@@ -62,7 +44,7 @@ export class Heartbeats {
       membership.stableAt = Math.max(membership.stableAt, sentAt)
       listener.acknowledged()
       if (!membership.isInRound) await listener.stable()
-      this.backoff.succeeded()
+      backoff.succeeded()
     } catch (error) {
       if (isRebalancing(error)) listener.acknowledged()
       if (generation !== coordinator.generation) return undefined
@@ -75,8 +57,17 @@ export class Heartbeats {
       // ILLEGAL_GENERATION is no loss if the response to a JoinGroup went missing: the member is about to repeat the request.
       if (coordinator.hasUnansweredJoin && isMembershipLost(error) && !isUnknownMember(error)) return undefined
       if (isRebalancing(error) || isMembershipLost(error)) throw error
-      return this.backoff.failed(error)
+      return backoff.failed(error)
     }
     return undefined
   }
+}
+
+/**
+ * The time until the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A cooperative
+ * rebalance is often followed by a second one at once, and the member learns of that only from a heartbeat response.
+ */
+function intervalOf({ syncedAt, options, config }: Membership): number {
+  const afterRound = minIntervalMs + (now() - syncedAt) / 4
+  return Math.max(minIntervalMs, Math.min(afterRound, options.heartbeatIntervalMs, config.sessionTimeout / 3))
 }

@@ -19,15 +19,11 @@ export async function leave(membership: Membership, ownership: Ownership, consum
   const { held } = partitions
   const mayCommit = membership.state !== 'stuck' && membership.hasSession
   const wasRebalancing = membership.isInRound || partitions.draining.length > 0
-  const flush = () =>
-    within(
-      consumer.flush(held).then(() => true),
-      commitTimeoutMs,
-    )
+  const commit = () => consumer.flush(held).then(() => true)
   membership.enter('leaving')
   partitions.revokeAll()
 
-  const hasCommitted = mayCommit && (await flush())
+  const hasCommitted = mayCommit && (await within(commit(), commitTimeoutMs))
   if (mayCommit && !hasCommitted)
     reporter.warn(
       'commit-failed',
@@ -37,7 +33,7 @@ export async function leave(membership: Membership, ownership: Ownership, consum
   await ownership.announceEnd(mayCommit ? 'onPartitionsRevoked' : 'onPartitionsLost', held)
   await reporter.callbacksDone()
   // `onPartitionsRevoked` may have started a commit without awaiting it. Wait for that commit before the member leaves.
-  if (hasCommitted) await flush()
+  if (hasCommitted) await within(commit(), commitTimeoutMs)
   ownership.giveUp(partitions.held)
   membership.enter('out')
 
@@ -65,10 +61,6 @@ const wantsToRemain = ({ options: { onStop }, group }: Membership): boolean =>
 
 /** Sends a heartbeat to find out whether a rebalance has begun. After a timeout or transient error the group counts as stable. */
 async function isGroupStable({ group }: Membership): Promise<boolean> {
-  return (
-    (await within(
-      group.coordinator.heartbeat().then(() => true, isTransient),
-      timeoutMs,
-    )) ?? true
-  )
+  const isStable = group.coordinator.heartbeat().then(() => true, isTransient)
+  return (await within(isStable, timeoutMs)) ?? true
 }

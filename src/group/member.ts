@@ -10,7 +10,7 @@ import {
 import { describeError } from '../errors'
 import { now } from '../timing'
 import { HandOver } from './hand-over'
-import { Heartbeats } from './heartbeats'
+import { sendHeartbeats } from './heartbeats'
 import { leave, sendLeaveGroup } from './leave'
 import type { MemberListener, Membership, PartitionConsumer } from './membership'
 import { Ownership } from './ownership'
@@ -35,7 +35,6 @@ const groupIsRebalancing = 'the group is rebalancing'
 export class Member {
   readonly handOver: HandOver
   private readonly ownership: Ownership
-  private readonly heartbeats: Heartbeats
   private readonly probe: ProtocolProbe
   private readonly rounds: Rounds
   private readonly topicWatch: TopicWatch
@@ -53,15 +52,6 @@ export class Member {
     this.handOver = new HandOver(membership)
     this.probe = new ProtocolProbe(membership)
     this.rounds = new Rounds(membership, this.ownership, this.handOver, this.topicWatch, listener)
-    this.heartbeats = new Heartbeats(membership, {
-      due: () => this.leaveIfStuck(),
-      acknowledged: () => listener.heartbeat(),
-      stable: async () => {
-        void this.topicWatch.checkForDeleted()
-        if (membership.isLeader) await this.probe.checkAfterReload()
-      },
-      refused: error => this.refused(error),
-    })
   }
 
   /** Joins the group. Resolves after the first round (but see `secondRoundMs`), or when the member has stopped or failed. */
@@ -70,7 +60,17 @@ export class Member {
     const { group, options } = membership
     group.coordinator.open(options.instanceId())
     membership.enter('joining')
-    this.loops = Promise.all([this.joinWhenNeeded(), this.heartbeats.run()])
+    const joins = this.joinWhenNeeded()
+    const heartbeats = sendHeartbeats(membership, {
+      due: () => this.leaveIfStuck(),
+      acknowledged: () => this.listener.heartbeat(),
+      stable: async () => {
+        void this.topicWatch.checkForDeleted()
+        if (membership.isLeader) await this.probe.checkAfterReload()
+      },
+      refused: error => this.refused(error),
+    })
+    this.loops = Promise.all([joins, heartbeats])
     await this.waitWhile(() => !membership.lastRound)
     await this.waitWhile(() => this.expectsPartitions, now() + secondRoundMs)
     await group.reporter.callbacksDone()

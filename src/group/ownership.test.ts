@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals'
 import { yieldToEventLoop } from '../timing'
-import type { MemberListener, Membership, PartitionConsumer } from './membership'
 import { Ownership } from './ownership'
 import { Partitions } from './partitions'
 
@@ -18,12 +17,8 @@ test('a partition is held until a commit that onPartitionsRevoked did not await 
     group: { partitions, subscription: { coPartitioned: [] }, coordinator: {}, reporter: { callService } },
   }
   const consumer = { isBusy: () => false, flush: () => commit, phasesChanged() {} }
-  const listener = { releasing() {} } as unknown as MemberListener
-  void new Ownership(
-    membership as unknown as Membership,
-    consumer as unknown as PartitionConsumer,
-    listener,
-  ).beforeJoin(false)
+  const parts = [membership, consumer, { releasing() {} }] as unknown as ConstructorParameters<typeof Ownership>
+  void new Ownership(...parts).beforeJoin(false)
   await yieldToEventLoop()
   expect(partitions.held).toHaveLength(1)
   acknowledge()

@@ -35,10 +35,8 @@ export class ProtocolProbe {
    * not, the round is eager, and the leader may reassign any partition at once. Throws if the coordinator is unavailable.
    */
   async mayKeepPartitions(): Promise<boolean> {
-    return (
-      this.membership.group.subscription.isCooperative &&
-      (this.membership.group.partitions.held.length === 0 || this.allOffer(cooperativeName))
-    )
+    const { subscription, partitions } = this.membership.group
+    return subscription.isCooperative && (partitions.held.length === 0 || this.allOffer(cooperativeName))
   }
 
   /**

@@ -60,25 +60,26 @@ export class Subscription {
     const { topics, last } = this
     const { held } = this.partitions
     const generationId = last?.generation ?? null
+    // A member that holds no partitions (it rebalances eagerly, was stopped or lost its membership) sends its last assignment.
     const released = held.length > 0 ? [] : this.subscribed(this.past)
     const coPartitioned = this.coPartitioned.filter(list => list.every(topic => topics.includes(topic)))
     const extension = handOver || coPartitioned.length > 0 ? { ...(handOver ?? noHandOver), coPartitioned } : null
+    // Report the held partitions, except those that no longer exist. A partition that was never in this member's metadata is
+    // reported too: the leader assigned it from newer metadata, and would otherwise move it.
+    const claimed = held.filter(({ topic, id, wasInMetadata }) => !wasInMetadata || this.exists(topic, id))
+    // Even `range` and `roundrobin`, which plan without the previous partitions, send them: the leader counts how many moved.
+    // The extension needs standard bytes before it, from which other clients read that a member without partitions has none.
+    const sendsReleased = extension ? held.length === 0 : released.length > 0
+    const standard = sendsReleased
+      ? encodeStickyUserData(released, generationId)
+      : encodeCooperativeUserData(generationId)
+    const withoutExtension = sendsReleased || name === cooperativeName ? standard : null
     const metadata = encodeSubscription({
       topics,
-      // Report the held partitions, except those that no longer exist. A partition that was never in this member's metadata is
-      // reported too: the leader assigned it from newer metadata, and would otherwise move it.
-      ownedPartitions: this.subscribed(
-        listOf(held.filter(partition => !partition.wasInMetadata || this.exists(partition.topic, partition.id))),
-      ),
+      ownedPartitions: this.subscribed(listOf(claimed)),
       generationId,
       rackId: this.rackId,
-      // The extension needs standard bytes before it, from which other clients read that a member without partitions has none.
-      userData: extension
-        ? extendUserData(
-            held.length > 0 ? encodeCooperativeUserData(generationId) : encodeStickyUserData(released, generationId),
-            extension,
-          )
-        : userDataOf(name, released, generationId),
+      userData: extension ? extendUserData(standard, extension) : withoutExtension,
     })
     return { name, metadata: toBuffer(metadata) }
   }
@@ -104,16 +105,6 @@ export class Subscription {
     const known = this.cluster.partitions(topic)
     return known.length === 0 || id in known
   }
-}
-
-/**
- * Encodes the subscription's userData. `released` is the member's last assignment if it holds no partitions now (it rebalances
- * eagerly, was stopped or lost its membership), and is empty otherwise.
- */
-function userDataOf(name: string, released: readonly PartitionList[], generation: number | null): Uint8Array | null {
-  // Even `range` and `roundrobin`, which plan without the previous partitions, send them: the leader counts how many moved.
-  if (released.length > 0) return encodeStickyUserData(released, generation)
-  return name === cooperativeName ? encodeCooperativeUserData(generation) : null
 }
 
 const factories: Readonly<Record<string, string>> = {

@@ -39,7 +39,7 @@ export function describePartitions(list: readonly PartitionList[], limit = 300):
 }
 
 /** Formats ascending partition ids as `0-3,7`. */
-export function ranges(partitions: readonly number[]): string {
+function ranges(partitions: readonly number[]): string {
   const parts: string[] = []
   for (let i = 0; i < partitions.length; i++) {
     const first = partitions[i]!
