@@ -15,7 +15,7 @@ export function responseTo(request: DryRunRequest) {
   const start = performance.now()
   const plan = planAny(request)
   const planMs = Math.round((performance.now() - start) * 1000) / 1000
-  const { strategy, members, partitions, withheld, handOver, changes, ...figures } = plan.report
+  const { strategy, members, partitions, handOver, changes, ...figures } = plan.report
   const shares = (listsOf: (memberId: string) => readonly PartitionList[]) =>
     plan.memberIds.map(id => [id, partitionsByTopic(canonicalPartitions(listsOf(id)))] as const)
   // `Object.fromEntries` also copes with a member named `__proto__`.
