@@ -27,14 +27,14 @@ async function buildPackage(flags: string[]): Promise<number> {
 }
 
 /** Makes one HTML file of a page, with its scripts and styles inlined. */
-function buildPage(name: string): void {
-  const html = readFileSync(join(root, 'lab', name), 'utf8').replace(/<script .*src="(.+)"><\/script>/, (_, entry) => {
+function buildPage(name: string, entry: string): void {
+  const html = readFileSync(join(root, 'lab/page.html'), 'utf8').replace('<!-- bundle -->', () => {
     const options = { bundle: true, minify: true, format: 'esm', target: 'es2022', outdir: 'dist' } as const
     // Node's modules are imported only by files of src that the pages reach but do not use, and that esbuild drops.
     const { outputFiles } = buildSync({
       ...options,
       external: ['node:*'],
-      entryPoints: [join(root, 'lab', entry)],
+      entryPoints: [join(root, 'lab/view', entry)],
       write: false,
     })
     const inlined = outputFiles.map(({ path, text }) =>
@@ -54,6 +54,7 @@ runMain(async args => {
     if (status !== 0) return status
   }
   const ofPages = [...sources, ...filesIn('lab').filter(file => !file.startsWith(join('lab', 'dist')))]
-  for (const page of ['index.html', 'live.html']) if (force || isOutdated(`lab/dist/${page}`, ofPages)) buildPage(page)
+  for (const [page, entry] of Object.entries({ 'index.html': 'main.tsx', 'live.html': 'live.tsx' }))
+    if (force || isOutdated(`lab/dist/${page}`, ofPages)) buildPage(page, entry)
   return 0
 })

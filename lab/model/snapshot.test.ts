@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { type FakeMember, fakeCluster, groupOf, inspectJson } from '../../src/tools/testing/fake-broker'
-import { changeBetween, scenarioOf } from './snapshot'
+import { describeChange, ownersOf, scenarioOf } from './snapshot'
 
 async function snapshot(members: Record<string, FakeMember>) {
   fakeCluster({ t: 3, u: 2 }, groupOf(members))
@@ -12,10 +12,10 @@ const b = { topics: ['t'], assigned: { t: [2] }, rackId: 'r' }
 test('finds who joined and left between two snapshots, and what moved', async () => {
   const before = await snapshot({ a, b })
   const after = await snapshot({ a: { assigned: { t: [0] } }, c: { assigned: { t: [1, 2], u: [1] } } })
-  expect(changeBetween(before, before)).toBeUndefined()
-  const change = changeBetween(before, after)
-  expect(change).toMatchObject({ joined: ['c'], left: ['b'], kept: 1, transferred: 1, dropped: 1 })
-  expect(Object.fromEntries(change!.moved)).toStrictEqual({ 't-1': 'a', 't-2': 'b', 'u-1': undefined })
+  expect(describeChange(before, before)).toBeUndefined()
+  const change = 'c joined; b left; 3 moved (1 from a member that is still there), 1 stayed, 1 unassigned.'
+  expect(describeChange(before, after)).toBe(change)
+  expect(Object.fromEntries(ownersOf(after))).toEqual({ 't-0': 'a', 't-1': 'c', 't-2': 'c', 'u-1': 'c' })
 })
 
 test('a snapshot becomes a scenario with its assignment and the existing, subscribed topics', async () => {

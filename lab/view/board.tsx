@@ -1,10 +1,9 @@
 /** Draws a board for each strategy: a card that shows which consumer has which partitions, and which of them just moved. */
 
-import { partitionsOf } from '../model/scenario'
 import type { Setup } from '../model/setups'
-import { countsOf, type Outcome } from '../model/simulate'
+import { countsOf, type Outcome, shareOf } from '../model/simulate'
 import { CopyButton, Switch } from './controls'
-import { type Chip, Rows } from './rows'
+import { Rows } from './rows'
 import { runs, service, showRound, state, update } from './state'
 
 /** If no consumer has more than this many partitions, they are drawn beside the consumer's name instead of below it. */
@@ -36,30 +35,16 @@ export function Boards() {
 }
 
 function Board({ setup, outcome, isFront }: { setup: Setup; outcome: Outcome; isFront: boolean }) {
-  const { topics } = service()
   const round = outcome.rounds.at(state.showsFirstRound ? 0 : -1)
-  const { members, owners, coming } = (state.showsFirstRound && round) || outcome
+  const picture = (state.showsFirstRound && round) || outcome
   const reasons = setup.strategy.endsWith('sticky') ? outcome.rounds.flatMap(({ plan }) => plan.reasons()) : []
-  const chipOf = (partition: Pick<Chip, 'name' | 'topic' | 'partition'>, id: string): Chip | [] => {
-    const from = outcome.before.get(partition.name)
-    if (coming.get(partition.name) === id) return { ...partition, status: 'coming', description: `comes from ${from}` }
-    if (owners.get(partition.name) !== id) return []
-    if (from === id) return { ...partition, status: 'kept', description: 'stays' }
-    const why = reasons.find(line => line.startsWith(`${partition.name}: `))?.slice(partition.name.length + 2)
-    return { ...partition, status: 'moved', description: why ?? `${from ?? 'nobody'} → ${id}` }
-  }
-  const all = partitionsOf(topics)
-  const rows = members.map(({ memberId: id, rackId, topics, leaving, waiting }) => {
-    const chips = all.flatMap(partition => chipOf(partition, id))
-    const count = chips.filter(chip => chip.status !== 'coming').length
+  const rows = picture.members.map(({ memberId: id, rackId, topics, leaving, waiting }) => {
+    const [owned, coming] = [shareOf(id, picture.owners), shareOf(id, picture.coming)]
     const ifComing = setup.handsOver ? 'warms up' : 'waits'
-    const ifNone = chips.length > 0 ? ifComing : waiting ? 'waits' : topics.length > 0 ? 'idle' : 'no topic'
-    const summary = leaving ? `leaves · ${count}` : count || ifNone
-    return { id, name: rackId ? `${id} (${rackId})` : id, summary, chips }
+    const ifNone = coming.length > 0 ? ifComing : waiting ? 'waits' : topics.length > 0 ? 'idle' : 'no topic'
+    const summary = leaving ? `leaves · ${owned.length}` : owned.length || ifNone
+    return { id, name: rackId ? `${id} (${rackId})` : id, summary, owned, coming }
   })
-  const unassigned = all
-    .filter(({ name }) => !owners.has(name) && !coming.has(name))
-    .map((partition): Chip => ({ ...partition, status: 'kept', description: 'unassigned' }))
   return (
     <article class={`board card ${isFront ? '' : 'wide-only'}`} aria-label={setup.name}>
       <h2>
@@ -74,7 +59,7 @@ function Board({ setup, outcome, isFront }: { setup: Setup; outcome: Outcome; is
           onChange={i => showRound(i === 0)}
         />
       )}
-      <Rows board={setup.name} topics={topics} rows={rows} unassigned={unassigned} />
+      <Rows board={setup.name} topics={service().topics} rows={rows} before={outcome.before} reasons={reasons} />
       <footer>
         <details>
           <summary>Why</summary>

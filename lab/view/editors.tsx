@@ -17,7 +17,7 @@ export function NewGroup() {
   return (
     <Form title="New group" verb="Start" submit={submit}>
       <Field name="Topics" required pattern="\s*([^\s,=]+=[1-9]\d*([\s,]+|$))+" defaultValue="orders=12 audit=3" />
-      <Field name="Consumers" type="number" min={1} max={limits.consumers} required defaultValue="4" />
+      <Count name="Consumers" max={limits.consumers} defaultValue={4} />
     </Form>
   )
 }
@@ -33,19 +33,8 @@ export function TopicEditor({ topic }: { topic: Topic | undefined }) {
   const submit = (form: FormData) => addSteps([{ do: 'grow', topic: read(form) }])
   return (
     <Form title={topic?.topic ?? 'New topic'} verb={topic ? 'Apply' : 'Add'} submit={submit}>
-      {topic ? (
-        <Act label="Delete" action={{ do: 'delete', topic }} />
-      ) : (
-        <Field name="Name" required pattern=".*\S.*" />
-      )}
-      <Field
-        name="Partitions"
-        type="number"
-        min={min}
-        max={limits.partitions}
-        required
-        defaultValue={topic ? min : 6}
-      />
+      {topic ? <Act label="Delete" action={{ do: 'delete', topic }} /> : <Name />}
+      <Count name="Partitions" min={min} max={limits.partitions} defaultValue={topic ? min : 6} />
       <Field name="Broker racks" placeholder="none" defaultValue={topic?.racks?.join(' ') ?? ''} />
     </Form>
   )
@@ -71,8 +60,8 @@ export function NewConsumers({ topics, taken }: { topics: readonly Topic[]; take
   }
   return (
     <Form title="New consumers" verb="Add" submit={submit}>
-      <Field name="Name" required pattern=".*\S.*" defaultValue={nextNames(taken, 1)[0]} />
-      <Field name="How many" type="number" min={1} max={limits.consumers} required defaultValue="1" />
+      <Name defaultValue={nextNames(taken, 1)[0]} />
+      <Count name="How many" max={limits.consumers} defaultValue={1} />
       <Field name="Rack" placeholder="none" />
       <Subscription topics={topics} chosen={undefined} />
     </Form>
@@ -105,6 +94,9 @@ const Field = (props: ComponentProps<'input'>) => (
     {props.name} <input {...props} />
   </label>
 )
+
+const Name: typeof Field = props => <Field name="Name" required pattern=".*\S.*" {...props} />
+const Count: typeof Field = props => <Field type="number" min={1} required {...props} />
 
 const Subscription = ({ topics, chosen }: { topics: readonly Topic[]; chosen: Consumer['topics'] }) => (
   <fieldset class="line" aria-label="Subscription">

@@ -1,12 +1,10 @@
 /** The entry point of live.html, which `lab --group` serves. The page shows a real group's assignment and logs its changes. */
 
-import type { PartitionsByTopic } from '../../src/report/topics'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
-import { enumerate, partitionsOf } from '../model/scenario'
-import { type Change, changeBetween, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
+import { describeChange, namesOf, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { checkSize, encode } from '../model/url'
 import { draw } from './draw'
-import { type Chip, hueOf, Rows, topicLabel } from './rows'
+import { hueOf, Rows, topicLabel } from './rows'
 
 const MAX_CHANGES = 200
 
@@ -14,7 +12,7 @@ let latest: Snapshot | undefined
 /** The latest snapshot outside a rebalance. The page draws this one, because brokers return no assignments during a rebalance. */
 let stable: Snapshot | undefined
 /** The changes of members and assignment that the page has seen since it was opened, the newest first. */
-let changes: Change[] = []
+let changes: { before: Snapshot; at: number; text: string }[] = []
 
 /** Requests the group's latest snapshot from the server, redraws the page, and schedules the next request. */
 async function poll(): Promise<void> {
@@ -24,8 +22,8 @@ async function poll(): Promise<void> {
   setTimeout(poll, nextInMs)
   latest = snapshot ?? latest
   if (snapshot?.state === 'Stable' || snapshot?.state === 'Empty') {
-    const change = stable && changeBetween(stable, snapshot)
-    if (change) changes = [change, ...changes].slice(0, MAX_CHANGES)
+    const text = stable && describeChange(stable, snapshot)
+    if (stable && text) changes = [{ before: stable, at: snapshot.at, text }, ...changes].slice(0, MAX_CHANGES)
     stable = snapshot
   }
   draw(<LivePage problem={problem} />)
@@ -57,7 +55,7 @@ const LivePage = ({ problem }: { problem: string | null | undefined }) => (
       <div role="log">
         {changes.map(change => (
           <p key={change.at}>
-            <time class="faint">{timeOf(change.at)}</time> {describeChange(change)}
+            <time class="faint">{timeOf(change.at)}</time> {change.text}
           </p>
         ))}
       </div>
@@ -68,18 +66,18 @@ const LivePage = ({ problem }: { problem: string | null | undefined }) => (
 function describeState({ at, state, protocol, members, topics }: Snapshot): string {
   const partitions = Object.values(topics).reduce((sum, count) => sum + count, 0)
   const generation = Math.max(-1, ...members.map(({ claimed }) => claimed.generation ?? -1))
-  return [
+  const claims = generation >= 0 && `joined with claims of generation ${generation}`
+  return listed(
     state,
     protocol,
     `${members.length} members`,
     `${partitions} partitions`,
-    ...(generation >= 0 ? [`joined with claims of generation ${generation}`] : []),
+    claims,
     `seen at ${timeOf(at)}`,
-  ]
-    .filter(Boolean)
-    .join(' · ')
+  )
 }
 
+const listed = (...facts: unknown[]): string => facts.filter(Boolean).join(' · ')
 const timeOf = (at: number): string => new Date(at).toLocaleTimeString()
 
 /** A link to the page that compares strategies, with a scenario in which one more consumer joins the live group. */
@@ -96,31 +94,15 @@ function LabLink({ snapshot }: { snapshot: Snapshot }) {
 
 function Members({ snapshot }: { snapshot: Snapshot }) {
   const topics = topicsOf(snapshot)
-  const all = partitionsOf(topics).map((each): Chip => {
-    if (!changes[0]?.moved.has(each.name)) return { ...each, status: 'kept', description: 'stays' }
-    const from = changes[0].moved.get(each.name)
-    return { ...each, status: 'moved', description: from ? `moved from ${from}` : 'newly assigned' }
+  const rows = snapshot.members.map(({ memberId: id, clientId, host, subscription, lag, handOver, ...member }) => {
+    const owned = namesOf(member.assigned)
+    const suffix = id.startsWith(clientId) ? id.slice(clientId.length) : ` ${id}`
+    const details = [suffix, host.replace(/^\//, ''), subscription.rackId, member.version].join(' ')
+    const name = [<b key="client">{clientId}</b>, details]
+    const count = owned.length || (!handOver && 'idle')
+    const summary = listed(handOver?.replace('-', ' '), count, lag && `lag ${lag.records}`)
+    return { id, name, summary, owned, coming: namesOf(member.incoming) }
   })
-  const rows = snapshot.members.map(
-    ({ memberId: id, clientId, host, subscription, lag, version, handOver, ...member }) => {
-      const those = (byTopic: PartitionsByTopic) =>
-        all.filter(({ topic, partition }) => Object.hasOwn(byTopic, topic) && byTopic[topic]!.includes(partition))
-      const own = those(member.assigned)
-      const coming = those(member.incoming).map(
-        (chip): Chip => ({ ...chip, status: 'coming', description: 'is on its way' }),
-      )
-      const suffix = id.startsWith(clientId) ? id.slice(clientId.length) : ` ${id}`
-      const name = (
-        <>
-          <b>{clientId}</b>
-          {suffix} {host.replace(/^\//, '')} {subscription.rackId} {version}
-        </>
-      )
-      const facts = [handOver?.replace('-', ' '), own.length || (!handOver && 'idle'), lag && `lag ${lag.records}`]
-      return { id, name, chips: [...own, ...coming], summary: facts.filter(Boolean).join(' · ') }
-    },
-  )
-  const owners = ownersOf(snapshot)
   return (
     <section class="card" aria-label="Members">
       <p class="line">
@@ -130,23 +112,11 @@ function Members({ snapshot }: { snapshot: Snapshot }) {
           </span>
         ))}
       </p>
-      <Rows board="live" topics={topics} rows={rows} unassigned={all.filter(({ name }) => !owners.has(name))} />
+      <Rows board="live" topics={topics} rows={rows} before={ownersOf(changes[0]?.before ?? snapshot)} />
     </section>
   )
 }
 
-function describeChange({ joined, left, kept, moved, transferred, dropped }: Change): string {
-  const membership = [
-    ...(joined.length > 0 ? [`${enumerate(joined)} joined`] : []),
-    ...(left.length > 0 ? [`${enumerate(left)} left`] : []),
-  ]
-  const counts = [
-    `${moved.size} moved (${transferred} from a member that is still there)`,
-    `${kept} stayed`,
-    ...(dropped > 0 ? [`${dropped} unassigned`] : []),
-  ]
-  return `${[...membership, counts.join(', ')].join('; ')}.`
-}
-
+document.title = 'Live group'
 draw(<LivePage problem="Loading the group …" />)
 void poll()

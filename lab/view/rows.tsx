@@ -1,17 +1,8 @@
 /** Draws an assignment. Each consumer has a row, and each of its partitions is a small box there, called a chip. */
 
 import type { ComponentChildren } from 'preact'
-import type { Topic } from '../model/scenario'
-
-export interface Chip {
-  /** Such as `orders-3`. */
-  readonly name: string
-  readonly topic: string
-  readonly partition: number
-  /** `coming`: the partition is drawn in the row of its next owner, which cannot consume it yet. */
-  readonly status: 'kept' | 'moved' | 'coming'
-  readonly description: string
-}
+import { partitionsOf, type Topic } from '../model/scenario'
+import type { Owners } from '../model/simulate'
 
 interface Row {
   /** The consumer's id. Undefined for the extra row that shows unassigned partitions. */
@@ -19,7 +10,9 @@ interface Row {
   readonly name: ComponentChildren
   /** The text at the end of the row: the consumer's partition count, or a word such as `idle`. */
   readonly summary: string | number
-  readonly chips: readonly Chip[]
+  /** The names of the consumer's partitions, such as `orders-3`, and of those that it cannot consume yet. */
+  readonly owned: readonly string[]
+  readonly coming: readonly string[]
 }
 
 interface RowsProps {
@@ -27,21 +20,48 @@ interface RowsProps {
   readonly board: string
   readonly topics: readonly Topic[]
   readonly rows: readonly Row[]
-  readonly unassigned: readonly Chip[]
+  readonly before: Owners
+  /** The planner's explanations, each of which starts with the name of a partition. */
+  readonly reasons?: readonly string[]
 }
 
-export function Rows({ board, topics, rows, unassigned }: RowsProps) {
-  const lastRow: Row = { name: <em class="faint">unassigned</em>, summary: unassigned.length, chips: unassigned }
+export function Rows({ board, topics, rows, before, reasons }: RowsProps) {
+  const owners = new Map(rows.flatMap(({ id, owned }) => owned.map(name => [name, id])))
+  const placed = new Set(rows.flatMap(({ owned, coming }) => [...owned, ...coming]))
+  const all = topics.map(topic => partitionsOf([topic]))
+  const owned = all.flat().flatMap(({ name }) => (placed.has(name) ? [] : name))
+  const unassigned: Row = { name: <em class="faint">unassigned</em>, summary: owned.length, owned, coming: [] }
+
+  function statusOf(name: string, { id, coming }: Row) {
+    const [from, owner] = [before.get(name), owners.get(name)]
+    if (coming.includes(name)) return ['coming', `${name}: comes from ${owner ?? from}`]
+    if (id === undefined) return ['kept', `${name}: unassigned`]
+    if (from === owner) return ['kept', `${name}: stays`]
+    return ['moved', reasons?.find(line => line.startsWith(`${name}: `)) ?? `${name}: ${from ?? 'nobody'} → ${id}`]
+  }
+
+  const chipsOf = (row: Row, t: number) =>
+    all[t]!.flatMap(({ name, partition }) => {
+      if (!row.owned.includes(name) && !row.coming.includes(name)) return []
+      const [status, title] = statusOf(name, row)
+      return (
+        <span key={name} class={`chip ${status}`} data-key={`${board} ${name}`} role="img" title={title}>
+          <span>{letterOf(t, topics)}</span>
+          {partition}
+        </span>
+      )
+    })
+
   return (
     <div class="rows">
-      {(unassigned.length > 0 ? [...rows, lastRow] : rows).map(({ id, name, summary, chips }) => (
-        <div key={id} class="row" data-member={id} data-summary={summary}>
-          <span class="name">{name}</span>
-          <small class="count">{summary}</small>
+      {(owned.length > 0 ? [...rows, unassigned] : rows).map(row => (
+        <div key={row.id} class="row" data-member={row.id} data-summary={row.summary}>
+          <span class="name">{row.name}</span>
+          <small class="count">{row.summary}</small>
           <span class="chips">
             {topics.map(({ topic }, t) => (
               <span key={topic} style={hueOf(t)}>
-                {chips.filter(chip => chip.topic === topic).map(chip => drawChip(chip, letterOf(t, topics), board))}
+                {chipsOf(row, t)}
               </span>
             ))}
           </span>
@@ -50,13 +70,6 @@ export function Rows({ board, topics, rows, unassigned }: RowsProps) {
     </div>
   )
 }
-
-const drawChip = ({ name, partition, status, description }: Chip, letter: string, board: string) => (
-  <span key={name} class={`chip ${status}`} data-key={`${board} ${name}`} role="img" title={`${name}: ${description}`}>
-    <span>{letter}</span>
-    {partition}
-  </span>
-)
 
 const hues = [250, 155, 55, 320, 195, 105, 285, 20]
 export const hueOf = (topicIndex: number): string => `--hue:${hues[topicIndex % hues.length]}`

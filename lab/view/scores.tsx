@@ -37,18 +37,12 @@ export function Scores() {
                 </td>
               ) : (
                 <>
-                  <Score
-                    needed={Math.min(moved, least)}
-                    total={moved}
-                    most={mostMoved}
-                    note={moved > least && `${moved - least} too many`}
-                  />
-                  <Score
-                    needed={Math.min(stopped, least)}
-                    total={stopped}
-                    most={mostStopped}
-                    note={stopped > 0 && `up to ${setup.strategy === 'cooperative-sticky' ? 1 : 3} s each`}
-                  />
+                  <Score total={moved} least={least} most={mostMoved}>
+                    {moved > least && `${moved - least} too many`}
+                  </Score>
+                  <Score total={stopped} least={least} most={mostStopped}>
+                    {stopped > 0 && `up to ${setup.strategy === 'cooperative-sticky' ? 1 : 3} s each`}
+                  </Score>
                   <td class="wide-only">
                     <b>{peak}</b>
                   </td>
@@ -62,20 +56,14 @@ export function Scores() {
   )
 }
 
-const Score = ({
-  needed,
-  total,
-  most,
-  note,
-}: Record<'needed' | 'total' | 'most', number> & { note: string | false }) => (
+type ScoreProps = Record<'total' | 'least' | 'most', number> & { children: string | false }
+
+const Score = ({ total, least, most, children }: ScoreProps) => (
   <td class="with-bar">
     <div class="score">
       <b>{total}</b>
-      <small>{note}</small>
-      <span class="bar" aria-hidden="true">
-        <i class="needed" style={{ width: `${(100 * needed) / most}%` }} />
-        <i class="excess" style={{ width: `${(100 * (total - needed)) / most}%` }} />
-      </span>
+      <small>{children}</small>
+      <span class="bar" style={{ width: `${(100 * total) / most}%`, '--least': `${(100 * least) / (total || 1)}%` }} />
     </div>
   </td>
 )

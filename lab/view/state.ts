@@ -89,7 +89,7 @@ export function addSteps(...added: Step[]): void {
 /** Loads the scenario from the URL. If the URL is invalid, shows the default scenario and a notice. */
 export function loadUrl(): void {
   try {
-    show({ ...decode(location.hash), frontBoard: undefined, note: undefined })
+    show({ ...decode(location.hash), frontBoard: undefined, note: undefined, editor: undefined })
   } catch (error) {
     show({ ...decode(''), note: `The URL is invalid: ${(error as Error).message}. This is the default scenario.` })
   }
