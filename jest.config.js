@@ -8,6 +8,7 @@ const transform = {
   ],
 }
 const common = { testEnvironment: 'node', transform, moduleFileExtensions: ['ts', 'js', 'cjs', 'json'] }
+const withoutBroker = '**/lab/{page,presets}.test.ts'
 
 /** @type {import('jest').Config} */
 module.exports = {
@@ -27,13 +28,13 @@ module.exports = {
     // Tests of the tarball that `npm pack` makes, installed into an empty project.
     { ...common, displayName: 'packaging', roots: ['<rootDir>/test/packaging'], testMatch: ['**/*.test.ts'] },
     // Tests of the `lab` command's web pages in a real Chromium. They are skipped if Chromium is missing.
-    { ...common, displayName: 'browser', roots: ['<rootDir>/integration/lab'], testMatch: ['**/*.test.ts'] },
+    { ...common, displayName: 'browser', roots: ['<rootDir>/integration'], testMatch: [withoutBroker] },
     // Tests with a real Kafka broker, and with consumers in separate processes.
     {
       ...common,
       displayName: 'integration',
       roots: ['<rootDir>/integration'],
-      testMatch: ['**/*.test.ts', '!**/integration/lab/**'],
+      testMatch: ['**/*.test.ts', `!${withoutBroker}`],
       globalSetup: '<rootDir>/test/support/global-setup.ts',
       setupFilesAfterEnv: ['<rootDir>/test/support/setup.ts'],
     },

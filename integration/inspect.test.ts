@@ -1,8 +1,10 @@
-import { createServer } from 'node:net'
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { Kafka, logLevel } from 'kafkajs'
-import type { Report } from '../src/tools/inspect/report'
+import { listsOf } from '../src/planner/claims'
+import { partitionsByTopic } from '../src/report/topics'
 import type { WhatIf } from '../src/tools/inspect/what-if'
 import { movedBetween } from '../test/support/broker-view'
 import type { GroupDriver, Settled } from '../test/support/driver'
@@ -15,10 +17,7 @@ import { temporaryDirectory } from '../test/support/watchdog'
 
 test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is shown, predicted, saved and replayed`, async () => {
   const [audit, orders] = ['inspect-audit', 'inspect-orders']
-  const group = await startGroup({
-    topics: { [audit]: 5, [orders]: 12 },
-    consumer: { metadataMaxAge: 1000 },
-  })
+  const group = await startGroup({ topics: { [audit]: 5, [orders]: 12 }, consumer: { metadataMaxAge: 1000 } })
   await group.add('ours')
   await group.settled()
   await group.add('ours-2')
@@ -40,7 +39,7 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
     memberId: member.memberId,
     clientId: member.name,
     host: expect.stringMatching(/^\/\d+\.\d+\.\d+\.\d+$/),
-    assigned: sorted(member.assignment),
+    assigned: partitionsByTopic(listsOf(member.assignment)),
     ...(member.name === 'malformed'
       ? { unreadable: 'version at byte 0: its version, count or length is negative' }
       : { unreadable: null, subscription: { topics: member.config.topics, rackId: null } }),
@@ -53,7 +52,8 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
   const file = join(temporaryDirectory('inspect'), 'request.json')
   const joining = (await inspect(group, '--save', file, '--add', '1')).whatIf!
   const replayed = await runCommand(['inspect', '--replay', file, '--add', '1', '--format', 'json'])
-  expect(withoutPlanMs((JSON.parse(replayed.stdout) as Report).whatIf!)).toEqual(withoutPlanMs(joining))
+  const answer = { ...joining.answer, planMs: expect.any(Number) }
+  expect(JSON.parse(replayed.stdout).whatIf).toEqual({ ...joining, answer })
   await group.add('newcomer')
   const joined = await group.settled()
   expectPredicted(group, joining, before, joined)
@@ -84,15 +84,6 @@ async function expectLag(group: GroupDriver, topic: string, partitions: number):
   await until(`a lag of ${messages.length}`, async () => (await inspect(group)).group!.lag?.records === messages.length)
 }
 
-const sorted = (assignment: Record<string, number[]>) =>
-  Object.fromEntries(
-    Object.entries(assignment)
-      .filter(([, partitions]) => partitions.length > 0)
-      .map(([topic, partitions]) => [topic, [...partitions].sort((a, b) => a - b)]),
-  )
-
-const withoutPlanMs = ({ answer: { planMs, ...answer }, ...rest }: WhatIf) => ({ answer, ...rest })
-
 /**
  * Checks that the group has changed from `before` to `after` exactly as `inspect` had predicted. `inspect --add` cannot know the
  * id of the added member, so a predicted id that no running member has is taken to mean the member `newcomer`.
@@ -109,20 +100,18 @@ function expectPredicted(group: GroupDriver, { members, answer }: WhatIf, before
 
 test('an unreachable broker or unknown group gives one error line and exit status 1', async () => {
   const silent = createServer().listen(0, '127.0.0.1')
-  await new Promise(resolve => silent.once('listening', resolve))
-  const address = `127.0.0.1:${(silent.address() as { port: number }).port}`
-  const inspected = (brokers: string) =>
-    runCommand(['inspect', '--brokers', brokers, '--group', 'nobody\u001b[31m', '--timeout', '3000'])
-  const failed = (message: RegExp) => ({ status: 1, stdout: '', stderr: expect.stringMatching(message) })
-  expect(await inspected(address)).toEqual(
-    failed(new RegExp(`^inspect: broker ${address} cannot be reached: timed out\n$`)),
-  )
+  await once(silent, 'listening')
+  const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`
+  const errorOf = async (brokers: string) => {
+    const flags = ['--brokers', brokers, '--group', 'nobody\u001b[31m', '--timeout', '3000']
+    const { stderr, ...result } = await runCommand(['inspect', ...flags])
+    expect(result).toEqual({ status: 1, stdout: '' })
+    return stderr
+  }
+  expect(await errorOf(address)).toBe(`inspect: broker ${address} cannot be reached: timed out\n`)
   silent.close()
-  expect(await inspected('127.0.0.1:1')).toEqual(
-    failed(/^inspect: broker 127\.0\.0\.1:1 cannot be reached: connection refused\n$/),
-  )
+  expect(await errorOf('127.0.0.1:1')).toBe('inspect: broker 127.0.0.1:1 cannot be reached: connection refused\n')
   // The first bootstrap broker is unreachable. The error "no group" shows that `inspect` went on to the second.
-  expect(await inspected(`127.0.0.1:1,${sharedKafka.brokers}`)).toEqual(
-    failed(/^inspect: no group "nobody\\u001b\[31m"; the cluster shows .*\n$/),
-  )
+  const noGroup = /^inspect: no group "nobody\\u001b\[31m"; the cluster shows .*\n$/
+  expect(await errorOf(`127.0.0.1:1,${sharedKafka.brokers}`)).toMatch(noGroup)
 })

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, afterEach, expect, jest, test } from '@jest/globals'
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
+import { type Browser, chromium, type Page } from 'playwright-core'
 
 const root = join(__dirname, '../..')
 const paths = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
@@ -15,26 +15,37 @@ const executablePath = process.env.CHROMIUM || paths.find(existsSync) || ''
 
 /** Like `test`, but skipped if there is no Chromium. */
 export const browserTest = executablePath ? test : test.skip
-/** The browser tab that the last call of `open` created. */
+/** The browser tab that the last call of `open` used. */
 export let page: Page
 let browser: Browser | undefined
+let address = ''
 const errors: string[] = []
+/** The tests share one tab for the desktop and one for phones, because a new tab costs more than most tests. */
+const tabs = new Map<boolean, Page>()
 
 jest.setTimeout(300_000)
-afterEach(async () => {
-  for (const context of browser?.contexts() ?? []) await context.close()
-  expect(errors.splice(0)).toEqual([])
-})
+afterEach(() => expect(errors.splice(0)).toEqual([]))
 afterAll(async () => browser?.close())
 
-/** Opens `url` in a new tab. An empty URL, or a fragment such as `#preset=fleet`, opens lab/dist/index.html from disk. */
-export async function open(url: string, options: BrowserContextOptions = {}): Promise<void> {
-  const { href } = new URL(url, pathToFileURL(join(root, 'lab/dist/index.html')))
+async function newTab(isMobile: boolean): Promise<Page> {
   browser ??= await chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
-  page = await browser.newPage({ viewport: { width: 1440, height: 1000 }, reducedMotion: 'reduce', ...options })
-  page.on('console', message => ['error', 'warning'].includes(message.type()) && errors.push(message.text()))
-  page.on('pageerror', error => errors.push(String(error.stack)))
-  page.on('request', request => request.url().startsWith(href.split('#')[0]!) || errors.push(request.url()))
+  const permissions = ['clipboard-read', 'clipboard-write']
+  const tab = await browser.newPage({ viewport: { width: 1440, height: 1000 }, isMobile, permissions })
+  tab.on('console', message => ['error', 'warning'].includes(message.type()) && errors.push(message.text()))
+  tab.on('pageerror', error => errors.push(String(error.stack)))
+  tab.on('request', request => request.url().startsWith(address) || errors.push(request.url()))
+  tabs.set(isMobile, tab)
+  return tab
+}
+
+type Options = Parameters<Page['emulateMedia']>[0] & { isMobile?: boolean }
+
+/** Goes to `url`. An empty URL, or a fragment such as `#preset=fleet`, stands for lab/dist/index.html on disk. */
+export async function open(url: string, { isMobile = false, ...media }: Options = {}): Promise<void> {
+  const { href } = new URL(url, pathToFileURL(join(root, 'lab/dist/index.html')))
+  address = href.split('#')[0]!
+  page = tabs.get(isMobile) ?? (await newTab(isMobile))
+  await page.emulateMedia({ reducedMotion: 'reduce', colorScheme: 'light', ...media })
   await page.goto(href)
 }
 
@@ -42,7 +53,7 @@ export const screenshot = (name: string) =>
   page.screenshot({ path: join(root, `build/lab/${name}.png`), fullPage: true })
 
 /** Locates a board, which is the card that shows one assignment, by its label: a strategy's name, or `Members` on the live page. */
-export const board = (name: string) => page.getByLabel(name, { exact: true })
+export const board = (name: string) => page.locator(`[aria-label="${name}"]`)
 
 /**
  * Reads the assignment that a board shows, as a map from `topic-partition` to consumer id. `chips` is a CSS selector for the

@@ -1,26 +1,21 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { afterAll, afterEach, expect } from '@jest/globals'
-import { GroupDriver } from '../../test/support/driver'
-import { inspect } from '../../test/support/inspect'
-import { type RunningKafka, startKafka } from '../../test/support/kafka'
+import { afterEach, expect } from '@jest/globals'
+import type { GroupDriver } from '../../test/support/driver'
+import { groupFlags, inspect } from '../../test/support/inspect'
+import { startGroup } from '../../test/support/shared-kafka'
 import { until } from '../../test/support/wait'
 import { browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
-let kafka: RunningKafka | undefined
 let group: GroupDriver
 let server: ChildProcess
-afterEach(async () => {
-  server?.kill('SIGKILL')
-  await group?.close()
-})
-afterAll(async () => kafka?.remove())
+afterEach(() => page?.goto('about:blank').then(() => void server?.kill('SIGKILL')))
 
 /** Starts `lab --group`, and opens its page. */
-async function watch({ brokers }: RunningKafka): Promise<void> {
-  const program = [join(__dirname, '../../dist/tools/main.js'), 'lab', '--interval', '300', '--timeout', '120000']
-  const flags = ['--brokers', brokers.join(','), '--group', group.groupId]
+async function watch(): Promise<void> {
+  const program = ['--require', join(__dirname, 'outage.cjs'), join(__dirname, '../../dist/tools/main.js'), 'lab']
+  const flags = [...groupFlags(group), '--interval', '500', '--timeout', '120000']
   server = spawn(process.execPath, [...program, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] })
   await open(/http:\S+/.exec(String(await once(server.stdout!, 'data')))![0])
 }
@@ -32,12 +27,11 @@ const untilShown = (owners: ReadonlyMap<string, string>) =>
   })
 
 browserTest('the page and inspect show who waits, warms up and leaves', async () => {
-  kafka ??= await startKafka({ brokerSessionMs: 3000 })
   const options = (version: string) => ({ version, handOverTimeoutMs: 120_000 })
-  group = await GroupDriver.start(kafka, { topics: { clicks: 4 }, traffic: 0, options: options('v1') })
+  group = await startGroup({ topics: { watched: 4 }, traffic: 0, options: options('v1') })
   await group.add('old-1', 'old-2')
   await group.settled()
-  await watch(kafka)
+  await watch()
   const untilRow = (name: string, state: string) =>
     page.locator('.row', { hasText: name }).locator('.count', { hasText: state }).waitFor()
 
@@ -47,7 +41,7 @@ browserTest('the page and inspect show who waits, warms up and leaves', async ()
   const handingOver = group.member('old-1').handOver()
   await untilRow('new', 'warming up')
   await untilRow('old-1', 'leaving')
-  expect(Object.keys(await ownersOn('Members', '.coming'))).toEqual(assignment.clicks!.map(p => `clicks-${p}`))
+  expect(Object.keys(await ownersOn('Members', '.coming'))).toEqual(assignment.watched!.map(p => `watched-${p}`))
   await screenshot('live-hand-over')
 
   const { whatIf } = await inspect(group, '--reasons')
@@ -56,40 +50,36 @@ browserTest('the page and inspect show who waits, warms up and leaves', async ()
   await Promise.all([handingOver, group.member('old-1').stop()])
 })
 
-browserTest(
-  'lab --group shows a live group, counts moves as its leader does, and survives a broker restart',
-  async () => {
-    const markup = '<img src=x onerror=alert(1)>'
-    kafka ??= await startKafka({ brokerSessionMs: 3000 })
-    group = await GroupDriver.start(kafka, { topics: { orders: 6, audit: 2 }, assigner: 'sticky' })
-    await group.add('api-1')
-    await group.addWith('markup', { clientId: markup, topics: ['orders'] })
-    const before = await group.settled()
-    await watch(kafka)
-    await untilShown(before.owners)
-    expect(await page.locator('header').textContent()).toContain('Stable · sticky · 2 members · 8 partitions')
-    expect(await page.getByText(markup).isVisible()).toBe(true)
+browserTest('the page shows a live group, counts moves as its leader does, and survives an outage', async () => {
+  const markup = '<img src=x onerror=alert(1)>'
+  group = await startGroup({ topics: { 'lab-orders': 6, 'lab-audit': 2 }, assigner: 'sticky', traffic: 0 })
+  await group.add('api-1')
+  await group.addWith('markup', { clientId: markup, topics: ['lab-orders'] })
+  const before = await group.settled()
+  await watch()
+  await untilShown(before.owners)
+  expect(await page.locator('header').textContent()).toContain('Stable · sticky · 2 members · 8 partitions')
+  expect(await page.getByText(markup).isVisible()).toBe(true)
 
-    await group.add('api-2')
-    const { owners, rebalance } = await group.settled()
-    await untilShown(owners)
-    const change = new RegExp(`api-2-\\S+ joined; ${rebalance!.moved} moved .*, ${rebalance!.kept} stayed`)
-    expect(await page.getByRole('log').textContent()).toMatch(change)
-    await screenshot('live')
+  await group.add('api-2')
+  const { owners, rebalance } = await group.settled()
+  await untilShown(owners)
+  const change = new RegExp(`api-2-\\S+ joined; ${rebalance!.moved} moved .*, ${rebalance!.kept} stayed`)
+  expect(await page.getByRole('log').textContent()).toMatch(change)
+  await screenshot('live')
 
-    await page.getByText('Try changes in the lab').click()
-    await page.getByRole('heading', { name: 'one-more joins' }).waitFor()
-    expect(await figuresOn('sticky')).toEqual(['2', '8', '2'])
-    await page.goBack()
-    await untilShown(owners)
+  await page.getByText('Try changes in the lab').click()
+  await page.getByRole('heading', { name: 'one-more joins' }).waitFor()
+  expect(await figuresOn('sticky')).toEqual(['2', '8', '2'])
+  await page.goBack()
+  await untilShown(owners)
 
-    await kafka.nodes[0]!.kill()
-    expect(await page.getByRole('status').textContent()).toMatch(/cannot be reached|in \d+ ms/)
-    await kafka.nodes[0]!.start()
-    await page.getByRole('status').waitFor({ state: 'detached', timeout: 120_000 })
+  server.kill('SIGUSR2')
+  expect(await page.getByRole('status').textContent()).toMatch(/cannot be reached|in \d+ ms/)
+  server.kill('SIGUSR2')
+  await page.getByRole('status').waitFor({ state: 'detached', timeout: 120_000 })
 
-    await page.close()
-    server.kill('SIGINT')
-    expect(await once(server, 'exit')).toEqual([0, null])
-  },
-)
+  await page.goto('about:blank')
+  server.kill('SIGINT')
+  expect(await once(server, 'exit')).toEqual([0, null])
+})

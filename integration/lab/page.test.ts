@@ -5,11 +5,13 @@ import { podId } from '../../lab/model/scenario'
 import { planFromJson } from '../../src/tools/plan/plan-request'
 import { board, browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
-const button = (name: string) => page.getByRole('button', { name, exact: true })
+// `getByRole` would compute the role of each of several hundred partitions, at each call.
+const button = (name: string) => page.locator(`//button[normalize-space(.)="${name}" or @aria-label="${name}"]`)
 const field = (label: string) => page.locator('form').getByLabel(label)
+const menu = () => page.locator('select[aria-label=Scenario]')
 const press = (key: string) => page.keyboard.press(key)
-const untilAt = (name: string | RegExp) => page.getByRole('heading', { name }).waitFor()
-const note = () => page.getByRole('alert').textContent()
+const untilAt = (hasText: string | RegExp) => page.locator('.player h2', { hasText }).waitFor()
+const note = () => page.locator('[role=alert]').textContent()
 /** Reads the titles of the scenario's steps from their buttons, such as `api-4 joins`. Step 0, the start, is left out. */
 const steps = () => page.locator('.step').evaluateAll(all => all.slice(1).map(step => step.getAttribute('title')))
 
@@ -24,7 +26,7 @@ async function fill(fields: Record<string, string>): Promise<void> {
 browserTest('the first view compares a whole deploy, and its steps show who waits, warms up and leaves', async () => {
   await open('')
   await page.getByText('least possible: 72').waitFor()
-  const totals = (name: string) => page.getByRole('row', { name }).locator('b').allTextContents()
+  const totals = (name: string) => page.locator('tr', { hasText: name }).locator('b').allTextContents()
   expect(await totals('kafkajs’ default')).toEqual(['316', '360', '12'])
   expect(await totals('hand-over')).toEqual(['72', '72', '9'])
   await page.locator('.step').nth(2).click()
@@ -47,12 +49,12 @@ browserTest('buttons and keys go to other steps, and update the URL', async () =
 })
 
 browserTest('playback can be paused, and ends at the last step', async () => {
-  await open('')
+  await open('#preset=deploy')
   await click('Play')
   await untilAt(/Step [1-4] of 5/)
   await click('Pause')
   await button('Play').waitFor()
-  await page.getByLabel('Scenario').selectOption('there-and-back')
+  await menu().selectOption('there-and-back')
   await page.locator('h1').click()
   await press('Space')
   await button('Pause').waitFor()
@@ -64,7 +66,7 @@ browserTest('an edit drops later steps, and Back restores them', async () => {
   await open('#preset=fleet&step=1')
   await click('pod-3', 'Crash')
   expect(await note()).toContain('1 of the steps had to be dropped')
-  expect(await page.getByLabel('Scenario').inputValue()).toBe('')
+  expect(await menu().inputValue()).toBe('')
   await page.goBack()
   await untilAt('Step 1 of 2 pod-6 and pod-5 join')
   await page.goForward()
@@ -99,7 +101,7 @@ browserTest('an invalid URL and impossible edits are rejected with a reason', as
   await open('#group=abc')
   expect(await note()).toContain('The URL is invalid: it is truncated')
   await click('Dismiss', '+ consumers …')
-  expect(await page.getByRole('alert').count()).toBe(0)
+  expect(await page.locator('[role=alert]').count()).toBe(0)
   await fill({ Name: podId(0, 2) })
   await click('Add', '+ topic')
   expect(await note()).toContain('is already in the group')
@@ -110,7 +112,7 @@ browserTest('an invalid URL and impossible edits are rejected with a reason', as
 })
 
 browserTest('a group of one’s own can be deployed, and given racks', async () => {
-  await open('')
+  await open('#preset=worked-trace')
   await click('start with my own …')
   await fill({ Topics: 'orders=6, audit=3', Consumers: '3' })
   await click('Start', 'deploy')
@@ -137,7 +139,7 @@ browserTest('shows both rounds of a rebalance, and why each partition moved', as
 })
 
 browserTest('copies a link and the plan request of the round shown; without a clipboard it opens a tab', async () => {
-  await open('#preset=worked-trace', { permissions: ['clipboard-read', 'clipboard-write'] })
+  await open('#preset=worked-trace')
   const clipboard = () => page.evaluate(() => navigator.clipboard.readText())
   await click('Copy link', '1 · revoke')
   expect(await clipboard()).toMatch(/^file:.*index\.html#preset=worked-trace&step=1$/)
@@ -148,6 +150,7 @@ browserTest('copies a link and the plan request of the round shown; without a cl
   await page.evaluate(() => void Object.defineProperty(navigator, 'clipboard', { value: undefined }))
   const [tab] = await Promise.all([page.waitForEvent('popup'), click('Copy link')])
   expect(await tab.locator('pre').textContent()).toContain('#preset=worked-trace')
+  await tab.close()
 })
 
 browserTest.each([
@@ -177,12 +180,13 @@ browserTest('follows the dark colour scheme, and gives every control an accessib
 })
 
 browserTest.each([360, 768, 1280])('fits a screen %i pixels wide, with one board at a time on a phone', async width => {
-  await open('#preset=there-and-back', { viewport: { width, height: 844 }, isMobile: true })
+  await open('#preset=there-and-back', { isMobile: true })
+  await page.setViewportSize({ width, height: 844 })
   if (width < 768) await click('range')
   expect(await page.locator('.board:visible').count()).toBe(width < 768 ? 1 : 5)
   const box = await board('range').boundingBox()
   expect(box!.y + box!.height).toBeLessThanOrEqual(844)
-  await page.getByLabel('Scenario').selectOption('deploy')
+  await menu().selectOption('deploy')
   await untilAt(/Step 5 of 5/)
   await click('Step back', podId(0, 2))
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(width)

@@ -1,20 +1,13 @@
 /** Plays a scenario through the planner. In each round, the consumers claim what the last round gave them. */
 
 import { StickyAssignorError } from '../../src/errors'
+import { listsOf } from '../../src/planner/claims'
 import { append } from '../../src/planner/numbered-group'
-import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
+import type { ClaimedPartitions, PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
 import { canonicalPartitions } from '../../src/protocol/canonical'
 import { fewestMoves, planAny, type ToolRequest } from '../../src/tools/strategies'
-import {
-  type Consumer,
-  deployTo,
-  partitionsOf,
-  type Scenario,
-  type Service,
-  type Step,
-  servicesOf,
-  type Topic,
-} from './scenario'
+import type { Consumer, Scenario, Service, Step, Topic } from './scenario'
+import { deployTo, partitionsOf, servicesOf } from './scenario'
 import { type Setup, setups } from './setups'
 
 /** Consumer ids by the name of a partition, such as `orders-3`. */
@@ -135,8 +128,10 @@ function planRound(
   const owned = sharesOf(topics, owners)
   const incoming = deploy && sharesOf(topics, deploy.coming)
   const members = [...consumers, ...(deploy?.leaving ?? [])].map((consumer): PlanMember => {
-    const { id, version = 1 } = consumer
-    const member = memberOf(consumer, topics, owned.get(id) ?? [])
+    const { id, rackId, version = 1 } = consumer
+    const read = topics.map(({ topic }) => topic).filter(topic => consumer.topics?.includes(topic) ?? true)
+    const claims = (owned.get(id) ?? []).filter(({ topic }) => read.includes(topic))
+    const member = { memberId: id, topics: read, owned: claims, rackId }
     if (!incoming) return member
     // Each warm-up ends before the next round, and no wait times out during a deploy.
     const leaving = !consumers.includes(consumer)
@@ -145,29 +140,14 @@ function planRound(
   })
   const request = { strategy, topics: Object.fromEntries(topics.map(each => [each.topic, specOf(each)])), members }
   const plan = planAny(request)
-  const ownersBy = (listsOf: (id: string) => PartitionList[]): Owners =>
-    new Map(
-      plan.memberIds.flatMap(id =>
-        listsOf(id).flatMap(({ topic, partitions }) => partitions.map(p => [`${topic}-${p}`, id])),
-      ),
-    )
-  return {
-    request,
-    plan,
-    members,
-    owners: ownersBy(id => plan.assignment(id)),
-    coming: ownersBy(id => [...plan.withheld(id), ...plan.incoming(id)]),
-  }
+  const ownersBy = (claimsOf: (id: string) => PartitionList[]): Owners =>
+    new Map(plan.memberIds.flatMap(id => namesOf(claimsOf(id)).map(name => [name, id])))
+  const coming = ownersBy(id => [...plan.withheld(id), ...plan.incoming(id)])
+  return { request, plan, members, owners: ownersBy(id => plan.assignment(id)), coming }
 }
 
-function memberOf(
-  { id, rackId, topics: chosen }: Consumer,
-  all: readonly Topic[],
-  owned: readonly PartitionList[],
-): PlanMember {
-  const topics = all.map(({ topic }) => topic).filter(topic => chosen?.includes(topic) ?? true)
-  return { memberId: id, topics, owned: owned.filter(({ topic }) => topics.includes(topic)), rackId }
-}
+export const namesOf = (claims: ClaimedPartitions): string[] =>
+  listsOf(claims).flatMap(({ topic, partitions }) => partitions.map(partition => `${topic}-${partition}`))
 
 /** Inverts `owners`: returns the partitions of each consumer, by its id. */
 function sharesOf(topics: readonly Topic[], owners: Owners): Map<string | undefined, readonly PartitionList[]> {
@@ -179,6 +159,9 @@ function sharesOf(topics: readonly Topic[], owners: Owners): Map<string | undefi
 
 const specOf = ({ partitions, racks = [] }: Topic): TopicSpec =>
   racks.length === 0 ? partitions : Array.from({ length: partitions }, (_, p) => [racks[p % racks.length]!])
+
+export const shareOf = (id: string, owners: Owners) =>
+  new Set([...owners.keys()].filter(name => owners.get(name) === id))
 
 /** The number of partitions of each member, in the order of `members`. */
 export const countsOf = ({ members, owners }: Picture): number[] =>

@@ -1,8 +1,8 @@
 /** Functions on the snapshots of a live group that the server sends: finding what changed, and converting one to a scenario. */
 
-import type { PartitionsByTopic } from '../../src/report/topics'
 import type { Snapshot } from '../../src/tools/lab/poller'
 import { enumerate, type Scenario, type Topic } from './scenario'
+import { namesOf } from './simulate'
 
 /** Says what changed between two snapshots, if anything. A partition that moved several times in between counts once. */
 export function describeChange(before: Snapshot, after: Snapshot): string | undefined {
@@ -20,9 +20,6 @@ export function describeChange(before: Snapshot, after: Snapshot): string | unde
   const moves = `${moved.length} moved (${transferred} from a member that is still there)`
   return `${membership.join('')}${moves}, ${owners.size - moved.length} stayed${dropped ? `, ${dropped} unassigned` : ''}.`
 }
-
-export const namesOf = (byTopic: PartitionsByTopic): string[] =>
-  Object.entries(byTopic).flatMap(([topic, partitions]) => partitions.map(partition => `${topic}-${partition}`))
 
 /** Maps each assigned partition, such as `orders-3`, to the id of the member that has it. */
 export const ownersOf = ({ members }: Snapshot): Map<string, string> =>

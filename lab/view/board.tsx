@@ -41,8 +41,8 @@ function Board({ setup, outcome, isFront }: { setup: Setup; outcome: Outcome; is
   const rows = picture.members.map(({ memberId: id, rackId, topics, leaving, waiting }) => {
     const [owned, coming] = [shareOf(id, picture.owners), shareOf(id, picture.coming)]
     const ifComing = setup.handsOver ? 'warms up' : 'waits'
-    const ifNone = coming.length > 0 ? ifComing : waiting ? 'waits' : topics.length > 0 ? 'idle' : 'no topic'
-    const summary = leaving ? `leaves · ${owned.length}` : owned.length || ifNone
+    const ifNone = coming.size > 0 ? ifComing : waiting ? 'waits' : topics.length > 0 ? 'idle' : 'no topic'
+    const summary = leaving ? `leaves · ${owned.size}` : owned.size || ifNone
     return { id, name: rackId ? `${id} (${rackId})` : id, summary, owned, coming }
   })
   return (

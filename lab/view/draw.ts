@@ -5,9 +5,9 @@ export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
 
 /** Renders the page. Each partition that has changed its place slides from its old position to the new one. */
 export function draw(page: VNode): void {
-  if (reducedMotion.matches) return render(page, document.body)
-  const before = chipPositions()
+  const before = reducedMotion.matches ? null : chipPositions()
   render(page, document.body)
+  if (!before) return
   for (const [key, { chip, left, top }] of chipPositions()) {
     const old = before.get(key)
     if (!old || (old.left === left && old.top === top)) continue

@@ -95,8 +95,12 @@ const Field = (props: ComponentProps<'input'>) => (
   </label>
 )
 
-const Name: typeof Field = props => <Field name="Name" required pattern=".*\S.*" {...props} />
-const Count: typeof Field = props => <Field type="number" min={1} required {...props} />
+const Name = (props: { defaultValue?: string | undefined }) => (
+  <Field name="Name" required pattern=".*\S.*" {...props} />
+)
+const Count = (props: { name: string; min?: number; max: number; defaultValue: number }) => (
+  <Field type="number" min={1} required {...props} />
+)
 
 const Subscription = ({ topics, chosen }: { topics: readonly Topic[]; chosen: Consumer['topics'] }) => (
   <fieldset class="line" aria-label="Subscription">

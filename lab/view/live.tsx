@@ -1,7 +1,8 @@
 /** The entry point of live.html, which `lab --group` serves. The page shows a real group's assignment and logs its changes. */
 
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
-import { describeChange, namesOf, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
+import { namesOf } from '../model/simulate'
+import { describeChange, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { checkSize, encode } from '../model/url'
 import { draw } from './draw'
 import { hueOf, Rows, topicLabel } from './rows'
@@ -95,13 +96,13 @@ function LabLink({ snapshot }: { snapshot: Snapshot }) {
 function Members({ snapshot }: { snapshot: Snapshot }) {
   const topics = topicsOf(snapshot)
   const rows = snapshot.members.map(({ memberId: id, clientId, host, subscription, lag, handOver, ...member }) => {
-    const owned = namesOf(member.assigned)
+    const owned = new Set(namesOf(member.assigned))
     const suffix = id.startsWith(clientId) ? id.slice(clientId.length) : ` ${id}`
     const details = [suffix, host.replace(/^\//, ''), subscription.rackId, member.version].join(' ')
     const name = [<b key="client">{clientId}</b>, details]
-    const count = owned.length || (!handOver && 'idle')
+    const count = owned.size || (!handOver && 'idle')
     const summary = listed(handOver?.replace('-', ' '), count, lag && `lag ${lag.records}`)
-    return { id, name, summary, owned, coming: namesOf(member.incoming) }
+    return { id, name, summary, owned, coming: new Set(namesOf(member.incoming)) }
   })
   return (
     <section class="card" aria-label="Members">

@@ -11,8 +11,8 @@ interface Row {
   /** The text at the end of the row: the consumer's partition count, or a word such as `idle`. */
   readonly summary: string | number
   /** The names of the consumer's partitions, such as `orders-3`, and of those that it cannot consume yet. */
-  readonly owned: readonly string[]
-  readonly coming: readonly string[]
+  readonly owned: ReadonlySet<string>
+  readonly coming: ReadonlySet<string>
 }
 
 interface RowsProps {
@@ -26,15 +26,15 @@ interface RowsProps {
 }
 
 export function Rows({ board, topics, rows, before, reasons }: RowsProps) {
-  const owners = new Map(rows.flatMap(({ id, owned }) => owned.map(name => [name, id])))
+  const owners = new Map(rows.flatMap(({ id, owned }) => [...owned].map(name => [name, id])))
   const placed = new Set(rows.flatMap(({ owned, coming }) => [...owned, ...coming]))
   const all = topics.map(topic => partitionsOf([topic]))
-  const owned = all.flat().flatMap(({ name }) => (placed.has(name) ? [] : name))
-  const unassigned: Row = { name: <em class="faint">unassigned</em>, summary: owned.length, owned, coming: [] }
+  const owned = new Set(all.flat().flatMap(({ name }) => (placed.has(name) ? [] : name)))
+  const unassigned: Row = { name: <em class="faint">unassigned</em>, summary: owned.size, owned, coming: new Set() }
 
   function statusOf(name: string, { id, coming }: Row) {
     const [from, owner] = [before.get(name), owners.get(name)]
-    if (coming.includes(name)) return ['coming', `${name}: comes from ${owner ?? from}`]
+    if (coming.has(name)) return ['coming', `${name}: comes from ${owner ?? from}`]
     if (id === undefined) return ['kept', `${name}: unassigned`]
     if (from === owner) return ['kept', `${name}: stays`]
     return ['moved', reasons?.find(line => line.startsWith(`${name}: `)) ?? `${name}: ${from ?? 'nobody'} → ${id}`]
@@ -42,7 +42,7 @@ export function Rows({ board, topics, rows, before, reasons }: RowsProps) {
 
   const chipsOf = (row: Row, t: number) =>
     all[t]!.flatMap(({ name, partition }) => {
-      if (!row.owned.includes(name) && !row.coming.includes(name)) return []
+      if (!row.owned.has(name) && !row.coming.has(name)) return []
       const [status, title] = statusOf(name, row)
       return (
         <span key={name} class={`chip ${status}`} data-key={`${board} ${name}`} role="img" title={title}>
@@ -54,7 +54,7 @@ export function Rows({ board, topics, rows, before, reasons }: RowsProps) {
 
   return (
     <div class="rows">
-      {(owned.length > 0 ? [...rows, unassigned] : rows).map(row => (
+      {(owned.size > 0 ? [...rows, unassigned] : rows).map(row => (
         <div key={row.id} class="row" data-member={row.id} data-summary={row.summary}>
           <span class="name">{row.name}</span>
           <small class="count">{row.summary}</small>
