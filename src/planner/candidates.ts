@@ -32,7 +32,7 @@ export function findCandidates(grid: Grid, { ofClass, ofRow }: Levels, evenShare
   }
   let count = 0
   let size = 0
-  const readClass = (c: number) => {
+  members.forEach((_, c) => {
     const end = grid.first[c + 1]!
     let isOffRack = true
     for (let cell = grid.first[c]!; isOffRack && cell < end; cell++)
@@ -50,7 +50,6 @@ export function findCandidates(grid: Grid, { ofClass, ofRow }: Levels, evenShare
     }
     candidates.start[c + 1] = count
     candidates.isOffRack[c] = isOffRack ? 1 : 0
-  }
-  for (let c = 0; c < members.length; c++) readClass(c)
+  })
   return candidates
 }

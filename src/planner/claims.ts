@@ -1,13 +1,13 @@
-import { finderOf, generationOf, type NumberedGroup, partitionsOf } from './numbered-group'
+import { finderOf, generationOf, mark, type NumberedGroup, partitionsOf } from './numbered-group'
 import { Rejections } from './rejections'
-import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, RejectedClaims } from './types'
+import type { ClaimedPartitions, PartitionList, PlanRequest, RejectedClaims } from './types'
 import { forEach, type Work } from './work'
 
 /** The member index that means "no member". */
 export const nobody = -1
 const several = -2
 
-/** The validated claims. A claim is a member's statement that a partition was assigned to it. Indexes refer to `NumberedGroup`. */
+/** The validated claims. A claim is a member's statement that a partition was assigned to it. */
 export interface Claims {
   /** For each partition, its owner: the index of the member whose claim `readClaims` accepted, or `nobody`. */
   readonly owner: Int32Array
@@ -37,128 +37,85 @@ export function isWithheld({ owner, holder, ownerMustWait }: Claims, p: number, 
  * share that generation, none is accepted (KIP-341, KAFKA-12984). Malformed claims are rejected without an exception.
  */
 export function* readClaims(group: NumberedGroup, specs: PlanRequest['topics'], isCooperative: boolean): Work<Claims> {
-  const reader = new ClaimReader(group, specs, isCooperative)
-  // Read the members with the newest generation first, so that the first claim on a partition wins, unless there is a tie.
-  const order = group.classes.flatMap(({ topics, members }) => members.map(m => ({ m, topics })))
-  order.sort((a, b) => reader.generation[b.m]! - reader.generation[a.m]!)
-  yield* forEach(order, ({ m, topics }) => reader.read(m, topics))
-  return reader.finish()
-}
-
-class ClaimReader {
-  readonly generation: Float64Array
-  private readonly owner: Int32Array
-  private readonly holder: Int32Array
-  private readonly ownerMustWait: Uint8Array
-  /** The partitions that several members claim with the same, highest generation. `finish` leaves them without an owner. */
-  private readonly disputed = new Set<number>()
-  private readonly former = new Map<number, number>()
-  private isReadingReleased = false
+  const { members, start } = group
+  const generation = Float64Array.from(members, generationOf)
+  const owner = new Int32Array(start.at(-1)!).fill(nobody)
+  const holder = owner.slice()
+  const ownerMustWait = new Uint8Array(owner.length)
+  const former = new Map<number, number>()
+  /** The partitions that several members claim with the same, highest generation. They end up without an owner. */
+  const disputed = new Set<number>()
   /** Maps a partition to the generation of a member that still holds it but no longer subscribes to its topic. */
-  private readonly unsubscribedHolders = new Map<number, number>()
-  private readonly rejections: Rejections
-  private readonly find: (name: string) => number
+  const unsubscribedHolders = new Map<number, number>()
+  const rejections = new Rejections(members)
+  const find = finderOf(group.topics)
   /** For each topic index, 1 if the member whose claims are being read subscribes to that topic. */
-  private readonly isSubscribed: Uint8Array
-  private subscription: readonly number[] = []
+  const subscribed = new Uint8Array(group.topics.length)
 
-  constructor(
-    private readonly group: NumberedGroup,
-    private readonly specs: PlanRequest['topics'],
-    private readonly isCooperative: boolean,
-  ) {
-    const { members, topics, start } = group
-    this.generation = Float64Array.from(members, generationOf)
-    this.owner = new Int32Array(start.at(-1)!).fill(nobody)
-    this.holder = new Int32Array(this.owner.length).fill(nobody)
-    this.ownerMustWait = new Uint8Array(this.owner.length)
-    this.rejections = new Rejections(members)
-    this.find = finderOf(topics)
-    this.isSubscribed = new Uint8Array(topics.length)
-  }
-
-  read(m: number, topics: readonly number[]): void {
-    if (topics !== this.subscription) {
-      this.isSubscribed.fill(0)
-      topics.forEach(t => {
-        this.isSubscribed[t] = 1
-      })
-      this.subscription = topics
-    }
-    const { owned, released } = this.group.members[m]!
-    this.isReadingReleased = false
-    this.readLists(m, owned, this.isCooperative)
-    this.isReadingReleased = true
-    this.readLists(m, released, false)
-  }
-
-  private readLists(m: number, claims: PlanMember['owned'], isHeld: boolean): void {
-    if (!claims || typeof claims !== 'object') return
-    if (Array.isArray(claims)) {
-      for (const item of claims)
-        if (item && typeof item.topic === 'string') this.readList(m, item.topic, item.partitions, isHeld)
-      return
-    }
-    // Two passes are faster here than one loop. That matters when 1,000 members each claim partitions of 1,000 topics.
-    const byTopic = claims as Readonly<Record<string, unknown>>
-    const names = Object.keys(byTopic)
-    const lists = names.map(name => byTopic[name])
-    for (let i = 0; i < names.length; i++) this.readList(m, names[i]!, lists[i], isHeld)
-  }
-
-  private readList(m: number, topic: string, list: unknown, isHeld: boolean): void {
-    const { start } = this.group
-    const { owner, holder } = this
-    const t = this.find(topic)
+  const readList = (m: number, topic: string, list: unknown, isReleased: boolean) => {
+    const t = find(topic)
     const first = t < 0 ? 0 : start[t]!
-    const count = t < 0 ? partitionsOf(this.specs, topic) : start[t + 1]! - first
-    const isSubscribed = t >= 0 && this.isSubscribed[t] === 1
+    const count = t < 0 ? partitionsOf(specs, topic) : start[t + 1]! - first
+    const isSubscribed = t >= 0 && subscribed[t] === 1
+    const isHeld = isCooperative && !isReleased && t >= 0
     const ids = isList(list) ? list : [list]
     for (let i = 0; i < ids.length; i++) {
       const id = ids[i]
       if (typeof id !== 'number' || (id | 0) !== id || id < 0 || id >= count) {
-        this.rejections.add(m, topic, count === 0 ? 'unknown-topic' : 'invalid-partition', id)
+        rejections.add(m, topic, count === 0 ? 'unknown-topic' : 'invalid-partition', id)
         continue
       }
       const p = first + id
-      if (!isSubscribed) this.rejections.add(m, topic, 'not-subscribed', id)
+      if (!isSubscribed) rejections.add(m, topic, 'not-subscribed', id)
       else if (owner[p] === nobody) {
         owner[p] = m
-        if (this.isReadingReleased) this.ownerMustWait[p] = 1
-      } else if (owner[p] !== m) this.rejectOutdated(m, p, topic, id)
-      if (!isHeld || t < 0) continue
-      if (!isSubscribed && !this.unsubscribedHolders.has(p)) this.unsubscribedHolders.set(p, this.generation[m]!)
+        if (isReleased) ownerMustWait[p] = 1
+      } else if (generation[m]! < generation[owner[p]!]!) {
+        rejections.add(m, topic, 'older-generation', id)
+        if (isReleased && !former.has(p)) former.set(p, m)
+      } else if (owner[p] !== m) {
+        disputed.add(p)
+        for (const rival of [m, owner[p]!]) rejections.add(rival, topic, 'same-generation', id)
+      }
+      if (!isHeld) continue
+      if (!isSubscribed && !unsubscribedHolders.has(p)) unsubscribedHolders.set(p, generation[m]!)
       if (holder[p] !== m) holder[p] = holder[p] === nobody ? m : several
     }
   }
 
-  /** Rejects member `m`'s claim on partition `p`, which has an owner. On equal generations, rejects the owner's claim too. */
-  private rejectOutdated(m: number, p: number, topic: string, id: number): void {
-    const rival = this.owner[p]!
-    const isTie = this.generation[m] === this.generation[rival]
-    this.rejections.add(m, topic, isTie ? 'same-generation' : 'older-generation', id)
-    if (this.isReadingReleased && !isTie && !this.former.has(p)) this.former.set(p, m)
-    if (!isTie || this.disputed.has(p)) return
-    this.disputed.add(p)
-    this.rejections.add(rival, topic, 'same-generation', id)
-  }
+  // Read the members with the newest generation first, so that the first claim on a partition wins, unless there is a tie.
+  const order = group.classes.flatMap(({ topics, members }) => members.map(m => ({ m, topics })))
+  order.sort((a, b) => generation[b.m]! - generation[a.m]!)
+  yield* forEach(order, ({ m, topics }, i) => {
+    if (i === 0 || topics !== order[i - 1]!.topics) mark(subscribed.fill(0), topics)
+    forEachList(members[m]!.owned, (topic, list) => readList(m, topic, list, false))
+    forEachList(members[m]!.released, (topic, list) => readList(m, topic, list, true))
+  })
+  for (const p of disputed) owner[p] = nobody
+  for (const [p, holderGeneration] of unsubscribedHolders)
+    if (owner[p] !== nobody && holderGeneration > generation[owner[p]!]!) ownerMustWait[p] = 1
+  return { owner, holder, ownerMustWait, former, rejected: rejections.list() }
+}
 
-  finish(): Claims {
-    const { owner, holder, ownerMustWait, generation, former } = this
-    for (const p of this.disputed) owner[p] = nobody
-    for (const [p, holderGeneration] of this.unsubscribedHolders)
-      if (owner[p] !== nobody && holderGeneration > generation[owner[p]!]!) ownerMustWait[p] = 1
-    return { owner, holder, ownerMustWait, former, rejected: this.rejections.list() }
+/** Calls `act` with each topic in claims of either form, and with whatever the member gave as its partition ids. */
+function forEachList(claims: ClaimedPartitions | undefined, act: (topic: string, ids: unknown) => void): void {
+  if (Array.isArray(claims)) {
+    for (const item of claims) if (typeof item?.topic === 'string') act(item.topic, item.partitions)
+  } else if (claims && typeof claims === 'object') {
+    // Two passes are faster here than one loop. That matters when 1,000 members each claim partitions of 1,000 topics.
+    const names = Object.keys(claims)
+    const lists = names.map(name => (claims as Readonly<Record<string, unknown>>)[name])
+    for (let i = 0; i < names.length; i++) act(names[i]!, lists[i])
   }
 }
 
 /** Returns claims of either form as a list. Malformed entries, which `readClaims` reports, and empty ones are left out. */
 export function listsOf(claims: ClaimedPartitions | undefined): PartitionList[] {
-  if (!claims || typeof claims !== 'object') return []
-  const lists: readonly PartitionList[] = Array.isArray(claims)
-    ? claims
-    : Object.entries(claims).map(([topic, partitions]) => ({ topic, partitions }))
-  return lists.filter(item => typeof item?.topic === 'string' && isList(item.partitions) && item.partitions.length > 0)
+  const lists: PartitionList[] = []
+  forEachList(claims, (topic, ids) => {
+    if (isList(ids) && ids.length > 0) lists.push({ topic, partitions: ids as number[] })
+  })
+  return lists
 }
 
 const isList = (value: unknown): value is ArrayLike<unknown> =>

@@ -1,10 +1,9 @@
 import { expect, test } from '@jest/globals'
-import fc from 'fast-check'
 import { topicsTogether } from './co-partitioning'
 import { plan } from './index'
 import { expectBestPlan } from './testing/expect-best-plan'
-import { assignments, oneLine, readClaim } from './testing/notation'
-import { forAllRequests, requestsUpTo } from './testing/random-requests'
+import { assignments, oneLine, readClaim, text } from './testing/notation'
+import { forAllRequests } from './testing/random-requests'
 import type { PartitionList, PlanMember } from './types'
 
 test.each([
@@ -34,17 +33,13 @@ test('a random group whose topics each have a co-partitioned copy gets the optim
   const withCopies = (lists: PlanMember['owned'] = []) =>
     (lists as PartitionList[]).flatMap(list => [list, { ...list, topic: copy(list.topic) }])
   const sorted = (lists: PartitionList[]) => lists.toSorted((a, b) => (a.topic < b.topic ? -1 : 1))
-  const agrees: Parameters<typeof forAllRequests>[1] = folded => {
+  forAllRequests(Number(process.env.ORACLE_GROUPS ?? 1000), folded => {
     expectBestPlan(folded)
     const expected = plan(folded)
+    const copies = Object.entries(folded.topics).map(([topic, spec]) => [copy(topic), spec])
     const result = plan({
       strategy: 'sticky',
-      topics: Object.fromEntries(
-        Object.entries(folded.topics).flatMap(([topic, spec]) => [
-          [topic, spec],
-          [copy(topic), spec],
-        ]),
-      ),
+      topics: { ...folded.topics, ...Object.fromEntries(copies) },
       members: folded.members.map(member => ({
         ...member,
         topics: member.topics.flatMap(topic => [topic, copy(topic)]),
@@ -53,15 +48,10 @@ test('a random group whose topics each have a co-partitioned copy gets the optim
       })),
       coPartitioned: Object.keys(folded.topics).map(topic => [copy(topic), topic]),
     })
-    for (const id of expected.memberIds)
-      expect(result.assignment(id)).toEqual(sorted(withCopies(expected.assignment(id))))
+    const shares = expected.memberIds.map(id => [id, text(sorted(withCopies(expected.assignment(id))))])
+    expect(assignments(result)).toEqual(Object.fromEntries(shares))
     expect(result.report).toMatchObject({ moved: 2 * expected.report.moved, kept: 2 * expected.report.kept })
-  }
-  forAllRequests(
-    Number(process.env.ORACLE_GROUPS ?? 1000),
-    agrees,
-    fc.oneof(requestsUpTo(3, 5, 6), requestsUpTo(6, 12, 14)),
-  )
+  })
 })
 
 test('topics count as together if their partition counts and all their owners are equal', () => {

@@ -1,5 +1,6 @@
-import { type Claims, isWithheld, listsOf } from './claims'
-import { append, type NumberedGroup, partitionsOf } from './numbered-group'
+import { isWithheld, listsOf } from './claims'
+import { append, partitionsOf } from './numbered-group'
+import type { Input, Outcome } from './report'
 import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, TopicSpec } from './types'
 
 /**
@@ -29,10 +30,7 @@ const subscribesToAll = (member: PlanMember, topics: readonly string[]) =>
   topics.every(topic => member.topics.includes(topic))
 
 /** Rewrites a request in units. A claim on a partition claims its unit, and only subscribers of all its topics can get it. */
-export function fold<Request extends Omit<PlanRequest, 'strategy'>>(
-  request: Request,
-  together: CoPartitioning,
-): Request {
+export function fold(request: PlanRequest, together: CoPartitioning): PlanRequest {
   const nameOf = (topic: string) => together.get(topic)?.[0] ?? topic
   const foldClaims = (claims: ClaimedPartitions | undefined) =>
     listsOf(claims).map(({ topic, partitions }) => ({ topic: nameOf(topic), partitions }))
@@ -64,30 +62,24 @@ function foldSpecs(specs: PlanRequest['topics'], topics: readonly string[]): Top
   })
 }
 
-/** Returns a function that turns a value for each unit of the `folded` group into a value for each partition of `group`. */
-export function unfolding(group: NumberedGroup, folded: NumberedGroup, together: CoPartitioning) {
-  const firstUnit = new Map(folded.topics.map((topic, t) => [topic, folded.start[t]!]))
+/** Turns the outcome of a folded request into one in partitions. It withholds whole units, so none is assigned in part. */
+export function unfold(units: Outcome, { group, claims, racks }: Input, together: CoPartitioning): Outcome {
+  const firstUnit = new Map(units.group.topics.map((topic, t) => [topic, units.group.start[t]!]))
   const unitOf = new Int32Array(group.start.at(-1)!)
   group.topics.forEach((topic, t) => {
     const shift = firstUnit.get(together.get(topic)?.[0] ?? topic)! - group.start[t]!
     for (let p = group.start[t]!; p < group.start[t + 1]!; p++) unitOf[p] = p + shift
   })
-  return (byUnit: Int32Array): Int32Array => unitOf.map(unit => byUnit[unit]!)
-}
-
-/** Makes the `claims` on partitions withhold exactly those whose unit is withheld, so that no unit is assigned in part. */
-export function withholdingUnits(
-  claims: Claims,
-  onUnits: Claims,
-  unitOwners: Int32Array,
-  unfold: ReturnType<typeof unfolding>,
-): Claims {
-  const holders = unitOwners.map((m, unit) => (isWithheld(onUnits, unit, m) ? onUnits.holder[unit]! : m))
+  const byPartition = (byUnit: Int32Array) => unitOf.map(unit => byUnit[unit]!)
+  const owners = byPartition(units.owners)
+  const holders = units.owners.map((m, unit) => (isWithheld(units.claims, unit, m) ? units.claims.holder[unit]! : m))
   // Of a split unit, the member with the newer generation is the owner, but the other member still consumes its part.
-  unfold(unitOwners.map((_, unit) => unit)).forEach((unit, p) => {
-    if (isWithheld(claims, p, unitOwners[unit]!)) holders[unit] = onUnits.holder[unit]!
+  unitOf.forEach((unit, p) => {
+    if (isWithheld(claims, p, owners[p]!)) holders[unit] = units.claims.holder[unit]!
   })
-  return { ...claims, holder: unfold(holders), ownerMustWait: claims.ownerMustWait.map(() => 1) }
+  const withholding = { ...claims, holder: byPartition(holders), ownerMustWait: claims.ownerMustWait.map(() => 1) }
+  const handOvers = units.handOvers && { ...units.handOvers, target: byPartition(units.handOvers.target) }
+  return { group, claims: withholding, racks, owners, handOvers }
 }
 
 /**

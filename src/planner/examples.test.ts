@@ -13,22 +13,10 @@ function expectAssignments(_name: string, request: string, expected: string): vo
 }
 
 test.each([
-  [
-    'free partitions go to the least loaded member',
-    't=9 | X: *: t-3..6 | Y: *: t-7..8 | Z: *:',
-    't-3,4,5 | t-2,7,8 | t-0,1,6',
-  ],
-  [
-    'the highest partition ids are revoked',
-    'a=3 b=3 c=2 | x: *: a-0..2 b-0..2 c-0..1 | y: *:',
-    'a-0,1 b-0 c-0 | a-2 b-1,2 c-1',
-  ],
-  [
-    'the smaller member id gets the odd partition',
-    't=8 | a: *: t-0..1 | b: *: t-2..4 | c: *: t-5..6',
-    't-0,1,7 | t-2,3,4 | t-5,6',
-  ],
-])('tie-breaking: %s', expectAssignments)
+  ['the least loaded member first', 't=9 | X: *: t-3..6 | Y: *: t-7..8 | Z: *:', 't-3,4,5 | t-2,7,8 | t-0,1,6'],
+  ['high ids move', 'a=3 b=3 c=2 | x: *: a-0..2 b-0..2 c-0..1 | y: *:', 'a-0,1 b-0 c-0 | a-2 b-1,2 c-1'],
+  ['a smaller id gets the odd one', 't=8 | a: *: t-0..1 | b: *: t-2..4 | c: *: t-5..6', 't-0,1,7 | t-2,3,4 | t-5,6'],
+])('ties between partitions and members: %s', expectAssignments)
 
 test.each([
   ['kafkajs#922, a member returns', 't=2 | a: *: t-0..1 | b: *:', 't-0 | t-1'],
@@ -41,11 +29,7 @@ test.each([
   ['platformatic/kafka#404, more members than partitions', 't=2 | a: *: | b: *: | c: *:', 't-0 | t-1 | '],
   ['KAFKA-18688, a balanced group stays as it is', 't=2 u=1 | a: *: t-0..1 | b: *: u-0', 't-0,1 | u-0'],
   ['no generations', 't=2 | a: *: t-0..1 @- | b: *: t-0..1 @-', 't-0 | t-1'],
-  [
-    'members that all reach the minimum are still balanced',
-    't=5 | a: *: t-0..2 | b: *: t-3 | c: *: t-4',
-    't-0,1 | t-2,3 | t-4',
-  ],
+  ['all have the minimum, but no balance', 't=5 | a: *: t-0..2 | b: *: t-3 | c: *: t-4', 't-0,1 | t-2,3 | t-4'],
   ['balance needs a chain of moves', 't=2 u=1 | a: t: t-0..1 | b: t u: u-0 | c: u:', 't-0 | t-1 | u-0'],
   ['an empty subscription', 't=2 | a:: | b: t:', ' | t-0,1'],
   ['a topic subscribed twice', 't=2 u=2 | a: t u: | b: t t:', 'u-0,1 | t-0,1'],

@@ -50,17 +50,8 @@ export function makeGrid(group: NumberedGroup, racks: Racks | undefined): Grid {
       }
     })
   })
-  return {
-    partitions,
-    start,
-    topic,
-    members: classes.map(({ members }) => members),
-    first,
-    row,
-    class: classOf,
-    offRack,
-    cellsOf,
-  }
+  const members = classes.map(each => each.members)
+  return { partitions, start, topic, members, first, row, class: classOf, offRack, cellsOf }
 }
 
 function splitByRack({ topics, members }: Class, { rackOf }: Racks): Class[] {

@@ -1,12 +1,12 @@
 import { StickyAssignorError } from '../errors'
 import { type Claims, readClaims } from './claims'
-import { fold, readCoPartitioning, unfolding, withholdingUnits } from './co-partitioning'
+import { fold, readCoPartitioning, unfold } from './co-partitioning'
 import { affectsHandOvers, planHandOvers } from './hand-over'
 import { type NumberedGroup, numberGroup } from './numbered-group'
 import { NumberedPlan } from './numbered-plan'
 import { type Racks, readRacks } from './racks'
 import { range } from './range'
-import { type Outcome, reportOn } from './report'
+import { type Input, type Outcome, reportOn } from './report'
 import { roundRobin } from './roundrobin'
 import { planSticky } from './sticky'
 import type { Plan, PlanRequest } from './types'
@@ -64,31 +64,16 @@ export function* planBy(
 
 function* planStickily(request: PlanRequest): Work<NumberedPlan> {
   const together = readCoPartitioning(request)
-  let outcome = yield* stickyOutcome(together.size > 0 ? fold(request, together) : request)
-  if (together.size > 0) {
-    const { group, claims, racks } = yield* read(request)
-    const { owners, handOvers } = outcome
-    const unfold = unfolding(group, outcome.group, together)
-    outcome = {
-      group,
-      claims: withholdingUnits(claims, outcome.claims, owners, unfold),
-      racks,
-      owners: unfold(owners),
-      ...(handOvers && { handOvers: { ...handOvers, target: unfold(handOvers.target) } }),
-    }
-  }
+  const input = yield* read(together.size > 0 ? fold(request, together) : request)
+  let outcome: Outcome =
+    request.strategy === 'cooperative-sticky' && input.group.members.some(affectsHandOvers)
+      ? yield* planHandOvers(input)
+      : { ...input, owners: yield* planSticky(input.group, input.claims, input.racks) }
+  if (together.size > 0) outcome = unfold(outcome, yield* read(request), together)
   return new NumberedPlan(yield* reportOn(request.strategy, outcome, true), outcome)
 }
 
-function* stickyOutcome(request: PlanRequest): Work<Outcome> {
-  const input = yield* read(request)
-  const { group, claims, racks } = input
-  return request.strategy === 'cooperative-sticky' && group.members.some(affectsHandOvers)
-    ? { ...input, ...(yield* planHandOvers(group, claims, racks)) }
-    : { ...input, owners: yield* planSticky(group, claims, racks) }
-}
-
-function* read(request: AnyRequest): Work<Omit<Outcome, 'owners'>> {
+function* read(request: AnyRequest): Work<Input> {
   const group = numberGroup(request)
   yield
   const claims = yield* readClaims(group, request.topics, request.strategy === 'cooperative-sticky')

@@ -30,14 +30,10 @@ export function numberGroup(request: Pick<PlanRequest, 'topics' | 'members'>): N
 
   // Drop the topics that no member subscribes to, and renumber the others so that topic indexes have no gaps.
   const isSubscribed = new Uint8Array(names.length)
-  for (const each of classes)
-    each.topics.forEach(t => {
-      isSubscribed[t] = 1
-    })
+  for (const each of classes) mark(isSubscribed, each.topics)
   const topics = names.filter((_, t) => isSubscribed[t] === 1)
   if (topics.length < names.length) {
-    const numberOf = new Int32Array(names.length)
-    for (let t = 0, next = 0; t < names.length; t++) if (isSubscribed[t] === 1) numberOf[t] = next++
+    const numberOf = names.map(finderOf(topics))
     for (const each of classes) each.topics = each.topics.map(t => numberOf[t]!)
   }
   const start = new Int32Array(topics.length + 1)
@@ -53,28 +49,32 @@ function sortMembers(members: readonly PlanMember[]): PlanMember[] {
 }
 
 function classify(members: readonly PlanMember[], names: readonly string[]) {
-  const classes: { topics: readonly number[]; members: number[] }[] = []
+  const classes = new Map<string, { topics: readonly number[]; members: number[] }>()
   const missing = new Set<string>()
-  const bySubscription = new Map<string, (typeof classes)[number]>()
   const find = finderOf(names)
-  let last: readonly string[] | undefined
-  let own: (typeof classes)[number] | undefined
+  let current: number[] = []
   members.forEach((member, m) => {
     // Most members subscribe to the same topics as the previous member. They are added to its `Class` without a lookup.
-    if (!own || !last || !areEqual(last, member.topics)) {
+    if (m === 0 || !areEqual(members[m - 1]!.topics, member.topics)) {
       const topics = numbersOf(member.topics, find, missing)
       const key = topics.join()
-      own = bySubscription.get(key)
-      if (!own) {
-        own = { topics, members: [] }
-        classes.push(own)
-        bySubscription.set(key, own)
-      }
-      last = member.topics
+      if (!classes.has(key)) classes.set(key, { topics, members: [] })
+      current = classes.get(key)!.members
     }
-    own.members.push(m)
+    current.push(m)
   })
-  return { classes, missing }
+  return { classes: [...classes.values()], missing }
+}
+
+export function mark(flags: Uint8Array, indexes: readonly number[]): void {
+  for (let i = 0; i < indexes.length; i++) flags[indexes[i]!] = 1
+}
+
+/** Counts how many partitions each member has in `memberOf`, where a negative entry means no member. */
+export function countByMember({ members }: NumberedGroup, memberOf: Int32Array): Int32Array {
+  const counts = new Int32Array(members.length)
+  for (const m of memberOf) if (m >= 0) counts[m]!++
+  return counts
 }
 
 /** Maps each partition's index in the group to the index of its topic. */
@@ -140,17 +140,12 @@ function areEqual(a: readonly string[], b: readonly string[]): boolean {
   return true
 }
 
-/** Sorted member indexes. `order` lists all members, and `ofTopic[t]` lists those that subscribe to topic `t`. */
-interface Subscribers {
-  readonly order: readonly number[]
-  readonly ofTopic: readonly (readonly number[])[]
-}
-
 /**
  * Orders the members for `range` and `roundrobin`: static members by instance id, then the others by member id. A restart
  * changes a static member's member id but not its position, so it gets the same partitions again (KIP-345).
+ * @returns member indexes: `order` lists all members, and `ofTopic[t]` those that subscribe to topic `t`
  */
-export function subscribersOf({ members, topics, classes }: NumberedGroup): Subscribers {
+export function subscribersOf({ members, topics, classes }: NumberedGroup) {
   const instanceOf = (m: number) => members[m]!.instanceId || null
   const order = [...members.keys()].sort((a, b) => {
     const [x, y] = [instanceOf(a), instanceOf(b)]

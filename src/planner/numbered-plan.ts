@@ -1,5 +1,5 @@
-import { type Claims, isWithheld } from './claims'
-import type { NumberedGroup } from './numbered-group'
+import { isWithheld } from './claims'
+import { type NumberedGroup, topicsByPartition } from './numbered-group'
 import { reasonsFor } from './reasons'
 import type { Outcome } from './report'
 import type { IncomingPartitions, PartitionList, Plan, PlanReport } from './types'
@@ -9,85 +9,76 @@ import { forEach, runAtOnce, type Work } from './work'
 export class NumberedPlan implements Plan {
   readonly memberIds: readonly string[]
   private numbers: ReadonlyMap<string, number> | undefined
-  private planned: ((m: number) => Int32Array) | undefined
-  private owned: ((m: number) => Int32Array) | undefined
-  private targeted: ((m: number) => Int32Array) | undefined
-  private readonly group: NumberedGroup
-  private readonly claims: Claims
-  private readonly plan: Int32Array
+  private topicOf: Int32Array | undefined
+  /** The results of `listByMember` so far, by the array that was inverted. */
+  private readonly lists = new Map<Int32Array, (m: number) => Int32Array>()
 
   constructor(
     readonly report: PlanReport,
     private readonly outcome: Outcome,
   ) {
-    const { group, claims, owners } = outcome
-    this.group = group
-    this.claims = claims
-    this.plan = owners
-    this.memberIds = group.members.map(({ memberId }) => memberId)
+    this.memberIds = outcome.group.members.map(({ memberId }) => memberId)
   }
 
   /** Groups the partitions by member in small steps, so that the first call of `assignment` need not block the event loop. */
   *listAssignments(): Work<void> {
-    this.planned = yield* listByMember(this.group, this.plan)
+    const { group, owners } = this.outcome
+    this.lists.set(owners, yield* listByMember(group, owners))
   }
 
   assignment(memberId: string): PartitionList[] {
-    this.planned ??= runAtOnce(listByMember(this.group, this.plan))
-    return this.named(memberId, this.planned, (p, m) => !isWithheld(this.claims, p, m))
+    return this.named(this.select(memberId, this.outcome.owners, true))
   }
 
   withheld(memberId: string): PartitionList[] {
-    if (this.report.withheld === 0) return []
-    this.planned ??= runAtOnce(listByMember(this.group, this.plan))
-    return this.named(memberId, this.planned, (p, m) => isWithheld(this.claims, p, m))
+    return this.report.withheld === 0 ? [] : this.named(this.select(memberId, this.outcome.owners, false))
   }
 
   revoked(memberId: string): PartitionList[] {
-    this.owned ??= runAtOnce(listByMember(this.group, this.claims.owner))
-    return this.named(memberId, this.owned, (p, m) => this.plan[p] !== m || isWithheld(this.claims, p, m))
+    return this.named(this.select(memberId, this.outcome.claims.owner, false))
   }
 
   incoming(memberId: string): IncomingPartitions[] {
-    const { group, claims, plan } = this
-    const { handOvers } = this.outcome
+    const { group, claims, owners, handOvers } = this.outcome
     if (!handOvers) return []
-    this.targeted ??= runAtOnce(listByMember(group, handOvers.target))
-    const firstOf = new Map<string, number>()
+    this.topicOf ??= topicsByPartition(group)
     const found = new Map<string, IncomingPartitions & { partitions: number[] }>()
-    const lists = this.named(memberId, this.targeted, (p, m) => plan[p] !== m || isWithheld(claims, p, m))
-    if (lists.length > 0) for (const [t, topic] of group.topics.entries()) firstOf.set(topic, group.start[t]!)
-    for (const { topic, partitions } of lists)
-      for (const id of partitions) {
-        const p = firstOf.get(topic)! + id
-        const from = this.memberIds[claims.holder[p]!] ?? ''
-        const isRevoked = plan[p] === handOvers.target[p]
-        const key = `${firstOf.get(topic)} ${isRevoked} ${from}`
-        if (!found.get(key)?.partitions.push(id)) found.set(key, { topic, partitions: [id], from, isRevoked })
-      }
+    for (const p of this.select(memberId, handOvers.target, false)) {
+      const t = this.topicOf[p]!
+      const from = this.memberIds[claims.holder[p]!] ?? ''
+      const isRevoked = owners[p] === handOvers.target[p]
+      const key = `${t} ${isRevoked} ${from}`
+      if (!found.has(key)) found.set(key, { topic: group.topics[t]!, partitions: [], from, isRevoked })
+      found.get(key)!.partitions.push(p - group.start[t]!)
+    }
     return [...found.values()]
   }
 
   reasons(): string[] {
-    return reasonsFor(this.group, this.claims, this.outcome.racks, this.plan)
+    return reasonsFor(this.outcome)
   }
 
-  /** Lists a member's partitions by topic. `listOf` gives their indexes in `plan`. Those that fail `test` are left out. */
-  private named(
-    memberId: string,
-    listOf: (m: number) => Int32Array,
-    test: (p: number, m: number) => boolean,
-  ): PartitionList[] {
+  /** Of a member's partitions in `memberOf`, returns either those that it is assigned in this round, or the others. */
+  private select(memberId: string, memberOf: Int32Array, isAssigned: boolean): number[] {
+    const { group, claims, owners } = this.outcome
     this.numbers ??= new Map(this.memberIds.map((id, m) => [id, m]))
     const m = this.numbers.get(memberId)
     if (m === undefined) return []
-    const { topics, start } = this.group
+    if (!this.lists.has(memberOf)) this.lists.set(memberOf, runAtOnce(listByMember(group, memberOf)))
+    const selected: number[] = []
+    for (const p of this.lists.get(memberOf)!(m))
+      if ((owners[p] === m && !isWithheld(claims, p, m)) === isAssigned) selected.push(p)
+    return selected
+  }
+
+  /** Turns ascending partition indexes into lists of ids by topic. */
+  private named(partitions: readonly number[]): PartitionList[] {
+    const { topics, start } = this.outcome.group
     const result: PartitionList[] = []
     let ids: number[] = []
     let end = 0
     let t = -1
-    for (const p of listOf(m)) {
-      if (!test(p, m)) continue
+    for (const p of partitions) {
       if (p < end) {
         ids.push(p - start[t]!)
         continue

@@ -6,7 +6,7 @@ import { expect, test } from '@jest/globals'
 import { expectBestPlan } from './testing/expect-best-plan'
 import { compareScores, findFlaws, type Solution, scoreOf } from './testing/oracle'
 import { readOracleGroup } from './testing/oracle-group'
-import { forAllRequests, requestsUpTo } from './testing/random-requests'
+import { forAllRequests, times } from './testing/random-requests'
 import type { PlanRequest } from './types'
 
 test('balance, rack mismatches, moves and spread are optimal', () => {
@@ -28,7 +28,7 @@ test('of all possible plans for a small group, the oracle accepts exactly the be
     const accepted = all.map(solution => findFlaws(group, solution).length === 0)
     expect(accepted).toEqual(scores.map(score => compareScores(score, best) === 0))
   }
-  forAllRequests(600, check, requestsUpTo(3, 4, 4))
+  forAllRequests(600, check, [3, 4, 4])
   expect(plans).toBeGreaterThan(5000)
 })
 
@@ -37,23 +37,17 @@ test.each([
   ['mixed', 60, 200, 2, false],
   ['mixed, racks', 40, 100, 2, true],
 ])('the plan is optimal at production size: %s', (_, members, partitions, modulus, hasRacks) => {
-  const topics = Array.from({ length: 100 }, (_, t) => `topic-${t}`)
-  const racks = (t: number) => (_: unknown, p: number) => [`r${p % 3}`, `r${(p + 1 + (t % 2)) % 3}`]
-  const request: PlanRequest = {
+  const names = times(100, t => `topic-${t}`)
+  const racks = (t: number) => times(partitions + (t % 7), p => [`r${p % 3}`, `r${(p + 1 + (t % 2)) % 3}`])
+  expectBestPlan({
     strategy: 'sticky',
-    topics: Object.fromEntries(
-      topics.map((name, t) => {
-        const count = partitions + (t % 7)
-        return [name, hasRacks ? Array.from({ length: count }, racks(t)) : count]
-      }),
-    ),
-    members: Array.from({ length: members }, (_, m) => ({
+    topics: Object.fromEntries(names.map((name, t) => [name, hasRacks ? racks(t) : racks(t).length])),
+    members: times(members, m => ({
       memberId: `member-${m}`,
-      topics: topics.filter((_, t) => ((t * 7 + m * 3) % 5) % modulus === 0),
-      owned: Object.fromEntries(topics.map((name, t) => [name, [(m * 31 + t) % partitions]])),
+      topics: names.filter((_, t) => ((t * 7 + m * 3) % 5) % modulus === 0),
+      owned: Object.fromEntries(names.map((name, t) => [name, [(m * 31 + t) % partitions]])),
       generation: m % 3,
       rackId: hasRacks ? `r${m % 4}` : null,
     })),
-  }
-  expectBestPlan(request)
+  })
 })

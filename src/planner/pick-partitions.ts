@@ -38,12 +38,8 @@ export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): 
  * Returns the order in which members take the unassigned partitions of row `r` (a topic or part of one). Each turn is encoded as
  * `load * memberCount + memberIndex`, so a numeric sort puts the member with the fewest partitions (`load`) first.
  */
-function turnsOf(
-  { cellsOf, class: classOf, first, members }: Grid,
-  { firstShare, planned }: Shares,
-  r: number,
-  load: Int32Array,
-) {
+function turnsOf(grid: Grid, { firstShare, planned }: Shares, r: number, load: Int32Array) {
+  const { cellsOf, class: classOf, first, members } = grid
   const turns: number[] = []
   const cells = cellsOf[r]!
   let last = 0
@@ -110,11 +106,7 @@ export function restoreFormerOwners(
 }
 
 /** Pops from the lists under `keys` until a partition passes `isValid`. Earlier swaps leave outdated entries in the lists. */
-function takeFrom(
-  lists: Map<number, number[]>,
-  keys: Iterable<number>,
-  isValid: (p: number) => boolean,
-): number | undefined {
+function takeFrom(lists: Map<number, number[]>, keys: Iterable<number>, isValid: (p: number) => boolean) {
   for (const key of keys) {
     const list = lists.get(key) ?? []
     for (let p = list.pop(); p !== undefined; p = list.pop()) if (isValid(p)) return p

@@ -1,23 +1,21 @@
 /** Invariants of every plan, checked on random groups. */
-import { describe, expect, test } from '@jest/globals'
+import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
 import { canonicalPartitions } from '../protocol'
-import { countPartitions } from '../report/topics'
 import { plan } from './index'
 import { expectValid } from './testing/expect-best-plan'
-import { assignments, nextRequest, text } from './testing/notation'
+import { assignments, namesOf, nextRequest, text } from './testing/notation'
 import { type OracleGroup, type OracleMember, readOracleGroup } from './testing/oracle-group'
-import { forAllRequests, requestsUpTo } from './testing/random-requests'
+import { forAllRequests } from './testing/random-requests'
 import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest } from './types'
 
 const runs = process.env.FULL ? 3200 : 320
 
 const cooperative = (request: PlanRequest): PlanRequest => ({ ...request, strategy: 'cooperative-sticky' })
+const idsOf = (members: readonly OracleMember[]) => members.map(({ memberId }) => memberId)
 
-function shuffle(request: PlanRequest): PlanRequest {
-  let seed = 0
-  const mixed = <T>(list: readonly T[]): T[] =>
-    fc.sample(fc.shuffledSubarray([...list], { minLength: list.length }), { numRuns: 1, seed: seed++ })[0]!
+function shuffle(request: PlanRequest, random: () => number): PlanRequest {
+  const mixed = <T>([...rest]: readonly T[]): T[] => [...rest].flatMap(() => rest.splice(random() * rest.length, 1))
   const claims = (given: ClaimedPartitions | undefined): PartitionList[] =>
     mixed(given as PartitionList[]).map(({ topic, partitions }) => ({ topic, partitions: mixed(partitions) }))
   return {
@@ -38,26 +36,23 @@ test('the order of members, topics and claims changes nothing', () => {
     const rejectedClaims = result.report.rejectedClaims.map(({ examples, ...rest }) => rest)
     return [assignments(result), result.reasons(), { ...result.report, rejectedClaims }]
   }
-  forAllRequests(runs, request => {
-    expect(outcome(shuffle(request))).toEqual(outcome(request))
-  })
+  forAllRequests(runs, (request, { next }) => expect(outcome(shuffle(request, next))).toEqual(outcome(request)))
 })
 
 test('partition lists are sorted, and the counts in the report match them', () => {
   forAllRequests(runs, request => {
     for (const result of [plan(request), plan(cooperative(request))]) {
       const { report } = result
+      const lists = result.memberIds.flatMap(id => [result.assignment(id), result.withheld(id), result.revoked(id)])
+      expect(lists.map(text)).toEqual(lists.map(canonicalPartitions).map(text))
       expect(report.kept + report.moved + report.withheld).toBe(report.partitions)
       expect(report.transferred + report.unclaimed).toBe(report.moved)
       expect(result.reasons()).toHaveLength(report.moved + report.withheld)
-      expect(report.changes.map(({ memberId }) => memberId)).toEqual(result.memberIds)
-      for (const { memberId, assigned, kept, gained, lost } of report.changes) {
-        const lists = [result.assignment(memberId), result.withheld(memberId), result.revoked(memberId)]
-        expect(lists.map(text)).toEqual(lists.map(canonicalPartitions).map(text))
-        expect(assigned).toBe(countPartitions(result.assignment(memberId)))
-        expect(kept + gained).toBe(assigned)
-        expect(lost).toBe(countPartitions(result.revoked(memberId)))
-      }
+      const changes = result.memberIds.map((memberId, m) => {
+        const [assigned, { kept }] = [namesOf(result.assignment(memberId)).length, report.changes[m]!]
+        return { memberId, assigned, kept, gained: assigned - kept, lost: namesOf(result.revoked(memberId)).length }
+      })
+      expect(report.changes).toEqual(changes)
     }
   })
 })
@@ -67,12 +62,13 @@ test('a cooperative group is stable after two rounds and never assigns a partiti
     const group = readOracleGroup(request)
     const first = plan(cooperative(request))
     const intended = expectValid(group, first)
-    expect(intended).toEqual(expectValid(group, plan(request)))
-    group.partitions.forEach(({ topic, id, owner, holders, ownerMustWait }, i) => {
-      const member = intended[i]!
-      const isAssigned = first.assignment(member.memberId).some(of => of.topic === topic && of.partitions.includes(id))
-      expect(isAssigned).toBe(holders.every(holder => holder === member) || (owner === member && !ownerMustWait))
-    })
+    expect(idsOf(intended)).toEqual(idsOf(expectValid(group, plan(request))))
+    const free = group.partitions.filter(
+      ({ owner, holders, ownerMustWait }, i) =>
+        holders.every(holder => holder === intended[i]) || (owner === intended[i] && !ownerMustWait),
+    )
+    const assigned = first.memberIds.flatMap(id => namesOf(first.assignment(id)))
+    expect(assigned.sort()).toEqual(free.map(({ name }) => name).sort())
 
     const next = nextRequest(cooperative(request), first)
     const second = plan(next)
@@ -110,12 +106,12 @@ test('on one topic without racks or released claims, the plan equals the referen
   const check = (random: PlanRequest) => {
     const request = { ...random, members: random.members.map(({ released, rackId, ...member }) => member) }
     const group = readOracleGroup(request)
-    expect(expectValid(group, plan(request))).toEqual(referencePlan(group))
+    expect(idsOf(expectValid(group, plan(request)))).toEqual(idsOf(referencePlan(group)))
   }
-  forAllRequests(2 * runs, check, requestsUpTo(1, 8, 20))
+  forAllRequests(2 * runs, check, [1, 8, 20])
 })
 
-describe('malformed claims', () => {
+test('no malformed claim makes a strategy throw or leave a partition out', () => {
   const anything = fc.anything({ maxDepth: 2, withBigInt: true, withNullPrototype: true, withTypedArray: true })
   const lists = fc.array(fc.oneof(fc.integer({ min: -2, max: 9 }), anything), { maxLength: 6 })
   const topic = fc.constantFrom('t', 'u', '__proto__', 'gone')
@@ -133,18 +129,14 @@ describe('malformed claims', () => {
     instanceId: fc.constantFrom(null, undefined, '', 'i'),
   }) as unknown as fc.Arbitrary<PlanMember>
   const topics = { t: 5, u: 3, ['__proto__']: 2 }
-  const strategies = ['sticky', 'cooperative-sticky', 'range', 'roundrobin'] as const
-
-  test('no claim makes a strategy throw or leave a partition out', () => {
-    const property = fc.property(fc.array(member, { maxLength: 5 }), given => {
-      const members = given.map((each, m) => ({ ...each, memberId: `m${m}` }))
-      const subscribed = Object.entries(topics).filter(([name]) => members.some(each => each.topics.includes(name)))
-      const partitions = subscribed.reduce((sum, [, count]) => sum + count, 0)
-      for (const strategy of strategies) {
-        const { report } = plan({ strategy, topics, members })
-        expect(report.kept + report.moved + report.withheld).toBe(partitions)
-      }
-    })
-    fc.assert(property, { numRuns: 400, seed: 20_261_130 })
+  const property = fc.property(fc.array(member, { maxLength: 5 }), given => {
+    const members = given.map((each, m) => ({ ...each, memberId: `m${m}` }))
+    const subscribed = Object.entries(topics).filter(([name]) => members.some(each => each.topics.includes(name)))
+    const partitions = subscribed.reduce((sum, [, count]) => sum + count, 0)
+    for (const strategy of ['sticky', 'cooperative-sticky', 'range', 'roundrobin'] as const) {
+      const { report } = plan({ strategy, topics, members })
+      expect(report.kept + report.moved + report.withheld).toBe(partitions)
+    }
   })
+  fc.assert(property, { numRuns: 400, seed: 20_261_130 })
 })

@@ -36,10 +36,7 @@ test('a long chain is printed without its middle', () => {
 
 test('an exchange of partitions between racks is explained by the missing replica', () => {
   const topics = { t: [['east'], ['west']] }
-  const members = {
-    a: { rackId: 'west', owned: { t: [0] } },
-    b: { rackId: 'east', owned: { t: [1] } },
-  }
+  const members = { a: { rackId: 'west', owned: { t: [0] } }, b: { rackId: 'east', owned: { t: [1] } } }
   expect(reasons(group(topics, members))).toEqual([
     't-1: b → a, exchanged: b (t-1) → a (t-0) → b, no replica in the rack of b',
     't-0: a → b, exchanged: a (t-0) → b (t-1) → a, no replica in the rack of a',

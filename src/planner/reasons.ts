@@ -1,6 +1,7 @@
-import { type Claims, isWithheld, nobody } from './claims'
-import { append, type NumberedGroup, topicsByPartition } from './numbered-group'
-import { isOffRack, type Racks } from './racks'
+import { isWithheld, nobody } from './claims'
+import { append, countByMember, topicsByPartition } from './numbered-group'
+import { isOffRack } from './racks'
+import type { Outcome } from './report'
 
 /** In an explanation (see `reasonsFor`), a chain with more moves than this shows only its first two and its last two moves. */
 const maxMovesShown = 6
@@ -11,7 +12,7 @@ const maxMovesShown = 6
  * Some moves make sense only together, and are printed as a *chain*. For example, A has too many partitions and gives one to B,
  * so that B can give one of another topic to C, which has too few. A chain can also start with a partition that has no owner.
  */
-export function reasonsFor(group: NumberedGroup, claims: Claims, racks: Racks | undefined, plan: Int32Array): string[] {
+export function reasonsFor({ group, claims, racks, owners: plan }: Outcome): string[] {
   const { owner } = claims
   const moves = [...plan.keys()].filter(p => plan[p] !== owner[p] || isWithheld(claims, p, plan[p]!))
   moves.sort((a, b) => plan[a]! - plan[b]! || a - b)
@@ -71,11 +72,7 @@ function pairUp(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
 }
 
 /** Maps each moved partition to its chain: the sequence of moves, linked by `next`, in which A gives to B, B to C, and so on. */
-function chainsOf(
-  moves: readonly number[],
-  next: ReadonlyMap<number, number>,
-  previous: ReadonlyMap<number, number>,
-): Map<number, readonly number[]> {
+function chainsOf(moves: readonly number[], next: ReadonlyMap<number, number>, previous: ReadonlyMap<number, number>) {
   const chains = new Map<number, readonly number[]>()
   // A move that is not in `previous` is the first of its chain, so start with those. All moves left after that are in cycles.
   for (const first of [...moves.filter(p => !previous.has(p)), ...moves]) {
@@ -85,10 +82,4 @@ function chainsOf(
     for (const link of chain) chains.set(link, chain)
   }
   return chains
-}
-
-function countByMember({ members }: NumberedGroup, of: Int32Array): Int32Array {
-  const counts = new Int32Array(members.length)
-  for (const m of of) if (m !== nobody) counts[m]!++
-  return counts
 }

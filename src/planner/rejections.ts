@@ -21,9 +21,8 @@ export class Rejections {
     const ofTopic = this.found.get(topic) ?? new Map<string, Found>()
     this.found.set(topic, ofTopic)
     const key = `${member} ${reason}`
-    const known = ofTopic.get(key)
-    if (known) known.claims.add(claim)
-    else ofTopic.set(key, { member, topic, reason, claims: new Set([claim]) })
+    if (!ofTopic.has(key)) ofTopic.set(key, { member, topic, reason, claims: new Set() })
+    ofTopic.get(key)!.claims.add(claim)
   }
 
   /** Returns the rejections sorted, so that the result is the same in whatever order they were added. */

@@ -1,18 +1,30 @@
 import { type Claims, isWithheld, nobody } from './claims'
-import type { HandOvers } from './hand-over'
-import type { NumberedGroup } from './numbered-group'
+import { countByMember, type NumberedGroup } from './numbered-group'
 import { isOffRack, type Racks } from './racks'
-import type { HandOverReport, PlanReport } from './types'
+import type { PlanReport } from './types'
 import { forEach, type Work } from './work'
 
-/** A plan in the planner's own numbers, with the input that it was made from. */
-export interface Outcome {
+/** A request in the planner's own numbers. */
+export interface Input {
   readonly group: NumberedGroup
   readonly claims: Claims
   readonly racks: Racks | undefined
+}
+
+/** A plan, with the input that it was made from. */
+export interface Outcome extends Input {
   /** For each partition, the index of the member that gets it in this round, unless it is withheld. */
   readonly owners: Int32Array
-  readonly handOvers?: HandOvers
+  readonly handOvers?: HandOvers | undefined
+}
+
+/** What a round with hand-overs adds to a plan. Members are indexes into `NumberedGroup.members`. */
+interface HandOvers {
+  /** For each partition, the member that is to have it in the end. Until that member is ready, its owner keeps it. */
+  readonly target: Int32Array
+  /** The new members that get nothing yet, because a member of another version is expected to stop. */
+  readonly waiting: readonly number[]
+  readonly leaving: readonly number[]
 }
 
 /**
@@ -50,6 +62,7 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
   })
   const withheld = sum(withheldFrom)
   const moved = plan.length - sum(kept) - withheld
+  const underWay = handOvers && reportOnHandOvers(group, plan, handOvers)
   return {
     strategy,
     members: members.length,
@@ -59,9 +72,9 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
     transferred,
     unclaimed: moved - transferred,
     withheld,
-    handOver: handOvers ? reportOnHandOvers(group, plan, handOvers) : null,
+    handOver: underWay?.handOver ?? null,
     minimumMoves: isOptimal ? moved + withheld : plan.length - mostKept(before, after),
-    balance: handOvers ? finalBalance(group, handOvers) : rangeOf(group, after),
+    balance: underWay?.balance ?? rangeOf(group, after),
     balanceBefore: rangeOf(group, before),
     spread: { sumOfSquares, proven: isOptimal && !handOvers },
     rackMismatches,
@@ -74,28 +87,15 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
   }
 }
 
-function reportOnHandOvers(
-  { members }: NumberedGroup,
-  plan: Int32Array,
-  { target, waiting, leaving }: HandOvers,
-): HandOverReport {
-  const idsOf = (some: Iterable<number>) => [...some].map(m => members[m]!.memberId).sort()
+function reportOnHandOvers(group: NumberedGroup, plan: Int32Array, { target, waiting, leaving }: HandOvers) {
+  const idsOf = (some: Iterable<number>) => [...some].map(m => group.members[m]!.memberId).sort()
   const deferred = target.filter((m, p) => m !== plan[p])
+  const warming = new Set(deferred)
   return {
-    waiting: idsOf(waiting),
-    warming: idsOf(new Set(deferred)),
-    leaving: idsOf(leaving),
-    deferred: deferred.length,
+    handOver: { waiting: idsOf(waiting), warming: idsOf(warming), leaving: idsOf(leaving), deferred: deferred.length },
+    // The balance once the hand-overs under way have ended, among the members that neither wait nor leave.
+    balance: rangeOf(group, countByMember(group, target), new Set([...waiting, ...leaving])),
   }
-}
-
-/** The balance once the hand-overs under way have ended, among the members that neither wait nor leave. */
-function finalBalance(group: NumberedGroup, { target, waiting, leaving }: HandOvers): { min: number; max: number } {
-  const counts = new Int32Array(group.members.length)
-  for (const m of target) counts[m]!++
-  const aside = new Set([...waiting, ...leaving])
-  const classes = group.classes.map(each => ({ ...each, members: each.members.filter(m => !aside.has(m)) }))
-  return rangeOf({ ...group, classes }, counts)
 }
 
 const sum = (counts: Int32Array): number => counts.reduce((total, count) => total + count, 0)
@@ -106,23 +106,19 @@ const sum = (counts: Int32Array): number => counts.reduce((total, count) => tota
  * keeps the smaller of its count and what it `owned`.
  */
 function mostKept(owned: Int32Array, counts: Int32Array): number {
-  const ascending = counts.slice().sort()
-  return owned
-    .slice()
-    .sort()
-    .reduce((total, count, i) => total + Math.min(count, ascending[i]!), 0)
+  const [had, gets] = [owned.toSorted(), counts.toSorted()]
+  return sum(had.map((count, i) => Math.min(count, gets[i]!)))
 }
 
-/** Returns the lowest and highest partition count, ignoring members that subscribe to no existing topic. */
-function rangeOf({ classes }: NumberedGroup, counts: Int32Array): { min: number; max: number } {
+/** Returns the lowest and highest partition count, ignoring members that subscribe to no existing topic or are `aside`. */
+function rangeOf({ classes }: NumberedGroup, counts: Int32Array, aside?: ReadonlySet<number>) {
   let min = Number.POSITIVE_INFINITY
   let max = 0
-  for (const { topics, members } of classes) {
-    if (topics.length === 0) continue
+  for (const { topics, members } of classes)
     for (const m of members) {
+      if (topics.length === 0 || aside?.has(m)) continue
       min = Math.min(min, counts[m]!)
       max = Math.max(max, counts[m]!)
     }
-  }
   return { min: Math.min(min, max), max }
 }

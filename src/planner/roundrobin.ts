@@ -8,24 +8,17 @@ import type { Work } from './work'
 export function* roundRobin(group: NumberedGroup): Work<Int32Array> {
   const { order, ofTopic } = subscribersOf(group)
   const place = new Int32Array(order.length)
-  order.forEach((m, i) => {
-    place[m] = i
-  })
+  for (let i = 0; i < order.length; i++) place[order[i]!] = i
   const plan = new Int32Array(group.start.at(-1)!)
   let next = 0
   for (let t = 0; t < group.topics.length; t++) {
     // Cycle through the topic's subscribers only, which is faster than skipping the other members. Start with the first
     // subscriber at or after `next`, the position in `order` of the member whose turn it is.
     const ring = ofTopic[t]!
-    let i = Math.max(
-      ring.findIndex(m => place[m]! >= next),
-      0,
-    )
-    for (let p = group.start[t]!; p < group.start[t + 1]!; p++) {
-      plan[p] = ring[i]!
-      next = (place[ring[i]!]! + 1) % order.length
-      i = (i + 1) % ring.length
-    }
+    const first = ring.findIndex(m => place[m]! >= next)
+    for (let p = group.start[t]!, i = Math.max(first, 0); p < group.start[t + 1]!; p++, i++)
+      plan[p] = ring[i % ring.length]!
+    next = place[plan[group.start[t + 1]! - 1]!]! + 1
     yield
   }
   return plan

@@ -1,6 +1,8 @@
-import { expect } from '@jest/globals'
+// These checks run thousands of times, and use node:assert because jest's `expect` would take most of their time.
+import { deepEqual, equal, ok } from 'node:assert/strict'
 import { plan } from '../index'
 import type { Plan, PlanRequest } from '../types'
+import { namesOf } from './notation'
 import { findFlaws, type Solution, scoreOf } from './oracle'
 import { type OracleGroup, readOracleGroup } from './oracle-group'
 
@@ -9,12 +11,13 @@ export function expectBestPlan(request: PlanRequest): void {
   const group = readOracleGroup(request)
   const result = plan(request)
   const solution = expectValid(group, result)
-  expect(findFlaws(group, solution)).toEqual([])
+  deepEqual(findFlaws(group, solution), [])
 
   const best = scoreOf(group, solution)
   const { report } = result
   const transferred = group.partitions.filter((p, i) => p.owner !== null && p.owner !== solution[i]).length
-  expect(report).toMatchObject({
+  deepEqual(report, {
+    ...report,
     strategy: 'sticky',
     members: request.members.length,
     partitions: group.partitions.length,
@@ -29,22 +32,20 @@ export function expectBestPlan(request: PlanRequest): void {
     rackMismatches: best.rackMismatches,
   })
   const outdated = report.rejectedClaims.filter(({ reason }) => reason.endsWith('-generation'))
-  expect(outdated.reduce((sum, { count }) => sum + count, 0)).toBe(group.outdatedClaims)
+  const losers = group.partitions.flatMap(({ claimants, owner }) => claimants.filter(member => member !== owner))
+  const rejected = outdated.reduce((sum, { count }) => sum + count, 0)
+  equal(rejected, losers.length)
 }
 
 /** Asserts that the plan lists every member, and gives each subscribed partition to exactly one subscriber. */
-export function expectValid(group: OracleGroup, result: Plan): Solution {
-  expect([...result.memberIds]).toEqual(group.members.map(({ memberId }) => memberId).sort())
-  const planned = group.members.flatMap(member =>
-    [...result.assignment(member.memberId), ...result.withheld(member.memberId)].flatMap(({ topic, partitions }) =>
-      partitions.map(id => ({ topic, id, member })),
-    ),
-  )
-  planned.sort((a, b) => (a.topic === b.topic ? a.id - b.id : a.topic < b.topic ? -1 : 1))
-  expect(namesOf(planned)).toBe(namesOf(group.partitions))
-  expect(planned.filter(({ topic, member }) => !member.topics.has(topic))).toEqual([])
-  return planned.map(({ member }) => member)
+export function expectValid({ members, partitions }: OracleGroup, result: Plan): Solution {
+  deepEqual(result.memberIds, members.map(({ memberId }) => memberId).sort())
+  const planned = members.flatMap(member => {
+    const lists = [...result.assignment(member.memberId), ...result.withheld(member.memberId)]
+    return namesOf(lists).map(name => [name, member] as const)
+  })
+  equal(planned.length, partitions.length, 'the plan has too many or too few partitions')
+  const memberOf = new Map(planned)
+  for (const { name, topic } of partitions) ok(memberOf.get(name)?.topics.has(topic), `no subscriber gets ${name}`)
+  return partitions.map(({ name }) => memberOf.get(name)!)
 }
-
-const namesOf = (partitions: readonly { topic: string; id: number }[]) =>
-  partitions.map(({ topic, id }) => `${topic}-${id}`).join('\n')

@@ -1,21 +1,21 @@
-import type { PartitionList, Plan, PlanMember, PlanRequest, Strategy, TopicSpec } from '../types'
+import type { PartitionList, Plan, PlanMember, PlanRequest, Strategy } from '../types'
+
+export type Topics = PlanRequest['topics']
+export type Members = Record<string, Partial<PlanMember>>
 
 /** Builds a plan request from members keyed by id. By default a member subscribes to all topics and has generation 1. */
-export function group(
-  topics: Record<string, TopicSpec>,
-  members: Record<string, Partial<PlanMember>>,
-  strategy: Strategy = 'sticky',
-): PlanRequest {
-  return {
-    strategy,
-    topics,
-    members: Object.entries(members).map(([memberId, fields]) => ({
-      memberId,
-      topics: Object.keys(topics),
-      generation: 1,
-      ...fields,
-    })),
-  }
+export function group(topics: Topics, byId: Members, strategy: Strategy = 'sticky'): PlanRequest {
+  const defaults = { topics: Object.keys(topics), generation: 1 }
+  const members = Object.entries(byId).map(([memberId, fields]) => ({ memberId, ...defaults, ...fields }))
+  return { strategy, topics, members }
+}
+
+/** Names each partition of claims in either form, like `t-0`. An id that is a string keeps its quotes. */
+export function namesOf(claims: PlanMember['owned'] = []): string[] {
+  const lists: readonly PartitionList[] = Array.isArray(claims)
+    ? claims
+    : Object.entries(claims).map(([topic, partitions]) => ({ topic, partitions }))
+  return lists.flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${JSON.stringify(id)}`))
 }
 
 /** Formats partitions for tests: `t-0,1 u-2` means partitions 0 and 1 of topic t, and partition 2 of topic u. */
@@ -30,13 +30,8 @@ export function assignments(plan: Plan): Record<string, string> {
 /** Builds the plan request for the next rebalance round, in which every member claims what `plan` assigned to it. */
 export function nextRequest(request: PlanRequest, plan: Plan): PlanRequest {
   const generation = 1 + Math.max(0, ...request.members.map(member => member.generation ?? 0))
-  const members = request.members.map(member => ({
-    ...member,
-    owned: plan.assignment(member.memberId),
-    released: undefined,
-    generation,
-  }))
-  return { ...request, members }
+  const members = request.members.map(({ released, ...member }) => member)
+  return { ...request, members: members.map(each => ({ ...each, owned: plan.assignment(each.memberId), generation })) }
 }
 
 /**
@@ -47,11 +42,8 @@ export function nextRequest(request: PlanRequest, plan: Plan): PlanRequest {
  */
 export function oneLine(text: string, strategy: PlanRequest['strategy'] = 'sticky'): PlanRequest {
   const [counts, ...members] = text.split('|').map(part => part.trim())
-  const topics = Object.fromEntries(
-    words(counts!)
-      .map(word => word.split('='))
-      .map(([topic, count]) => [topic!, Number(count)]),
-  )
+  const pairs = words(counts!).map(word => word.split('='))
+  const topics = Object.fromEntries(pairs.map(([topic, count]) => [topic!, Number(count)]))
   return { strategy, topics, members: members.map(member => readMember(member, Object.keys(topics))) }
 }
 

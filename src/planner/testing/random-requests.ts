@@ -1,89 +1,75 @@
-import fc from 'fast-check'
+// Random inputs come from a seeded generator, not from fast-check: keeping each of a group's hundreds of random choices
+// ready for shrinking took longer than planning and checking the group.
+import { createRandom, type Random } from '../../../test/simulation/runtime/random'
 import { plan } from '../index'
-import type { PlanMember, PlanRequest, TopicSpec } from '../types'
+import type { PartitionList, PlanMember, PlanRequest } from '../types'
 
 const topicNames = 't0 a __proto__ 10 constructor t10 t2 ü b.c A'.split(' ')
 const memberNames = 'm1 m0 consumer-1-f00 B __proto__ a m10 m2 z toString 7 m-é c1 c0 c10 Z'.split(' ')
 
-const listOf = <T>(item: fc.Arbitrary<T>, length: number) => fc.array(item, { minLength: length, maxLength: length })
+/** The most topics, members, and partitions of a topic. */
+type Limits = readonly [topics: number, members: number, partitions: number]
 
-const replicaRacks = fc.uniqueArray(fc.constantFrom('r0', 'r0', 'r1', 'r1', 'r2', 'r2', null), { maxLength: 2 })
+export const times = <Item>(length: number, item: (i: number) => Item) => Array.from({ length }, (_, i) => item(i))
 
-/** Generates a claim on a random partition. Its topic may be unknown or unsubscribed, and its id may be taken or malformed. */
-const strayClaim = fc.record({
-  topic: fc.constantFrom(...topicNames, 'gone'),
-  partitions: fc.tuple(fc.oneof({ weight: 6, arbitrary: fc.nat(9) }, fc.constantFrom(-1, 1.5, null, '0', 1e9))),
-}) as fc.Arbitrary<{ topic: string; partitions: number[] }>
+/** Generates a request for the `sticky` strategy: a group in which partitions were added and members have changed. */
+function randomRequest({ int, chance, pick }: Random, [maxTopics, maxMembers, maxPartitions]: Limits): PlanRequest {
+  const [hasRacks, hasStrays, hasRandomOwners] = [chance(0.5), chance(0.5), chance(0.5)]
+  const density = pick([1, 1, 0.25, 0.5, 0.75])
+  const names = topicNames.slice(0, int(1, maxTopics))
+  const subscribe = () => (chance(0.05) ? ['gone'] : names.filter(() => chance(density)))
+  const replicaRacks = () => [...new Set(times(int(0, 2), () => pick(['r0', 'r0', 'r1', 'r1', 'r2', 'r2', null])))]
 
-/** Generates random requests for the `sticky` strategy. `maxPartitions` is the limit for each topic. */
-export function requestsUpTo(maxTopics: number, maxMembers: number, maxPartitions: number): fc.Arbitrary<PlanRequest> {
-  const topic = fc.record({
-    partitions: fc.array(replicaRacks, { maxLength: maxPartitions, size: 'max' }),
-    added: fc.constantFrom(0, 0, 0, 1, 2),
-    hasRacks: fc.nat(7).map(n => n > 0),
+  const topicsBefore: [string, PlanRequest['topics'][string]][] = []
+  const topics = names.map(name => {
+    const partitions = times(int(0, maxPartitions), replicaRacks)
+    const older = partitions.slice(0, pick([undefined, undefined, undefined, -1, -2]))
+    const isCount = !hasRacks || chance(1 / 8)
+    topicsBefore.push([name, isCount ? older.length : older])
+    return [name, isCount ? partitions.length : partitions] as const
   })
-  const member = fc.record({
-    change: fc.constantFrom('none', 'none', 'none', 'none', 'joins', 'leaves', 'resubscribes'),
-    // A number from 0 to 3 for each topic. The member subscribes to the topics whose number is below the group's `density`.
-    interests: listOf(fc.nat(3), maxTopics),
-    isIdle: fc.nat(19).map(n => n === 19),
-    rackId: fc.constantFrom(null, 'r0', 'r1', 'r2', 'elsewhere', ''),
-    generation: fc.constantFrom(null, -1, 0, 4, 5),
-    claimField: fc.constantFrom('owned', 'released'),
-    strays: fc.array(strayClaim, { maxLength: 6 }),
+  const everybody = memberNames.slice(0, int(1, maxMembers)).map(memberId => {
+    return { memberId, topics: subscribe(), rackId: pick([null, 'r0', 'r1', 'r2', 'elsewhere', '']) }
   })
-  const group = fc.record({
-    topics: fc.array(topic, { minLength: 1, maxLength: maxTopics, size: 'max' }),
-    members: fc.array(member, { minLength: 1, maxLength: maxMembers, size: 'max' }),
-    density: fc.constantFrom(4, 4, 1, 2, 3),
-    hasRacks: fc.boolean(),
-    hasStrays: fc.boolean(),
-    // `owners` has a random number for each partition, which selects the member that claims it. If `owners` is null, the members
-    // claim what the planner assigned to them in an earlier state of the group, `requestAt('before')`.
-    owners: fc.option(listOf(fc.nat(maxMembers), maxTopics * maxPartitions), { freq: 2 }),
-  })
+  const membersBefore = everybody.filter(() => chance(6 / 7))
+  const members = everybody
+    .filter(() => chance(6 / 7))
+    .map(each => (chance(1 / 7) ? { ...each, topics: subscribe() } : each))
 
-  return group.map(({ topics, members, density, hasRacks, hasStrays, owners }) => {
-    const requestAt = (time: 'before' | 'after'): PlanRequest => ({
-      strategy: 'sticky',
-      topics: Object.fromEntries(
-        topics.map((topic, t): [string, TopicSpec] => {
-          const partitions = topic.partitions.slice(time === 'before' ? topic.added : 0).reverse()
-          return [topicNames[t]!, hasRacks && topic.hasRacks ? partitions : partitions.length]
-        }),
-      ),
-      members: members.flatMap(({ change, interests, isIdle, rackId }, m) => {
-        if (change === (time === 'before' ? 'joins' : 'leaves')) return []
-        const current = change === 'resubscribes' && time === 'after' ? interests.toReversed() : interests
-        const subscribed = topicNames.slice(0, topics.length).filter((_, t) => current[t]! < density)
-        return { memberId: memberNames[m]!, topics: isIdle ? ['gone'] : subscribed, rackId }
-      }),
-    })
-    const after = requestAt('after')
-    const previous = plan(requestAt('before'))
-    const withClaims = (member: PlanMember): PlanMember => {
-      const owned = owners ? randomClaims(after, member, owners) : previous.assignment(member.memberId)
-      if (!hasStrays) return { ...member, generation: 5, owned }
-      const { generation, claimField, strays } = members[memberNames.indexOf(member.memberId)]!
-      return { ...member, generation, [claimField]: [...owned, ...strays] }
+  // Members claim either what the planner gave them before the changes, or partitions that have a random subscriber or none.
+  const previous = plan({ strategy: 'sticky', topics: Object.fromEntries(topicsBefore), members: membersBefore })
+  const dealt = topics.map(([topic, spec]) => {
+    const owners = [null, ...members.filter(member => member.topics.includes(topic))]
+    return { topic, owners: times(typeof spec === 'number' ? spec : spec.length, () => pick(owners)) }
+  })
+  const dealtTo = (member: PlanMember) =>
+    dealt.map(({ topic, owners }) => ({ topic, partitions: [...owners.keys()].filter(id => owners[id] === member) }))
+  /** A claim whose topic may be unknown or unsubscribed, and whose id may be taken or malformed. */
+  const stray = (): PartitionList => ({
+    topic: pick([...names, 'gone']),
+    partitions: [chance(6 / 7) ? int(0, 9) : (pick([-1, 1.5, null, '0', 1e9]) as number)],
+  })
+  const withClaims = (member: PlanMember): PlanMember => {
+    const owned = hasRandomOwners ? dealtTo(member) : previous.assignment(member.memberId)
+    if (!hasStrays) return { ...member, generation: 5, owned }
+    const claims = [...owned, ...times(int(0, 6), stray)]
+    return { ...member, generation: pick([null, -1, 0, 4, 5]), [pick(['owned', 'released'])]: claims }
+  }
+  return { strategy: 'sticky', topics: Object.fromEntries(topics), members: members.map(withClaims) }
+}
+
+/** The seed is fixed, so that failures can be reproduced. ORACLE_SEED overrides it. */
+export const seededRandom = () => createRandom(Number(process.env.ORACLE_SEED ?? 20_261_130))
+
+/** Checks a property on random requests. Unless `limits` are given, small ones come first, so that a failure is easy to read. */
+export function forAllRequests(runs: number, check: (request: PlanRequest, random: Random) => void, limits?: Limits) {
+  const random = seededRandom()
+  for (let run = 0; run < runs; run++) {
+    const request = randomRequest(random, limits ?? (run < runs / 2 ? [4, 5, 6] : [10, 16, 14]))
+    try {
+      check(request, random)
+    } catch (cause) {
+      throw new Error(`the property fails for ${JSON.stringify(request)}`, { cause })
     }
-    return { ...after, members: after.members.map(withClaims) }
-  })
-}
-
-/** Returns the partitions that `member` claims. For each partition, a random number in `owners` picks one subscriber or none. */
-function randomClaims({ topics, members }: PlanRequest, member: PlanMember, owners: readonly number[]) {
-  let next = 0
-  return Object.entries(topics).map(([topic, spec]) => {
-    const subscribers = members.filter(each => each.topics.includes(topic))
-    const ids = [...Array(typeof spec === 'number' ? spec : spec.length).keys()]
-    return { topic, partitions: ids.filter(() => subscribers[owners[next++]! % (subscribers.length + 1)] === member) }
-  })
-}
-
-const anyRequest = fc.oneof(requestsUpTo(4, 5, 6), requestsUpTo(10, 16, 14))
-
-/** Checks a property on random requests. The seed is fixed, so that failures can be reproduced. ORACLE_SEED overrides it. */
-export function forAllRequests(numRuns: number, property: (request: PlanRequest) => void, requests = anyRequest): void {
-  fc.assert(fc.property(requests, property), { numRuns, seed: Number(process.env.ORACLE_SEED ?? 20_261_130) })
+  }
 }
