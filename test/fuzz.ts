@@ -1,11 +1,14 @@
 // Feeds random and damaged bytes to every decoder of the package:
 //   npx tsx test/fuzz.ts [--count=1000000] [--seed=N]
-// Fails if a decoder throws or needs more than 64 MB of heap. What the decoders return is not checked here, but in
-// src/protocol/random-bytes.test.ts.
+// Fails if a decoder throws, disagrees with a strict reference decoder, or needs more than 64 MB of heap.
 
+import { deepEqual, equal } from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import { isMainThread, Worker } from 'node:worker_threads'
 import * as protocol from '../src/protocol'
+import { strictAssignment, strictSubscription } from '../src/protocol/testing/strict'
+import { assignmentBytes, stickyUserDataBytes, subscriptionBytes } from '../src/protocol/testing/write'
+import { decodeCooperativeUserData, decodeStickyUserData } from '../src/protocol/user-data'
 import { createRandom } from './simulation/runtime/random'
 import { compile } from './support/compile'
 
@@ -13,74 +16,88 @@ const { values: options } = parseArgs({
   options: { count: { type: 'string', default: '1000000' }, seed: { type: 'string', default: String(Date.now()) } },
 })
 const { int, chance, pick } = createRandom(Number(options.seed))
+const upTo = <Item>(most: number, item: () => Item) => Array.from({ length: int(0, most) }, item)
 
 if (isMainThread) {
   console.log(`seed ${options.seed}, ${options.count} inputs for each decoder`)
   // The worker thread has a heap of 64 MB. If a decoder allocates more, V8 ends the worker and the run fails.
   const resourceLimits = { maxYoungGenerationSizeMb: 24, maxOldGenerationSizeMb: 40 }
-  new Worker(compile('test/fuzz.ts'), {
-    resourceLimits,
-    execArgv: [],
-    argv: [`--count=${options.count}`, `--seed=${options.seed}`],
-  })
-} else fuzz(validSamples())
+  const argv = [`--count=${options.count}`, `--seed=${options.seed}`]
+  new Worker(compile('test/fuzz.ts'), { resourceLimits, execArgv: [], argv })
+} else {
+  for (let left = Number(options.count); left > 0; left -= 1000) decodeGroup(Math.min(left, 1000))
+  console.log('no exception, no disagreement, and the heap stayed within its limit')
+}
 
-function fuzz(samples: Uint8Array[]) {
-  // Keep 1,000 decoded results in memory at a time, as the leader of a group of 1,000 members would. The heap limit then also
-  // catches results that are too large.
-  let [names, members] = [new protocol.NameTable(), [] as unknown[]]
-  for (let i = 0; i < Number(options.count); i++) {
-    if (i % 1000 === 0) [names, members] = [new protocol.NameTable(), []]
-    const bytes = i % 2 === 0 ? randomBytes() : damaged(pick(samples))
+/**
+ * Decodes with one `NameTable` and keeps all results, as the leader of a group would. That catches a cache that returns the
+ * wrong name, and results that are too large for the heap.
+ */
+function decodeGroup(size: number) {
+  const names = new protocol.NameTable()
+  const samples = Array.from({ length: 50 }, validSamples).flat()
+  return Array.from({ length: size }, (_, i) => {
+    // kafkajs passes the bytes as a view into a larger buffer. The same is done here, to catch reads outside the view.
+    const bytes = Uint8Array.from([0xff, ...(i % 2 === 0 ? randomBytes() : damaged(pick(samples))), 0xff]).subarray(
+      1,
+      -1,
+    )
     try {
-      members.push(decodeInEveryWay(bytes, names))
+      return decodeInEveryWay(bytes, names)
     } catch (cause) {
-      throw new Error(`a decoder threw on ${Buffer.from(bytes).toString('hex')}`, { cause })
+      throw new Error(`a decoder failed on ${Buffer.from(bytes).toString('hex')}`, { cause })
     }
-  }
-  console.log('no exception, and the heap stayed within its limit')
+  })
 }
 
 function decodeInEveryWay(bytes: Uint8Array, names: protocol.NameTable) {
   const subscription = protocol.decodeSubscription(bytes, names)
-  return [
-    subscription,
-    protocol.claimsOf(subscription, 'sticky', names),
-    protocol.claimsOf(subscription, 'cooperative-sticky', names),
-    protocol.decodeAssignment(bytes, names),
-    protocol.decodeStickyUserData(bytes, names),
-    protocol.decodeCooperativeUserData(bytes),
-  ]
+  const strict = strictSubscription(bytes)
+  if (strict) deepEqual(subscription, { ...strict, problem: null })
+  else deepEqual([subscription.problem !== null, subscription.ownedPartitions], [true, []])
+  const claims = protocol.claimsOf(subscription, 'sticky', names)
+  deepEqual(claims, protocol.claimsOf(protocol.decodeSubscription(bytes), 'sticky'))
+
+  const assignment = protocol.decodeAssignment(bytes, names)
+  const assigned = strictAssignment(bytes)?.partitions
+  if (assignment.problem?.reason !== 'negative-partition') equal(assignment.problem === null, assigned !== undefined)
+  if (assigned) deepEqual(assignment.partitions, protocol.canonicalPartitions(assigned))
+
+  const sticky = decodeStickyUserData(bytes, names)
+  if (sticky.problem) deepEqual(sticky.partitions, [])
+  const cooperative = [protocol.claimsOf(subscription, 'cooperative-sticky', names), decodeCooperativeUserData(bytes)]
+  return [subscription, claims, assignment, sticky, cooperative]
 }
 
 /** Returns up to 256 random bytes. Half of the results are mostly 0 to 2, which decoders accept as counts and lengths. */
 function randomBytes() {
   const prefersSmall = chance(0.5)
-  return new Uint8Array(int(0, 256)).map(() => (prefersSmall && chance(0.75) ? int(0, 2) : int(0, 255)))
+  return upTo(256, () => (prefersSmall && chance(0.75) ? int(0, 2) : int(0, 255)))
 }
 
+/** Appends a few bytes, overwrites a few, and may cut off the end. */
 function damaged(sample: Uint8Array) {
-  const bytes = sample.slice()
+  const bytes = [...sample, ...upTo(4, () => int(0, 255))]
   for (let changes = int(0, 3); changes > 0; changes--)
     bytes[int(0, bytes.length - 1)] = chance(0.5) ? pick([0, 1, 0x7f, 0x80, 0xff]) : int(0, 255)
-  return chance(0.3) ? bytes.subarray(0, int(0, bytes.length)) : bytes
+  return chance(0.3) ? bytes.slice(0, int(0, bytes.length)) : bytes
 }
 
 function validSamples() {
-  const partitions = [
-    { topic: 'orders', partitions: [0, 1, 2] },
-    { topic: 'audit', partitions: Array.from({ length: 40 }, (_, i) => i) },
-  ]
-  const fields = { topics: ['orders', 'audit', 'thème'], generationId: 7, rackId: 'r1' }
-  const sticky = protocol.encodeStickyUserData(partitions, 7)
-  const cooperative = protocol.encodeCooperativeUserData(7)
-  const subscriptions = [null, new Uint8Array(0), cooperative, sticky].flatMap(userData => {
-    const ownedPartitions = userData === sticky ? [] : partitions
-    const bytes = protocol.encodeSubscription({ ...fields, userData, ownedPartitions })
-    // Make a sample of each subscription version by overwriting the version number in byte 1. The samples stay valid, because
-    // later versions only append fields.
-    return [0, 1, 2, 3].map(version => bytes.with(1, version))
-  })
-  const stickyOfKafkaPython = Uint8Array.from([0, 1, ...sticky])
-  return [...subscriptions, protocol.encodeAssignment({ partitions }), sticky, stickyOfKafkaPython, cooperative]
+  const anyText = () => String.fromCodePoint(...upTo(8, () => int(0, pick([0x7f, 0x10ffff]))))
+  const name = () => pick(['a', 'b', 'orders', '__proto__', anyText(), anyText()])
+  const anyInt = () => pick([int(-1, 40), int(-(2 ** 31), 2 ** 31 - 1)])
+  const ownedPartitions = upTo(4, () => ({ topic: name(), partitions: upTo(pick([4, 4, 40]), anyInt) }))
+  const sticky = stickyUserDataBytes(ownedPartitions, anyInt(), pick(['v0', 'v1', 'kafka-python'] as const))
+  const cooperative = protocol.encodeCooperativeUserData(anyInt())
+  const userData = pick([null, Uint8Array.from(upTo(12, () => int(0, 255))), cooperative, sticky])
+  const fields = {
+    topics: upTo(4, name),
+    userData,
+    ownedPartitions,
+    generationId: anyInt(),
+    rackId: pick([null, name()]),
+  }
+  const subscriptions = [0, 1, 2, 3].map(version => subscriptionBytes({ ...fields, version }))
+  return [...subscriptions, assignmentBytes(ownedPartitions, userData), sticky, cooperative]
 }

@@ -11,15 +11,11 @@ const utf8 = new TextEncoder()
  */
 export function canonicalPartitions(list: readonly PartitionList[]): readonly PartitionList[] {
   if (isCanonical(list)) return list
-  const byTopic = new Map<string, number[]>()
-  for (const { topic, partitions } of list) {
-    const valid = partitions.filter(isPartitionId)
-    if (valid.length === 0 || !isWritable(topic)) continue
-    const known = byTopic.get(topic)
-    if (known) for (const partition of valid) known.push(partition)
-    else byTopic.set(topic, valid)
-  }
-  return [...byTopic.keys()].sort().map(topic => ({ topic, partitions: ascending(byTopic.get(topic)!) }))
+  const byTopic = new Map<string, Set<number>>()
+  for (const { topic, partitions } of list)
+    for (const id of partitions) if (isPartitionId(id)) byTopic.set(topic, (byTopic.get(topic) ?? new Set()).add(id))
+  const idsOf = (topic: string) => [...byTopic.get(topic)!].sort((a, b) => a - b)
+  return canonicalTopics([...byTopic.keys()]).map(topic => ({ topic, partitions: idsOf(topic) }))
 }
 
 /** Sorts and deduplicates topic names, so that equal subscriptions give equal bytes. Drops names too long to encode. */
@@ -33,26 +29,12 @@ export function canonicalTopics(topics: readonly string[]): readonly string[] {
  */
 export const isWritable = (name: string): boolean => name.length <= 10_922 || utf8.encode(name).length <= 0x7fff
 
-function isCanonical(list: readonly PartitionList[]): boolean {
-  let previousTopic: string | undefined
-  for (const { topic, partitions } of list) {
-    if (previousTopic !== undefined && !(previousTopic < topic)) return false
-    previousTopic = topic
-    if (partitions.length === 0 || !isWritable(topic)) return false
-    let previous = -1
-    for (const partition of partitions) {
-      if (!(partition > previous) || !isPartitionId(partition)) return false
-      previous = partition
-    }
-  }
-  return true
-}
+const isCanonical = (list: readonly PartitionList[]): boolean =>
+  list.every(({ topic, partitions }, i) => {
+    const follows = i === 0 || list[i - 1]!.topic < topic
+    return follows && isWritable(topic) && partitions.length > 0 && partitions.every(isNextId)
+  })
 
-function isPartitionId(value: number): boolean {
-  return Number.isInteger(value) && value >= 0 && value <= 0x7fffffff
-}
+const isNextId = (id: number, i: number, ids: readonly number[]) => isPartitionId(id) && (i === 0 || id > ids[i - 1]!)
 
-function ascending(partitions: number[]): number[] {
-  partitions.sort((a, b) => a - b)
-  return partitions.filter((partition, i) => i === 0 || partition !== partitions[i - 1])
-}
+const isPartitionId = (value: number): boolean => Number.isInteger(value) && value >= 0 && value <= 0x7fffffff

@@ -52,6 +52,4 @@ function standardClaimsOf(subscription: Subscription, strategy: string, names: N
   return hasPartition(partitions) ? { ...nothing, released: partitions, generation } : nothing
 }
 
-function hasPartition(list: readonly PartitionList[]): boolean {
-  return list.some(({ partitions }) => partitions.length > 0)
-}
+const hasPartition = (list: readonly PartitionList[]) => list.some(({ partitions }) => partitions.length > 0)

@@ -1,14 +1,7 @@
 import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
-import {
-  canonicalPartitions,
-  decodeAssignment,
-  encodeAssignment,
-  encodeStickyUserData,
-  encodeSubscription,
-  type PartitionList,
-} from '.'
-import { strictAssignment, strictSubscription } from './testing/strict'
+import { canonicalPartitions, encodeAssignment, encodeStickyUserData, encodeSubscription, type PartitionList } from '.'
+import { strictSubscription } from './testing/strict'
 import { assignmentBytes, stickyUserDataBytes, subscriptionBytes } from './testing/write'
 
 // These names include cases in which Java's order, by UTF-16 code unit, differs from other orders: 'B' sorts before 'a', and
@@ -40,24 +33,9 @@ test('encoders sort and deduplicate, match an independent encoder, and do not mo
   fc.assert(property, { numRuns: 300 })
 })
 
-test.each([null, Number.POSITIVE_INFINITY, Number.NaN, -1, 0, 1.5, '1', 2 ** 31])(
-  'drops the invalid or duplicate id %p',
-  id => {
-    expect(canonicalPartitions([{ topic: 't', partitions: [0, id as number] }])).toEqual([
-      { topic: 't', partitions: [0] },
-    ])
-  },
-)
-
-test('added partitions are listed in userData, and userData of another client is not mistaken for that list', () => {
-  const partitions = [{ topic: 't', partitions: [0, 4] }]
-  const added = [{ topic: 't', partitions: [4] }]
-  const bytes = encodeAssignment({ partitions, added })
-  expect(strictAssignment(bytes).partitions).toEqual(partitions)
-  expect(decodeAssignment(bytes).extension?.added).toEqual(added)
-  expect(
-    decodeAssignment(assignmentBytes(partitions, stickyUserDataBytes(added, 1, 'kafka-python'))).extension,
-  ).toBeUndefined()
+test.each([null, Number.POSITIVE_INFINITY, Number.NaN, -1, 0, 1.5, '1', 2 ** 31])('drops id %p after id 0', id => {
+  const list = (...partitions: number[]) => [{ topic: 't', partitions }]
+  expect(canonicalPartitions(list(0, id as number))).toEqual(list(0))
 })
 
 test('names longer than 32,767 bytes are omitted', () => {

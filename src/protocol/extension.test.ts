@@ -1,16 +1,12 @@
 import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
-import {
-  claimsOf,
-  decodeAssignment,
-  decodeSubscription,
-  encodeAssignment,
-  encodeCooperativeUserData,
-  encodeStickyUserData,
-  encodeSubscription,
-  extendUserData,
-} from '.'
+import { decodeAssignment, encodeAssignment } from './assignment'
+import { claimsOf } from './claims'
+import { extendUserData } from './extension'
+import { decodeSubscription, encodeSubscription } from './subscription'
 import { strictAssignment, strictSubscription } from './testing/strict'
+import { assignmentBytes, bytesOf, stickyUserDataBytes } from './testing/write'
+import { encodeCooperativeUserData, encodeStickyUserData } from './user-data'
 
 const owned = [{ topic: 't', partitions: [0] }]
 const extension = {
@@ -27,19 +23,15 @@ const subscriptionWith = (bytes: Uint8Array) =>
   encodeSubscription({ topics: ['t'], ownedPartitions: owned, generationId: 7, userData: bytes })
 const read = (bytes: Uint8Array, strategy = 'cooperative-sticky') =>
   claimsOf(decodeSubscription(subscriptionWith(bytes)), strategy)
-const hex = (text: string) => text.replaceAll(' ', '')
 
 test('the extension of a subscription follows the standard userData, in the documented layout', () => {
-  expect(Buffer.from(userData).toString('hex')).toBe(
-    hex('00000007 0000 0005 00027632 00000001 000174 00000002 00000001 00000002 00000001 000174 00000001 00000002') +
-      hex('00000001 00000002 000174 000175 00000038 4b4a5341'),
-  )
-  expect(strictSubscription(subscriptionWith(userData)).ownedPartitions).toEqual(owned)
+  const lists = '00000001 000174 00000002 00000001 00000002 00000001 000174 00000001 00000002'
+  const hex = `00000007 0000 0005 00027632 ${lists} 00000001 00000002 000174 000175 00000038 4b4a5341`
+  expect(userData).toEqual(bytesOf(hex))
+  expect(strictSubscription(subscriptionWith(userData))?.ownedPartitions).toEqual(owned)
   expect(read(userData)).toEqual({ owned, released: [], generation: 7, problem: null, ...extension })
-  expect(read(extendUserData(encodeStickyUserData(owned, 7), extension), 'sticky')).toMatchObject({
-    released: owned,
-    ...extension,
-  })
+  const sticky = extendUserData(encodeStickyUserData(owned, 7), extension)
+  expect(read(sticky, 'sticky')).toMatchObject({ released: owned, ...extension })
 })
 
 test('fields that a later version appends are ignored', () => {
@@ -66,23 +58,27 @@ test('a member whose extension is corrupted keeps its partitions', () => {
 test('lists that name a topic twice are refused, because merging thousands of them would block the leader', () => {
   const coPartitioned = ['u', 'v'].map(topic => ['t', topic])
   const claims = read(extendUserData(encodeCooperativeUserData(7), { ...extension, coPartitioned }))
-  expect(claims).toEqual({
-    owned,
-    released: [],
-    generation: 7,
-    problem: expect.objectContaining({ reason: 'repeated' }),
-  })
+  const problem = expect.objectContaining({ reason: 'repeated' })
+  expect(claims).toEqual({ owned, released: [], generation: 7, problem })
 })
 
 test('an assignment has userData only while there is something to tell, and survives a corrupted one', () => {
   const nothing = { added: [], waiting: false, leaving: false, incoming: [] }
-  expect(strictAssignment(encodeAssignment({ partitions: owned, ...nothing })).userData).toBeNull()
-  const told = { ...nothing, leaving: true, incoming: [{ topic: 't', partitions: [1], from: 'a', isRevoked: true }] }
+  expect(strictAssignment(encodeAssignment({ partitions: owned, ...nothing }))?.userData).toBeNull()
+  const incoming = [{ topic: 't', partitions: [1], from: 'a', isRevoked: true }]
+  const told = { ...nothing, leaving: true, incoming }
   const bytes = encodeAssignment({ partitions: owned, ...told })
   expect(decodeAssignment(bytes)).toEqual({ partitions: owned, extension: told, problem: null })
   bytes[bytes.length - 8] = 0x7f
-  expect(decodeAssignment(bytes)).toEqual({
-    partitions: owned,
-    problem: expect.objectContaining({ reason: 'oversized' }),
-  })
+  const problem = expect.objectContaining({ reason: 'oversized' })
+  expect(decodeAssignment(bytes)).toEqual({ partitions: owned, problem })
+})
+
+test("added partitions alone make an extension, and another client's userData is not mistaken for one", () => {
+  const partitions = [{ topic: 't', partitions: [0, 4] }]
+  const bytes = encodeAssignment({ partitions, added: owned })
+  expect(strictAssignment(bytes)?.partitions).toEqual(partitions)
+  expect(decodeAssignment(bytes).extension?.added).toEqual(owned)
+  const ofPython = assignmentBytes(partitions, stickyUserDataBytes(owned, 1, 'kafka-python'))
+  expect(decodeAssignment(ofPython).extension).toBeUndefined()
 })

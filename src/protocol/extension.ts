@@ -89,12 +89,8 @@ export function splitUserData(
 }
 
 /** Encodes an assignment's userData. It is null if there is nothing to tell: Kafka converts only such groups to KIP-848. */
-export function encodeAssignmentUserData({
-  added,
-  waiting,
-  leaving,
-  incoming,
-}: AssignmentExtension): Uint8Array | null {
+export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>): Uint8Array | null {
+  const { added, waiting, leaving, incoming } = { ...noAssignmentExtension, ...extension }
   if (added.length + incoming.length === 0 && !waiting && !leaving) return null
   const writer = new Writer()
   writer.int32(marker)
@@ -111,10 +107,7 @@ export function encodeAssignmentUserData({
 }
 
 /** Decodes an assignment's userData. That of another client, and a malformed one, give null. Never throws. */
-export function decodeAssignmentUserData(
-  userData: Uint8Array | null,
-  names: NameTable,
-): { extension: AssignmentExtension | null; problem: Problem | null } {
+export function decodeAssignmentUserData(userData: Uint8Array | null, names: NameTable) {
   const reader = new Reader(userData, names)
   if (reader.int32('extension') !== marker) return { extension: null, problem: null }
   reader.int16('extension.version')

@@ -1,4 +1,4 @@
-export { decodeAssignment, encodeAssignment } from './assignment'
+export { type Assignment, decodeAssignment, encodeAssignment } from './assignment'
 export { canonicalPartitions } from './canonical'
 export { claimsOf, type MemberClaims } from './claims'
 export {
@@ -9,10 +9,5 @@ export {
 } from './extension'
 export { NameTable } from './names'
 export { decodeSubscription, encodeSubscription, type SubscriptionFields } from './subscription'
-export { type Assignment, describeProblem, type PartitionList, type Problem, type Subscription } from './types'
-export {
-  decodeCooperativeUserData,
-  decodeStickyUserData,
-  encodeCooperativeUserData,
-  encodeStickyUserData,
-} from './user-data'
+export { describeProblem, type PartitionList, type Problem, type Subscription } from './types'
+export { encodeCooperativeUserData, encodeStickyUserData } from './user-data'

@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
-import { decodeAssignment, decodeStickyUserData, decodeSubscription, describeProblem } from '.'
+import { decodeAssignment, decodeSubscription, describeProblem } from '.'
 import { bytesOf } from './testing/write'
+import { decodeStickyUserData } from './user-data'
 
 const topicsA = '00000001 0001 61'
 const noUserData = 'ffffffff'
@@ -71,37 +72,28 @@ describe('assignment', () => {
     ['no userData field', '', 'truncated'],
     ['userData longer than the bytes', '00000009 01', 'oversized'],
   ])('%s: the partitions are still assigned', (_, hex, reason) => {
-    expect(decodeAssignment(bytesOf(`0000 00000001 0001 61 00000001 00000004 ${hex}`))).toMatchObject({
-      partitions: [{ topic: 'a', partitions: [4] }],
-      problem: { field: 'userData', reason },
-    })
+    const { partitions, problem } = decodeAssignment(bytesOf(`0000 ${topicsA} 00000001 00000004 ${hex}`))
+    expect([partitions, problem]).toMatchObject([[{ topic: 'a', partitions: [4] }], { field: 'userData', reason }])
   })
 
   test('a negative partition is dropped and reported', () => {
-    const { partitions, problem } = decodeAssignment(
-      bytesOf('0000 00000001 0001 61 00000002 ffffffff 00000004 ffffffff'),
-    )
+    const { partitions, problem } = decodeAssignment(bytesOf(`0000 ${topicsA} 00000002 ffffffff 00000004 ffffffff`))
     expect(partitions).toEqual([{ topic: 'a', partitions: [4] }])
     expect(problem).toMatchObject({ field: 'partitions', reason: 'negative-partition' })
   })
 })
 
-describe('sticky userData of an unknown layout claims nothing and is reported', () => {
-  test.each([
-    ['JSON', '7b2270726576696f757341737369676e6d656e74223a7b7d7d'],
-    ['two bytes', '0000'],
-    ['a count that is negative', 'ffffffff 00000001'],
-    ['a list cut off', '00000002 0001 74 00000001 00000000'],
-    ["kafka-python's version and no more", '0001'],
-    ["kafka-python's layout of another version", '0002 00000000 00000003'],
-    ["kafka-python's layout with trailing bytes", '0001 00000000 00000003 00'],
-  ])('%s', (_, hex) => {
-    expect(decodeStickyUserData(bytesOf(hex))).toEqual({
-      partitions: [],
-      generation: null,
-      problem: { field: 'userData', reason: 'unknown-layout', offset: 0 },
-    })
-  })
+test.each([
+  ['JSON', '7b2270726576696f757341737369676e6d656e74223a7b7d7d'],
+  ['two bytes', '0000'],
+  ['a count that is negative', 'ffffffff 00000001'],
+  ['a list cut off', '00000002 0001 74 00000001 00000000'],
+  ["kafka-python's version and no more", '0001'],
+  ["kafka-python's layout of another version", '0002 00000000 00000003'],
+  ["kafka-python's layout with trailing bytes", '0001 00000000 00000003 00'],
+])('sticky userData of an unknown layout claims nothing and is reported: %s', (_, hex) => {
+  const problem = { field: 'userData', reason: 'unknown-layout', offset: 0 }
+  expect(decodeStickyUserData(bytesOf(hex))).toEqual({ partitions: [], generation: null, problem })
 })
 
 test('describeProblem names the field, the offset and the reason', () => {

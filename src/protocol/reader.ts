@@ -88,9 +88,8 @@ export class Reader {
       this.offset = repeated.end
       return repeated.topics
     }
-    const count = this.count('topics', 2)
     const topics: string[] = []
-    for (let i = 0; i < count && !this.problem; i++) topics.push(this.string('topics'))
+    for (let left = this.count('topics', 2); left > 0 && !this.problem; left--) topics.push(this.string('topics'))
     if (this.problem) return []
     this.names.rememberTopics(this.bytes, start, this.offset, topics)
     return topics
@@ -126,23 +125,16 @@ export class Reader {
   /** Reads `count` int32 values without a bounds check. The caller must have checked that enough bytes remain. */
   private int32s(count: number): readonly number[] {
     if (count === 0) return noPartitions
-    const { bytes } = this
-    if (count === 1) {
-      const value = int32At(bytes, this.offset)
-      this.offset += 4
-      return this.names.single(value)
-    }
+    const { bytes, offset } = this
+    this.offset += 4 * count
+    if (count === 1) return this.names.single(int32At(bytes, offset))
     const values = new Array<number>(count)
-    const end = this.offset + 4 * count
-    for (let i = 0, at = this.offset; at < end; i++, at += 4) values[i] = int32At(bytes, at)
-    this.offset = end
+    for (let i = 0; i < count; i++) values[i] = int32At(bytes, offset + 4 * i)
     return values
   }
 }
 
-function lengthProblem(length: number): ProblemReason {
-  return length < 0 ? 'negative' : 'oversized'
-}
+const lengthProblem = (length: number): ProblemReason => (length < 0 ? 'negative' : 'oversized')
 
 function int32At(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!

@@ -1,17 +1,11 @@
 import { canonicalPartitions, canonicalTopics, isWritable } from './canonical'
 import { NameTable } from './names'
 import { Reader } from './reader'
-import type { PartitionList, Subscription } from './types'
+import type { Subscription } from './types'
 import { Writer } from './writer'
 
-/** The fields that a member sends in JoinGroup. `Subscription` in types.ts describes them. */
-export interface SubscriptionFields {
-  readonly topics: readonly string[]
-  readonly userData?: Uint8Array | null
-  readonly ownedPartitions?: readonly PartitionList[]
-  readonly generationId?: number | null
-  readonly rackId?: string | null
-}
+/** The fields that a member sends in JoinGroup. Only the topics are required. */
+export type SubscriptionFields = Pick<Subscription, 'topics'> & Partial<Omit<Subscription, 'problem'>>
 
 /**
  * Decodes the subscription that a member sends in JoinGroup (Kafka's ConsumerProtocolSubscription). Versions above 3 are read
@@ -37,13 +31,8 @@ export function decodeSubscription(bytes: Uint8Array | null | undefined, names =
  * Encodes a subscription in version 3, as Kafka's Java client does since release 3.4. Topics and partitions are sorted and
  * deduplicated, because the broker starts a rebalance if a member rejoins with different bytes.
  */
-export function encodeSubscription({
-  topics,
-  userData = null,
-  ownedPartitions = [],
-  generationId = null,
-  rackId = null,
-}: SubscriptionFields): Uint8Array {
+export function encodeSubscription(fields: SubscriptionFields): Uint8Array {
+  const { topics, userData = null, ownedPartitions = [], generationId, rackId } = fields
   const writer = new Writer()
   writer.int16(3)
   writer.strings(canonicalTopics(topics))

@@ -45,13 +45,6 @@ export interface Subscription {
   readonly problem: Problem | null
 }
 
-/** What a member receives in SyncGroup: Kafka's ConsumerProtocolAssignment. */
-export interface Assignment {
-  /** The assigned partitions, with one entry per topic, sorted by name. The list is empty if its bytes were malformed. */
-  readonly partitions: readonly PartitionList[]
-  readonly problem: Problem | null
-}
-
 export function describeProblem({ field, reason, offset }: Problem): string {
   return `${field} at byte ${offset}: ${descriptions[reason]}`
 }

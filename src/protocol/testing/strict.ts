@@ -1,28 +1,38 @@
-/** Simple reference decoders that throw on malformed bytes. Tests compare the package's lenient decoders with them. */
+/** Simple reference decoders that return null for malformed bytes. Tests compare the package's lenient decoders with them. */
 
-export function strictSubscription(bytes: Uint8Array) {
-  const input = new Input(bytes)
-  const version = input.count(2)
-  return {
-    topics: input.array(() => input.string()),
-    userData: input.nullable(4),
-    ownedPartitions: version >= 1 ? input.topicPartitions() : [],
-    generationId: version >= 2 ? input.int(4) : -1,
-    rackId: version >= 3 ? (input.nullable(2)?.toString() ?? null) : null,
+export const strictSubscription = (bytes: Uint8Array) =>
+  decode(bytes, (input, version) => {
+    const topics = input.array(() => input.string())
+    const userData = input.nullable(4)
+    const ownedPartitions = version >= 1 ? input.topicPartitions() : []
+    const generation = version >= 2 ? input.int(4) : -1
+    const rackId = version >= 3 ? (input.nullable(2)?.toString() ?? null) : null
+    const generationId = generation < 0 ? null : generation
+    return { topics, userData: userData && new Uint8Array(userData), ownedPartitions, generationId, rackId }
+  })
+
+export const strictAssignment = (bytes: Uint8Array) =>
+  decode(bytes, input => ({ partitions: input.topicPartitions(), userData: input.nullable(4) }))
+
+/** One error for all cases, because the fuzzer would spend most of its time on stack traces. */
+const malformed = new RangeError('malformed')
+
+function decode<Result>(bytes: Uint8Array, read: (input: Input, version: number) => Result): Result | null {
+  const input = new Input(Buffer.from(bytes))
+  try {
+    return read(input, input.count(2))
+  } catch (error) {
+    if (error === malformed) return null
+    throw error
   }
 }
 
-export function strictAssignment(bytes: Uint8Array) {
-  const input = new Input(bytes)
-  return { version: input.count(2), partitions: input.topicPartitions(), userData: input.nullable(4) }
-}
-
 class Input {
-  constructor(private rest: Uint8Array) {}
+  constructor(private rest: Buffer) {}
 
   take(length: number): Buffer {
-    if (length < 0 || length > this.rest.length) throw new RangeError(`invalid length ${length}`)
-    const taken = Buffer.from(this.rest.subarray(0, length))
+    if (length < 0 || length > this.rest.length) throw malformed
+    const taken = this.rest.subarray(0, length)
     this.rest = this.rest.subarray(length)
     return taken
   }
@@ -33,7 +43,7 @@ class Input {
 
   count(size: 2 | 4): number {
     const count = this.int(size)
-    if (count < 0) throw new RangeError(`${count} is negative`)
+    if (count < 0) throw malformed
     return count
   }
 
