@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { run } from '../../test/support/cache'
 import { compile } from '../../test/support/compile'
+import { percentile } from '../../test/support/figures'
 import { compileJava } from '../../test/support/kafka/java'
 import { partitionKeys } from '../../test/support/ledger'
 import { root } from '../../test/support/root'
@@ -19,7 +20,9 @@ type Assignment = Record<string, Record<string, number[]>>
 /** What a planner's process prints in each mode. */
 type Line = { time: number; assignment: Assignment; leader: { times: number[]; stalls: number[] } }
 
+const runs = 3
 const timeoutSeconds = 30
+const median = (values: number[]) => percentile(values, 0.5)!
 const scratch = temporaryDirectory('bench-planner')
 const groupFile = join(scratch, 'group.json')
 
@@ -52,24 +55,25 @@ async function main(args: string[]) {
     // For a large group, tell each planner process to collect garbage before it starts the clock. Otherwise the garbage from
     // preparing the input could be collected during the plan, and would count as planning time.
     process.env.COLLECT_GARBAGE = group.members.flatMap(({ owned }) => partitionKeys(owned)).length > 5000 ? '1' : ''
-    const results = []
-    for (const command of commands.values()) results.push(await measure(command, group))
-    rows.times.push([name, about, ...results.map(({ warm }) => warm), ...results.map(({ first }) => first)])
-    rows.plans.push([name, ...results.flatMap(({ quality = ['', '', ''] }) => quality)])
+    const timings = await timeAll([...commands.values()])
+    rows.times.push([name, about, ...timings.map(({ warm }) => warm), ...timings.map(({ first }) => first)])
+    const qualities = []
+    for (const command of commands.values()) qualities.push(...qualityOf(group, await firstLine(command, 'assignment')))
+    rows.plans.push([name, ...qualities])
     const { times, stalls } = (await firstLine(commands.get('ours')!, 'leader'))!
-    rows.leader.push([name, ...[Math.min(...times), Math.min(...stalls), Math.max(...stalls)].map(figure)])
+    rows.leader.push([name, ...[median(times), median(stalls), Math.max(...stalls)].map(figure)])
   }
 
   const page = [
     origin('bench:planner', args),
-    '## Time of a plan',
+    `## Time of a plan, median of ${runs} runs`,
     table(['case', 'group', ...names, ...names.with(0, 'first call: ours')], rows.times),
     '## Plans',
     table(['case', ...names.flatMap(name => [`moved: ${name}`, 'load', 'spread'])], rows.plans),
     '## A leader at work',
     table(['case', 'time', 'event loop blocked', 'worst of 7'], rows.leader),
-  ].join('\n\n')
-  console.log(page)
+  ]
+  console.log(page.join('\n\n'))
   return 0
 }
 
@@ -99,21 +103,30 @@ async function firstLine<Mode extends keyof Line>(command: string[], mode: Mode)
   return undefined
 }
 
-async function measure(command: string[], group: Group) {
+/** Returns each planner's median times. The planners take turns, so that a busy moment of the machine does not hit only one. */
+async function timeAll(commands: string[][]) {
+  const results = commands.map(command => ({ command, first: [] as number[], warm: [] as number[] }))
+  for (let run = 0; run < runs; run++)
+    for (const { command, first, warm } of results) {
+      const times = await timePlans(command)
+      first.push(times[0] ?? Number.POSITIVE_INFINITY)
+      warm.push(times.length > 0 ? median(times.slice(times.length / 2)) : Number.POSITIVE_INFINITY)
+    }
+  const cell = (times: number[]) => (Number.isFinite(median(times)) ? figure(median(times)) : `> ${timeoutSeconds} s`)
+  return results.map(({ first, warm }) => ({ first: cell(first), warm: cell(warm) }))
+}
+
+/** Returns the times of a new process's plans. Their first half warms up the JIT compiler. */
+async function timePlans(command: string[]) {
   const times = []
   let start: number | undefined
   for await (const ms of linesOf(command, 'time')) {
     start ??= now()
     times.push(ms)
-    // Plans are repeated to warm up the JIT compiler. Stop after 4,000 plans, or after at least seven plans and 2 s. Stop at
-    // once if a plan takes over 4 s, because warming up changes little then.
-    if (ms > 4000 || times.length > 4000 || (times.length > 6 && now() - start > 2000)) break
+    // Stop after at least seven plans and 2 s, or at once if a plan takes over 4 s, because warming up changes little then.
+    if (ms > 4000 || (times.length > 6 && now() - start > 2000)) break
   }
-  if (times.length === 0) return { warm: `> ${timeoutSeconds} s`, first: `> ${timeoutSeconds} s` }
-  let first = times[0]!
-  for (let i = 1; i < 5 && first < 1000; i++) first = Math.min(first, (await firstLine(command, 'time')) ?? first)
-  const assignment = await firstLine(command, 'assignment')
-  return { warm: figure(Math.min(...times)), first: figure(first), quality: assignment && qualityOf(group, assignment) }
+  return times
 }
 
 /**
@@ -121,7 +134,8 @@ async function measure(command: string[], group: Group) {
  * partition count of a member, and the spread (the sum of the squared partition counts of each member in each topic, which is
  * lowest when every topic is shared evenly).
  */
-function qualityOf({ topics, members }: Group, assignment: Assignment) {
+function qualityOf({ topics, members }: Group, assignment: Assignment | undefined) {
+  if (!assignment) return ['', '', '']
   const shares = members.map(({ memberId }) => partitionKeys(assignment[memberId]!))
   const subscribed = [...new Set(members.flatMap(member => member.topics))]
   const expected = Object.fromEntries(subscribed.map(topic => [topic, [...Array(topics[topic]).keys()]]))

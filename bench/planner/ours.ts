@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Leader } from '../../src/group/leader'
 import { plan } from '../../src/planner'
 import { encodeSubscription } from '../../src/protocol'
+import { partitionsByTopic } from '../../src/report/topics'
 import type { Group } from './cases'
 
 const [file, mode] = process.argv.slice(2)
@@ -16,9 +17,7 @@ const print = (value: unknown) => new Promise(resolve => process.stdout.write(`$
 
 async function assignment() {
   const result = plan({ ...group, strategy: 'sticky' })
-  const byTopic = (list: ReturnType<typeof result.assignment>) =>
-    Object.fromEntries(list.map(({ topic, partitions }) => [topic, partitions]))
-  await print(Object.fromEntries(group.members.map(({ memberId }) => [memberId, byTopic(result.assignment(memberId))])))
+  await print(Object.fromEntries(result.memberIds.map(id => [id, partitionsByTopic(result.assignment(id))])))
 }
 
 async function time() {
