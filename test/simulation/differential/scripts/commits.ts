@@ -83,7 +83,7 @@ function isKilledInWrite(disturb: (service: Service, sim: Testbed) => unknown): 
   }
 }
 
-/** Builds a test in which the coordinator refuses commits with `error` while records arrive. That must be logged by the end of `then`. */
+/** Builds a test in which commits are refused with `error`. That must be logged by the end of `then`. */
 function logsRefusals(error: number, then: (service: Service, sim: Testbed) => Promise<void>): Script {
   return async testbed => {
     const sim = testbed()

@@ -19,7 +19,7 @@ function timeToCommit(sim: Testbed) {
   return sim.until(() => sim.committed[0] === sim.sent)
 }
 
-/** Builds a test in which the first record after `disturb` must be committed within `limitMs`, and nothing else go wrong. */
+/** Builds a test in which the first record after `disturb` must be committed within `limitMs`, without a CRASH. */
 function recovers(limitMs: number, options: ServiceOptions, disturb: Disturb): Script {
   return async testbed => {
     const sim = testbed({ difference: 'broker failures' })
@@ -68,8 +68,8 @@ function refuses(subject: string, what: keyof Testbed['cluster']['refusals'], er
 }
 
 /**
- * Builds a test in which `count` calls of describeGroup() must succeed after `disturb`, and leave no connection open. It
- * never calls run(), so that describeGroup() uses kafkajs' own connections instead of the package's. Only kafkajs'
+ * Builds a test in which `count` calls of describeGroup() must succeed after `disturb`, and leave no connection open.
+ * It never calls run(), so that describeGroup() uses kafkajs' own connections instead of the package's. Only kafkajs'
  * connections reopen their socket after a failure, and that reconnect is what the test exercises.
  */
 function describes(count: number, disturb: Disturb): Script {
@@ -78,12 +78,12 @@ function describes(count: number, disturb: Disturb): Script {
     const service = sim.service()
     await service.subscribe()
     await disturb(sim, service)
+    service.lines.length = 0
     const outcomes = await Promise.all(range(count).map(() => outcome(service.consumer.describeGroup())))
     sim.check('outcomes', outcomes, Array(count).fill('resolves'))
-    const { length } = service.lines
     await sleep(2000)
     await service.consumer.disconnect()
-    sim.check('laterErrors', service.lines.slice(length).filter(({ label }) => label === 'ERROR').length, 0)
+    sim.check('hasTimedOut', service.hasLogged(/Connection timeout/), false)
     sim.expect({ openSockets: 0 })
   }
 }

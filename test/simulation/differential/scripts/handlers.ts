@@ -112,7 +112,7 @@ export default {
   },
 
   'a batch that is left unresolved is delivered again with newer records': async testbed => {
-    const sim = testbed()
+    const sim = testbed({ latency: 5 })
     const eachBatch: EachBatch = ({ batch, resolveOffset }) =>
       batch.messages.length >= 10 && resolveOffset(batch.lastOffset())
     await sim.start({ eachBatch, eachBatchAutoResolve: false })

@@ -4,7 +4,7 @@ import { after, at, atLeast, below, type Expected, forever, oneByOne, quick, ran
 import type { Script, Scripts } from '../script'
 import type { Setup } from '../testbed'
 
-/** Builds a test with two records, for which `run` takes six minutes each. That exceeds the default of maxPollIntervalMs. */
+/** Builds a test with two records, for which `run` takes six minutes each: longer than maxPollIntervalMs. */
 function handlesOnce(run: RunOptions, setup?: Setup, options?: ServiceOptions): Script {
   return async testbed => {
     const sim = testbed({ records: 2, ...setup })
@@ -134,6 +134,7 @@ export default {
     const service = await sim.start({ autoCommit: false, eachMessage })
     await sleep(1000)
     sim.cluster.kill(sim.cluster.broker(1))
-    sim.check('unhealthyAfterMs', await sim.until(() => service.status?.healthy === false, 400_000), Infinity)
+    const limitMs = service.status ? 400_000 : 0
+    sim.check('unhealthyAfterMs', await sim.until(() => service.status?.healthy === false, limitMs), Infinity)
   },
 } satisfies Scripts

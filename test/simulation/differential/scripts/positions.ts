@@ -47,7 +47,7 @@ function startWithOwnOffsets(sim: Testbed, stored: number[], database: Database,
   return service.start({ autoCommit, eachMessage, partitionsConsumedConcurrently: 4 })
 }
 
-/** Builds a test in which a second such service joins while the first works off a backlog. No record may be handled twice. */
+/** Builds a test in which a second such service joins while the first has a backlog. Nothing may be repeated. */
 function seeksInBacklog({ queryMs, handlerMs, records }: Record<'queryMs' | 'handlerMs' | 'records', number>): Script {
   return async testbed => {
     const sim = testbed({ partitions: 4, records })

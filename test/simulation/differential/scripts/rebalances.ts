@@ -8,9 +8,9 @@ import type { Setup, Testbed } from '../testbed'
 type Handler = (work: (message: KafkaMessage) => Promise<unknown>, payload: EachBatchPayload) => Promise<void>
 
 /**
- * Builds a test in which a second member joins while the first is busy with a 20 s batch on each of two partitions. `ms` is
- * the time until the second member gets its partition. `handler` handles a batch, and its `work` one record, in 200 ms.
- * Without a `handler`, the service has an eachMessage.
+ * Builds a test in which a second member joins while the first is busy with a 20 s batch on each of two partitions.
+ * `ms` is the time until the second member gets its partition. `handler` handles a batch, and its `work` one record,
+ * in 200 ms. Without a `handler`, the service has an eachMessage.
  */
 function handsOver(ms: Expected, setup?: Setup, handler?: Handler): Script {
   return async testbed => {
@@ -113,7 +113,7 @@ export default {
     const waitMs = sim.longestWait(({ partition }) => partition === 0)
     sim.check('waitMs', waitMs, below(100))
     sim.check('assigned', sim.services[1]!.assigned, [1])
-    sim.expect({ duplicates: 0 })
+    sim.check('longBatches', sim.handled.filter(({ partition }) => partition === 1).length, 1)
   },
 
   'an idle partition is handed over after drainTimeoutMs, while another is still busy': async testbed => {

@@ -43,7 +43,7 @@ function costsTheSame(usage: Usage): Script {
     if (sim.assigner === 'stock') return
     const few = await callsPerPartition(sim, usage, 2)
     const many = await callsPerPartition(sim, usage, 25)
-    // The partitions grow twelvefold. The second group also reads for longer, and each heartbeat looks at all partitions.
+    // The partitions grow twelvefold. The second group also reads for longer, and each heartbeat looks at them all.
     sim.check('growth', many / few, below(2))
   }
 }

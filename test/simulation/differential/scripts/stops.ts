@@ -104,7 +104,7 @@ export default {
   'disconnect() just after run() ends the consumer at once': async testbed => {
     const sim = testbed({ partitions: 4, brokers: 2, stockFails: true })
     // Call disconnect() 0, 1, ... 39 ms after run(), to hit every stage of the start, such as the opening of the Fetch
-    // connection. Then repeat the delays of 0 to 19 ms with another member in the group. Stock fails at the first delay.
+    // connection. Then repeat the delays of 0 to 19 ms with another member in the group. Stock fails at once.
     let [ms, stillActive] = [0, 0]
     for (let i = 0; i < 60 && stillActive === 0; i++) {
       if (i === 40) await sim.start({}, quick)
