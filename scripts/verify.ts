@@ -31,10 +31,12 @@ async function verify(isFull: boolean) {
   // The simulation runs at low CPU priority, and so takes the time in which the other steps wait or use only one core.
   // Being slowed down cannot change its results, because it runs on a virtual clock.
   const background = { buffered: true, whenIdle: true }
-  const simulated = step('simulation', [tsx, 'test/simulation/simulate.ts', '--suite'], {
-    ...background,
-    env: counting,
-  }).then(() => step('mutation test', [tsx, 'test/simulation/mutation-test.ts'], background))
+  const suite = [tsx, 'test/simulation/simulate.ts', '--suite', '--jobs=1']
+  // Counting for the coverage costs a fifth more CPU time, so the random runs do without it.
+  const simulated = Promise.all([
+    step('fixed simulations', [...suite, '--part=fixed'], { ...background, env: counting }),
+    step('random simulations', [...suite, '--part=random'], background),
+  ]).then(() => step('mutation test', [tsx, 'test/simulation/mutation-test.ts'], background))
   await step('lint', ['node_modules/@biomejs/biome/bin/biome', 'check'])
   await step('types', [tsc])
   await step('types of the page', [tsc, '-p', 'lab'])

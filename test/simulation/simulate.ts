@@ -12,6 +12,7 @@ import { assigners } from './scenarios/harness/scenario'
 const { values } = parseArgs({
   options: {
     suite: { type: 'boolean' },
+    part: { type: 'string' },
     differential: { type: 'boolean' },
     calls: { type: 'boolean' },
     script: { type: 'string' },
@@ -34,12 +35,23 @@ const { values } = parseArgs({
 })
 
 /**
- * Yields the runs of `--suite`: all saved scenarios and scripted differential tests, then random scenarios and random differential
- * tests. The first ten of both random kinds are marked to run `twice`, which checks that a seed always gives the same run.
+ * These scripts count calls with V8's coverage, which would end the gate's own count in the fixed part. They also make V8
+ * discard its optimised code, so they come first in the random part.
  */
-function* suite(first: number, runs: number): Generator<Task> {
-  yield* matchingScripts('.')
+const countingScripts = 'many partitions do not slow down'
+
+/** The fixed part of `--suite`: the scripted differential tests and the saved scenarios. */
+function* fixedPart(): Generator<Task> {
+  yield* matchingScripts(`^(?!${countingScripts})`)
   yield* savedFiles().flatMap(loadScenarios)
+}
+
+/**
+ * The other part: random scenarios and random differential tests. The first ten of both kinds are marked to run `twice`,
+ * which checks that a seed always gives the same run.
+ */
+function* randomPart(first: number, runs: number): Generator<Task> {
+  yield* matchingScripts(countingScripts)
   const usual = ['cooperative', 'cooperative', 'sticky', 'cooperative', 'cooperative', 'range', 'roundrobin'] as const
   for (const [i, seed] of seeds(first, runs).entries()) {
     const options = { assigner: usual[i % usual.length]!, faults: i % 2 ? 'all' : 'joins', ms: 8000 } as const
@@ -54,6 +66,11 @@ function* suite(first: number, runs: number): Generator<Task> {
   }
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
   yield* seeds(first, 0.1 * runs).map(randomCalls)
+}
+
+function* suite(first: number, runs: number): Generator<Task> {
+  if (values.part !== 'random') yield* fixedPart()
+  if (values.part !== 'fixed') yield* randomPart(first, runs)
 }
 
 function* selection(first: number, runs: number): Generator<Task> {

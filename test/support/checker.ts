@@ -5,6 +5,7 @@
  * it has sought, or to the commit when it starts to read anew. And even then nothing is repeated, unless the previous
  * reader had no chance or no duty to commit.
  */
+import { countWhile } from './count-while'
 import {
   groupBy,
   type History,
@@ -124,17 +125,6 @@ function* partitionsOf(history: History, log: LogEntry[]): Iterable<Partition> {
       from = until
     }
   }
-}
-
-/** Binary search: the number of leading items that satisfy `isBefore`. */
-function countWhile<T>(items: T[], isBefore: (item: T) => boolean): number {
-  let [low, high] = [0, items.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (isBefore(items[middle]!)) low = middle + 1
-    else high = middle
-  }
-  return low
 }
 
 /** The number of records before `offset`. Two offsets with the same rank differ only by a gap in the log. */

@@ -33,8 +33,6 @@ export class Recorder implements Observer {
   private readonly finishers = new Map<string, string[]>()
   private readonly handlings: Handling[] = []
   private readonly deleted: Partition[] = []
-  /** By partition: its commits. */
-  private readonly commits = new Map<string, { member: string; offset: number; at: number }[]>()
 
   constructor(private readonly cluster: Cluster) {
     this.now = uniqueTimes(() => cluster.clock.now)
@@ -45,7 +43,9 @@ export class Recorder implements Observer {
     return this.finishers.get(key) ?? []
   }
   hasCommitted({ name }: Named, key: string, matches: (commit: { offset: number; at: number }) => boolean) {
-    return this.commits.get(key)?.findLast(commit => commit.member === name && matches(commit)) !== undefined
+    const isWanted = (entry: LogEntry) =>
+      entry.type === 'commit' && entry.member === name && matches(entry) && partitionKey(entry) === key
+    return this.log.findLastIndex(isWanted) >= 0
   }
   runningOn(key: string) {
     return [...this.running].filter(call => partitionKey(call) === key)
@@ -55,8 +55,8 @@ export class Recorder implements Observer {
     return finishers.length >= end && !finishers.includes(undefined)
   }
 
-  started({ name }: Named, record: RecordAt, calledAt: number): Call {
-    const call = { ...record, member: name, start: this.now(), calledAt }
+  started({ name }: Named, { topic, partition, offset }: RecordAt, calledAt: number): Call {
+    const call = { topic, partition, offset, member: name, start: this.now(), calledAt }
     this.handlings.push(call)
     this.running.add(call)
     return call
@@ -64,17 +64,19 @@ export class Recorder implements Observer {
 
   ended(call: Call, failed: boolean) {
     this.running.delete(call)
-    Object.assign(call, { end: this.now(), failed })
+    call.end = this.now()
+    call.failed = failed
     if (failed) return
-    const finishers = this.finishers.get(partitionKey(call)) ?? []
-    this.finishers.set(partitionKey(call), finishers)
+    const key = partitionKey(call)
+    const finishers = this.finishers.get(key) ?? []
+    this.finishers.set(key, finishers)
     this.count++
     if (!finishers[call.offset]) this.distinct++
     finishers[call.offset] = call.member
   }
 
   add(entry: Untimed<LogEntry>) {
-    this.log.push({ ...entry, at: this.now() })
+    this.log.push({ at: this.now(), ...entry })
   }
   note(type: 'expelled' | 'noticed' | 'restart' | 'cannotCommit', { name }: Named) {
     this.add({ type, member: name })
@@ -97,15 +99,9 @@ export class Recorder implements Observer {
     for (const id of this.cluster.group.clientIds.keys()) this.expelled(id)
   }
   committed({ key, offset, memberId }: Commit) {
-    if (memberId === outsider) return this.add({ type: 'reset', ...recordAt(key, offset) })
-    const commit = {
-      type: 'commit' as const,
-      member: this.memberOf(memberId),
-      ...recordAt(key, offset),
-      at: this.now(),
-    }
-    this.log.push(commit)
-    if (!this.commits.get(key)?.push(commit)) this.commits.set(key, [commit])
+    const record = recordAt(key, offset)
+    if (memberId === outsider) this.add({ type: 'reset', ...record })
+    else this.add({ type: 'commit', member: this.memberOf(memberId), ...record })
   }
   commitLost(key: string) {
     this.add({ type: 'reset', ...recordAt(key, Math.max(0, this.cluster.group.offsets.get(key))) })

@@ -165,7 +165,7 @@ export class Cluster {
   /** Appends one batch of `count` records to a partition. `batch` holds further options for `Log.append` in log.ts. */
   produce(topic: string, id: number, count: number, batch?: BatchOptions) {
     const partition = this.partition(topic, id)!
-    partition.append({ ...batch, count, at: this.clock.now })
+    partition.append({ count, at: this.clock.now, ...batch })
     const wakeFetches = () => {
       for (const fetch of [...this.delayedFetches]) if (fetch.wants(partition)) fetch.tryComplete()
     }
@@ -218,7 +218,7 @@ export class Cluster {
   start(id: number) {
     const broker = this.broker(id)
     if ((broker.up && !broker.fenced) || this.clock.now < broker.backAt) return
-    if (broker.shutdownTimer) broker.shutdownTimer.cancelled = true
+    this.clock.cancel(broker.shutdownTimer)
     this.log(`broker ${id} is back`)
     this.hasBrokerReturned = true
     if (broker.isSilent) this.network.hostReturned(broker)

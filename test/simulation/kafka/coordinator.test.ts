@@ -1,5 +1,5 @@
-// Tests that the simulated coordinator follows three rules that were observed on a real Kafka 4.x broker. They need tests of
-// their own, because all scenarios would still pass if the simulation got these rules wrong.
+// Tests that the simulated coordinator follows some rules of a Kafka 4.x broker. They need tests of their own, because
+// the saved scenarios would still pass if the simulation got these rules wrong.
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
 import { Clock } from '../runtime/clock'
@@ -43,6 +43,14 @@ test('JoinGroup v5 does not tell a restarted static leader that it leads', async
   assert.notEqual(back.last.memberId, pod.last.memberId)
   assert.equal(back.last.leader, pod.last.memberId)
   assert.deepEqual(back.last.members, [])
+})
+
+test('a static member that restarts before its first generation does not expire while it waits for it', async () => {
+  await complete(join('a', offer('x'), { sessionTimeout: 60_000, rebalanceTimeout: 10_000 }))
+  join('b', offer('x'), { instanceId: 'pod' })
+  const back = join('b', offer('x'), { instanceId: 'pod' })
+  await advance(10_000)
+  assert.equal(back.last.generation, 2)
 })
 
 test('the group uses the protocol that all members offer and most put first', async () => {

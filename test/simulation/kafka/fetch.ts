@@ -105,7 +105,7 @@ export class Fetch implements PendingFetch {
   private complete() {
     const { cluster, respond } = this.context
     cluster.delayedFetches.delete(this)
-    if (this.timer) this.timer.cancelled = true
+    cluster.clock.cancel(this.timer)
     cluster.onFetch?.(this)
     for (const { topic, partitions } of this.topics)
       for (const p of partitions) {

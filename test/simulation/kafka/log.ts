@@ -1,7 +1,9 @@
+import { countWhile } from '../../support/count-while'
 import { encode } from './codec'
 import { recordBatch } from './protocol'
 
 const [transactional, control] = [0x10, 0x20]
+const noHeaders = Buffer.of(0)
 
 export interface BatchOptions {
   size?: number | undefined
@@ -106,14 +108,7 @@ export class Log {
 
   /** The index of the batch that contains `offset`. If that batch has been removed, the index of the next one. */
   indexOf(offset: number) {
-    let [low, high] = [0, this.batches.length]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      const { base, count } = this.batches[middle]!
-      if (base + count > offset) high = middle
-      else low = middle + 1
-    }
-    return low
+    return countWhile(this.batches, ({ base, count }) => base + count <= offset)
   }
 }
 
@@ -130,14 +125,24 @@ function encodeBatch({ base, count, offsets, timestamp, size, producer, marker }
   const attributes = (producer >= 0 ? transactional : 0) | (marker ? control : 0)
   const key = marker ? [...varint(4), 0, 0, 0, marker === 'commit' ? 1 : 0] : varint(-1)
   const value = marker ? Buffer.alloc(6) : Buffer.alloc(size, 'x')
-  const end = Buffer.concat([Buffer.from([...key, ...varint(value.length)]), value, Buffer.of(0)])
+  const keyAndSize = [...key, ...varint(value.length)]
   const records = offsets.map(offset => {
-    // A record has its length, attributes, timestamp delta and offset delta, and at the `end` key, value and header count.
-    const start = [0, 0, ...varint(offset - base)]
-    return Buffer.concat([Buffer.from([...varint(start.length + end.length), ...start]), end])
+    // A record has its length, attributes, timestamp delta, offset delta, key, value and header count.
+    const head = [0, 0, ...varint(offset - base), ...keyAndSize]
+    return Buffer.concat([Buffer.from([...varint(head.length + value.length + 1), ...head]), value, noHeaders])
   })
-  const header = { base, magic: 2, attributes, lastOffsetDelta: count - 1, timestamp, maxTimestamp: timestamp }
-  const bytes = encode(recordBatch, { ...header, producer, producerEpoch: -1, sequence: -1, records })
+  const bytes = encode(recordBatch, {
+    base,
+    magic: 2,
+    attributes,
+    lastOffsetDelta: count - 1,
+    timestamp,
+    maxTimestamp: timestamp,
+    producer,
+    producerEpoch: -1,
+    sequence: -1,
+    records,
+  })
   // Fill in the batch's length field (at byte 8). It counts the bytes after the first 12, which are the base offset and itself.
   bytes.writeInt32BE(bytes.length - 12, 8)
   return bytes

@@ -99,7 +99,7 @@ export abstract class Membership {
     }
     const terms = { id, sessionTimeout, rebalanceTimeout, protocols }
     const predecessor = memberId ? undefined : this.all.find(m => m.instanceId === instanceId)
-    if (predecessor) return this.succeed(predecessor, { ...predecessor, ...terms }, reply)
+    if (predecessor) return this.succeed(predecessor, { ...predecessor, ...terms, isNew: false }, reply)
     if (!memberId || this.issuedIds.delete(id)) {
       this.arrivals++
       this.enter({ ...terms, instanceId, isNew: true, assignment: noBytes }, firstJoinLimitMs)

@@ -19,7 +19,7 @@ export interface GroupMember extends Pick<JoinRequest, 'instanceId' | 'sessionTi
   id: string
   protocols: Offer[]
   assignment: Buffer
-  /** True until the member is part of a generation. */
+  /** True until the member is part of a generation. As in Kafka 4, one that replaces a static member is never new. */
   isNew: boolean
 }
 

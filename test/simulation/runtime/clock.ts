@@ -4,7 +4,7 @@
 // A fake-timer library would not do: it cannot freeze or kill the timers of one process, or order simultaneous events by a seed.
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import nodeTimers from 'node:timers'
-import { type Ordered, pop, push } from './heap'
+import { countWhile } from '../../support/count-while'
 import { mix, rng } from './random'
 
 const real = { setImmediate, Date }
@@ -30,8 +30,10 @@ AsyncLocalStorage.prototype.run = function (this: AsyncLocalStorage<unknown>, ..
   return Reflect.apply(runInStorage, this, args)
 }
 
-/** A scheduled callback. Set `cancelled` to keep it from running. */
-export interface ClockEvent extends Ordered {
+/** A scheduled callback. `tie` orders those of the same `time`. */
+export interface ClockEvent {
+  time: number
+  tie: number
   process: Process | null
   run(): void
   cancelled: boolean
@@ -39,10 +41,10 @@ export interface ClockEvent extends Ordered {
 
 export class Clock {
   now = 0
-  private seq = 0
   events = 0
   private eventsAtThisTime = 0
-  private readonly heap: ClockEvent[] = []
+  /** Sorted with the next event last. */
+  private readonly queue: ClockEvent[] = []
   running: Process | null = null
   hash = 0
   readonly random: () => number
@@ -61,10 +63,22 @@ export class Clock {
    * time run in the order of scheduling if they have the same `stream`, and otherwise in an order that depends on the seed.
    */
   at(time: number, process: Process | null, stream: number, run: () => void): ClockEvent {
-    const event = { time: Math.max(time, this.now), tie: 0, seq: this.seq++, process, run, cancelled: false }
-    event.tie = mix(mix(this.seed, stream), event.time * 1000)
-    push(this.heap, event)
+    const due = Math.max(time, this.now)
+    const event = { time: due, tie: mix(mix(this.seed, stream), due * 1000), process, run, cancelled: false }
+    this.queue.splice(this.placeOf(event), 0, event)
     return event
+  }
+
+  /** Keeps an event from running, also if it waits in the backlog of its process. */
+  cancel(event: ClockEvent | undefined) {
+    if (!event) return
+    event.cancelled = true
+    const index = this.queue.indexOf(event, this.placeOf(event))
+    if (index >= 0) this.queue.splice(index, 1)
+  }
+
+  private placeOf({ time, tie }: ClockEvent) {
+    return countWhile(this.queue, other => other.time > time || (other.time === time && other.tie > tie))
   }
 
   /** Runs events until the virtual time `until` (ms), or until `done()` is true. Rejects if time stops advancing (a livelock). */
@@ -86,13 +100,12 @@ export class Clock {
 
   /** Removes the earliest event from the queue and processes it. Returns false if no event is due by the time `until`. */
   private next(until: number) {
-    const event = pop(this.heap)
+    const event = this.queue.at(-1)
     if (!event || event.time > until) {
-      if (event) push(this.heap, event)
       this.now = until
       return false
     }
-    if (event.cancelled) return true
+    this.queue.pop()
     if (event.time > this.now) this.eventsAtThisTime = 0
     else if (++this.eventsAtThisTime > 200_000) throw new Error('livelock: endless events without time advancing')
     // Never move the clock back. It may be past the event's time, as some tests add to `clock.now` to simulate a busy CPU.
@@ -202,6 +215,7 @@ class Timer {
   /** With SIM_TIMERS set, when and where the timer was set. */
   origin?: string
   readonly ms: number
+  private readonly clock = clock
   private readonly process = clock.running
   private event: ClockEvent
   constructor(
@@ -229,7 +243,7 @@ class Timer {
     })
   }
   stop() {
-    this.event.cancelled = true
+    this.clock.cancel(this.event)
     this.process?.timers.delete(this)
   }
   unref() {

@@ -15,8 +15,7 @@ export class Deadlines {
   }
 
   clear(name: string) {
-    const event = this.events.get(name)
-    if (event) event.cancelled = true
+    this.clock.cancel(this.events.get(name))
     this.events.delete(name)
   }
 
