@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { root } from '../support/root'
 import { runAll } from './runner/pool'
 import { Summary } from './runner/summary'
-import { loadScenarios } from './scenarios/harness/saved'
+import { loadScenarios } from './scenarios/harness/scenario'
 
 interface Mutant {
   what: string

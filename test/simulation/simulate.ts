@@ -5,9 +5,9 @@ import { root } from '../support/root'
 import { runAll } from './runner/pool'
 import { Summary } from './runner/summary'
 import { matchingScripts, randomCalls, randomService, seeds, type Task } from './runner/tasks'
+import { assigners } from './scenarios/harness/config'
 import { randomScenario } from './scenarios/harness/generate'
-import { loadScenarios, savedFiles } from './scenarios/harness/saved'
-import { assigners } from './scenarios/harness/scenario'
+import { loadScenarios, savedFiles } from './scenarios/harness/scenario'
 
 const { values } = parseArgs({
   options: {

@@ -8,6 +8,7 @@
 import { countWhile } from './count-while'
 import {
   groupBy,
+  type Handling,
   type History,
   type LogEntry,
   type Ownership,
@@ -44,14 +45,7 @@ export interface Violation {
 
 type Entry<Type extends LogEntry['type']> = Extract<LogEntry, { type: Type }>
 type OffsetEntry = Entry<'commit' | 'reset' | 'seek'>
-interface Call extends RecordAt {
-  member: string
-  start: number
-  end: number | undefined
-  failed: boolean | undefined
-  calledAt: number
-  ownership: Ownership | undefined
-}
+type Call = Handling & { calledAt: number; ownership: Ownership | undefined }
 
 /** The history of one partition, from the creation of its topic to the deletion. Lists are sorted by time. */
 interface Partition {
@@ -103,14 +97,15 @@ function* partitionsOf(history: History, log: LogEntry[]): Iterable<Partition> {
     const ofMembers = groupBy(ownerships, ({ member }) => member)
     const everyCall = (allCalls.get(name) ?? [])
       .toSorted((a, b) => a.start - b.start)
-      .map(({ topic, partition, offset, member, start, end, failed, calledAt = start }) => {
+      .map(handling => {
+        const { member, start, end, calledAt = start } = handling
         const own = ofMembers.get(member) ?? []
         // A call that a kill has cut off may have begun before its partition was revoked and came back.
         const killed = end === undefined ? own.find(({ expelledAt = -Infinity }) => expelledAt > start) : undefined
         const atCall = own.findLast(({ from }) => from - toleranceMs <= calledAt)
         const ownership =
           atCall && killed && atCall.expelledAt === undefined ? { ...killed, from: atCall.from } : atCall
-        return { topic, partition, offset, member, start, end, failed, calledAt, ownership }
+        return { calledAt, ownership, ...handling }
       })
     for (let from = -Infinity; from < Infinity; ) {
       const deletedAt = deletions.find(({ topic, at }) => at > from && topic === records[0]?.topic)?.at ?? Infinity

@@ -48,24 +48,17 @@ export class Simulation {
   constructor({ seed, modules, trace, latency, brokers, racks, initialDelay = 0 }: SimulationOptions) {
     const clock = new Clock(seed)
     const log = (text: string) => this.log(text)
-    const network = new Network(clock, createRandom(mix(seed, 4)), latency)
-    const group = new Coordinator({ clock, random: createRandom(mix(seed, 5)), log, initialDelay })
-    this.cluster = new Cluster({
-      clock,
-      random: createRandom(mix(seed, 6)),
-      network,
-      log,
-      group,
-      brokers,
-      racks,
-      accept: (broker, link) => new Connection(this.cluster, broker, link),
-    })
     this.seed = seed
     this.modules = modules
     this.trace = trace
     this.clock = clock
-    this.network = network
-    this.group = group
+    this.network = new Network(clock, createRandom(mix(seed, 4)), latency)
+    this.group = new Coordinator({ clock, random: createRandom(mix(seed, 5)), log, initialDelay })
+    this.cluster = new Cluster(clock, createRandom(mix(seed, 6)), this.network, this.group, log, {
+      brokers,
+      racks,
+      accept: (broker, link) => new Connection(this.cluster, broker, link),
+    })
     this.recorder = new Recorder(this.cluster)
   }
 

@@ -37,15 +37,9 @@ export interface PendingFetch {
   log(text: string): void
 }
 
-export interface StopOptions {
-  clean?: boolean | undefined
-  silent?: boolean | undefined
-  frozen?: boolean | undefined
-  failOverMs?: number | undefined
-  loseMs?: number | undefined
-}
+export type StopOptions = { clean?: boolean; silent?: boolean; frozen?: boolean; failOverMs?: number; loseMs?: number }
 
-interface ClusterOptions extends Pick<Cluster, 'clock' | 'random' | 'network' | 'log' | 'group'> {
+interface ClusterOptions {
   brokers: number
   racks: number | undefined
   accept(broker: Broker, link: Link): Peer
@@ -74,21 +68,18 @@ export class Cluster {
   /** The virtual time at which the latest new coordinator has loaded the group. */
   movedAt?: number
   hasBrokerReturned = false
-  readonly clock: Clock
-  readonly random: Random
-  readonly network: Network
-  readonly log: (text: string) => void
-  readonly group: Coordinator
   readonly brokers: Broker[]
   /** The replication factor. With racks it is 2, so that some racks can lack a partition and racks matter. */
   private readonly replication: number
 
-  constructor({ clock, random, network, log, group, brokers, racks, accept }: ClusterOptions) {
-    this.clock = clock
-    this.random = random
-    this.network = network
-    this.log = log
-    this.group = group
+  constructor(
+    readonly clock: Clock,
+    readonly random: Random,
+    readonly network: Network,
+    readonly group: Coordinator,
+    readonly log: (text: string) => void,
+    { brokers, racks, accept }: ClusterOptions,
+  ) {
     this.brokers = Array.from({ length: brokers }, (_, i) => {
       const broker: Broker = new Broker(i + 1, racks ? `rack${i % racks}` : null, link => accept(broker, link))
       return broker

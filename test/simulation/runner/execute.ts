@@ -6,9 +6,9 @@ import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
 import type { Modules, Trace } from '../driver/simulation'
+import { Config } from '../scenarios/harness/config'
 import { runScenario } from '../scenarios/harness/run'
-import { toFile } from '../scenarios/harness/saved'
-import { Config, type Scenario } from '../scenarios/harness/scenario'
+import { type Scenario, toFile } from '../scenarios/harness/scenario'
 import type { Result, Task } from './tasks'
 
 const print = (text: string) => writeSync(1, `${text}\n`)

@@ -20,7 +20,7 @@ export class CallbackInvariants {
     const owned = this.owned.get(member) ?? new Set<string>()
     this.owned.set(member, owned)
     const callback = (what: Kind) => async (event: PartitionsEvent) => {
-      const keys = keysOf(event)
+      const keys = keysOf(event.partitions)
       this.check(member, what, keys)
       this.running.set(member, { what, keys })
       for (const key of keys) {
@@ -78,5 +78,5 @@ export class CallbackInvariants {
   }
 }
 
-const keysOf = ({ partitions }: PartitionsEvent) =>
+export const keysOf = (partitions: PartitionsEvent['partitions']) =>
   Object.entries(partitions).flatMap(([topic, ids]) => ids.map(id => `${topic}-${id}`))

@@ -1,15 +1,22 @@
 // A rolling deploy as Kubernetes' Deployment controller runs it, and the checks of the hand-overs in it.
 import { partitionsOf } from '../../kafka/protocol'
 import { createRandom, mix } from '../../runtime/random'
+import type { PodSpec } from './config'
 import type { Pod } from './pod'
-import type { PodSpec, StepParameters } from './scenario'
 import type { World } from './world'
 
 /** How long a partition that is handed over may have no member, if nothing fails. */
 const maxPauseMs = 5000
 
+/** `pausesAfter`: the rollout stops after so many new pods. `hasProbe`: a pod is available only once run() has resolved. */
+export interface Rollout extends Record<'as' | 'maxSurge' | 'maxUnavailable' | 'startMs', number> {
+  version: string
+  hasProbe?: boolean
+  pausesAfter?: number
+}
+
 export class Deploys {
-  private current: StepParameters['deploy'] | null = null
+  private current: Rollout | null = null
   /** By partition: its owner at the coordinator, since when it has had none, and how often it has moved in the deploy. */
   private readonly partitions = new Map<string, { owner: string; unownedAt: number | null; moves: number }>()
   private hasBegun = false
@@ -21,7 +28,7 @@ export class Deploys {
   }
 
   /** Replaces the members of other versions. A later deploy takes the place of this one, as a rollback does. */
-  begin(step: StepParameters['deploy'], start: (spec: PodSpec) => void) {
+  begin(step: Rollout, start: (spec: PodSpec) => void) {
     const { sim } = this
     const { version, maxSurge, maxUnavailable, startMs, hasProbe, pausesAfter = Infinity } = step
     const random = createRandom(mix(sim.seed, step.as))

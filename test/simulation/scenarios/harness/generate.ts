@@ -2,7 +2,9 @@
 // The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
 import type { Assigner } from '../../driver/service'
 import { createRandom, mix, type Random } from '../../runtime/random'
-import { Config, type PodSpec, type Scenario, type Step, type StepKind } from './scenario'
+import { Config, type PodSpec } from './config'
+import type { Scenario } from './scenario'
+import type { Step, StepKind } from './steps'
 
 export interface RandomOptions {
   assigner: Config['assigner']
@@ -182,13 +184,7 @@ function mixed(random: Random): Assigner[] {
 }
 
 /** Draws a step's parameters. `nextMember` returns the number for a new member. */
-function draw(
-  kind: Exclude<Drawn, 'start'>,
-  at: number,
-  random: Random,
-  config: Config,
-  nextMember: () => number,
-): Step[] {
+function draw(kind: Exclude<Drawn, 'start'>, at: number, random: Random, config: Config, nextMember: () => number): Step[] {
   const { sessionTimeout, brokers } = config
   const { logUniform, int, chance } = random
   const [who, part, topic, broker] = [int(0, 99), int(0, 99), int(0, 99), int(1, brokers)]

@@ -46,15 +46,19 @@ export class GroupInvariants {
 
   /** Whether all records are handled, all members are in the group, and every partition has one owner. */
   hasConverged() {
-    const { group, cluster, recorder, members } = this.sim
+    const { cluster, recorder, members } = this.sim
     return (
       members.every(m => m.gone || !(m.stopping || m.isHandingOver || m.handOverSince >= 0)) &&
-      group.state === 'stable' &&
-      group.members.size === this.sim.working().length &&
-      this.sim.working().every(m => this.sim.inGroup(m)) &&
-      this.assignmentProblem() === null &&
+      this.isSettled(this.sim.working()) &&
       cluster.partitions.every(partition => recorder.isComplete(partition) || !this.sim.readers(partition.topic).length)
     )
+  }
+
+  /** Whether the group is stable, has exactly these members, and a correct assignment. */
+  private isSettled(members: PodFacts[]) {
+    const { group } = this.sim
+    const isComplete = group.members.size === members.length && members.every(m => this.sim.inGroup(m))
+    return group.state === 'stable' && isComplete && this.assignmentProblem() === null
   }
 
   /**
@@ -64,12 +68,7 @@ export class GroupInvariants {
    */
   expectNoRebalance(member: PodFacts) {
     const { clock, group, config } = this.sim
-    const isStable =
-      group.state === 'stable' &&
-      clock.now > this.unstableAt + 5000 &&
-      this.assignmentProblem() === null &&
-      group.members.size === this.sim.live().length &&
-      this.sim.live().every(m => this.sim.inGroup(m))
+    const isStable = clock.now > this.unstableAt + 5000 && this.isSettled(this.sim.live())
     // After any fault in this run, skip the check: a fault can cause a legitimate rebalance much later.
     if (!member.instance || member.spec.onStop === 'leave' || this.sim.hadFault || !isStable) return null
     const { generation } = group
@@ -120,14 +119,8 @@ export class GroupInvariants {
     if (['range', 'mixed'].includes(config.assigner) || !this.isUniform()) return null
     const unitOf = (key: string) =>
       key.replace(/.*(?=-)/, topic => config.options.coPartitioned?.find(list => list.includes(topic))?.[0] ?? topic)
-    const counts = group.all.map(
-      m =>
-        new Set(
-          partitionsOf(m.assignment)
-            .filter(key => this.sim.exists(key))
-            .map(unitOf),
-        ).size,
-    )
+    const unitsOf = (keys: readonly string[]) => new Set(keys.filter(key => this.sim.exists(key)).map(unitOf))
+    const counts = group.all.map(m => unitsOf(partitionsOf(m.assignment)).size)
     return Math.max(...counts) - Math.min(...counts) > 1 ? `unbalanced: ${counts}` : null
   }
 

@@ -1,13 +1,13 @@
 // A pod is one member of a scenario's group: a service that the steps start, disturb and stop, and the checks of it.
-import type { Cluster, Consumer, LogEntry, PartitionAssigner } from 'kafkajs'
+import type { Consumer, LogEntry, PartitionAssigner } from 'kafkajs'
 import type { AssignorOptions, WarmUpEvent } from '../../../../src'
 import { partitionKey } from '../../../support/history'
 import { Service } from '../../driver/service'
 import type { Partition } from '../../kafka/cluster'
 import { type Process, sleep } from '../../runtime/clock'
-import type { CallbackInvariants } from './callback-invariants'
+import { type CallbackInvariants, keysOf } from './callback-invariants'
+import type { PodSpec } from './config'
 import { Handlers } from './handlers'
-import type { PodSpec } from './scenario'
 import { PodFacts, type World } from './world'
 
 export class Pod extends PodFacts {
@@ -129,7 +129,7 @@ export class Pod extends PodFacts {
   /** Wraps an assigner factory, to get at the offsets that kafkajs' internal cluster object shares with producers. */
   private sharingOffsets(factory: PartitionAssigner): PartitionAssigner {
     return config => {
-      const { cluster }: { cluster: Cluster } = config
+      const { cluster } = config
       this.handlers.sharedOffsets = Object.getPrototypeOf(cluster).committedOffsets.call(cluster, { groupId: 'group' })
       return factory(config)
     }
@@ -149,7 +149,7 @@ export class Pod extends PodFacts {
   }
 
   private async warmUp({ partitions, signal }: WarmUpEvent) {
-    const keys = Object.entries(partitions).flatMap(([topic, ids]) => ids.map(id => `${topic}-${id}`))
+    const keys = keysOf(partitions)
     this.log(`warms up for ${keys.join(' ')}`)
     await new Promise<void>((resolve, reject) => {
       const timer = setTimeout(resolve, this.sim.config.warmUpMs ?? 0)

@@ -7,8 +7,8 @@ import { CallbackInvariants } from './callback-invariants'
 import { Deploys } from './deploy'
 import { GroupInvariants } from './group-invariants'
 import type { Pod } from './pod'
-import type { Scenario, Step } from './scenario'
-import { takeStep } from './steps'
+import type { Scenario } from './scenario'
+import { type Step, takeStep } from './steps'
 import { World } from './world'
 
 /** How long members may take to find a new coordinator. */

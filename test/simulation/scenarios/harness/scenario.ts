@@ -1,138 +1,58 @@
-// A scenario is plain data: settings, and a list of timed steps. Times are in ms.
-import type { AssignorOptions } from '../../../../src'
-import type { Assigner } from '../../driver/service'
-import type { StopOptions } from '../../kafka/cluster'
+// A scenario is plain data: settings, and a list of timed steps. test/simulation/README.md describes the saved ones.
+import { readdirSync, readFileSync } from 'node:fs'
+import { basename } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { root } from '../../../support/root'
+import { createRandom, mix } from '../../runtime/random'
+import { Config, type Milestone, type Setup } from './config'
+import type { Step } from './steps'
 
-export const assigners = ['cooperative', 'sticky', 'range', 'roundrobin', 'stock', 'foreign'] as const
+export type Scenario = Setup & { name: string; steps: Step[] }
 
-/** The settings of a scenario, with the values that a saved one may omit. */
-export class Config {
-  durationMs = 12_000
-  brokers = 1
-  topics: [name: string, partitions: number][] = [['t0', 4]]
-  racks = 0
-  /** The broker setting group.initial.rebalance.delay.ms. */
-  initialDelay = 0
-  /** The one-way network latency. */
-  latency: [min: number, max: number] = [0.5, 1]
-  /** The approximate interval between two batches produced to one partition. */
-  producedEveryMs = 500
-  maxMembers = 6
-  /** With 'mixed' and 'changeover', each `start` step lists its member's assigners. */
-  assigner: Assigner | 'mixed' | 'changeover' = 'cooperative'
-  options: AssignorOptions = {}
-  sessionTimeout = 10_000
-  rebalanceTimeout = 10_000
-  heartbeatInterval = 500
-  maxWait = 500
-  metadataMaxAge = 300_000
-  retries = 5
-  logLevel: 'INFO' | 'DEBUG' = 'INFO'
-  /** The handler: eachMessage or eachBatch. */
-  each: 'message' | 'batch' = 'message'
-  autoCommit = true
-  autoCommitInterval: number | null = null
-  autoCommitThreshold: number | null = null
-  autoResolve = true
-  concurrency = 1
-  /** Whether eachBatch commits all of uncommittedOffsets() instead of only its partition. */
-  commitsUncommitted = false
-  /** Whether eachBatch commits only by commitOffsetsIfNecessary() without an argument. */
-  commitsIfNecessary = false
-  /** Whether eachBatch commits in a transaction. 'elsewhere': with a producer from another `Kafka` instance. */
-  transactions: boolean | 'elsewhere' = false
-  handlerMs = 5
-  /** The probability that handling a record takes `slowMs` instead of about `handlerMs`. */
-  slowProbability = 0
-  slowMs = 0
-  /** Whether members have onPartitionsAssigned, -Revoked and -Lost callbacks, which take `callbackMs`. */
-  callbacks = false
-  callbackMs = 1
-  /** Whether onPartitionsAssigned seeks to three records before the committed offset. */
-  seeksBack = false
-  /** The simulated CPU time of the members: see `Process.cost` in runtime/clock.ts. */
-  cost: [usual: number, rare: number] | null = null
-  /** How long onWarmUp takes; null if members have none. */
-  warmUpMs: number | null = null
-  /** Whether the deploy must move each partition exactly once, to a member that has warmed up, and without a timeout. */
-  movesOnce?: boolean
-  /** The longest pause of a partition that stays with its member. */
-  maxKeptStallMs?: number
-  /** The longest disconnect(). */
-  maxStopMs?: number
-  /** How many records must be handled by `durationMs`. */
-  minRecords?: number
+const folder = `${root}/test/simulation/scenarios/`
+
+type SavedStep = Step & { within?: number; times?: number; everyMs?: number }
+
+interface ScenarioFile {
+  about: string
+  seed?: number
+  variations?: number
+  config: Partial<Config>
+  steps: SavedStep[]
+  reaches: Milestone[]
 }
 
-export interface PodSpec {
-  /** The member's number: 3 names it `m3`. */
-  who: number
-  topics?: string[]
-  assigners?: Assigner[]
-  rack?: string
-  version?: string
-  /** The group.instance.id. */
-  instance?: string
-  onStop?: AssignorOptions['onStop']
+export const savedFiles = () =>
+  readdirSync(folder)
+    .filter(file => file.endsWith('.json'))
+    .map(file => folder + file)
+
+/** Loads `variations` versions of a scenario, each with its own seed. A step is delayed at random by up to its `within` ms. */
+export function loadScenarios(file: string): Scenario[] {
+  const { seed = 1, variations = 1, config, steps, reaches }: ScenarioFile = JSON.parse(readFileSync(file, 'utf8'))
+  const name = basename(file, '.json')
+  return Array.from({ length: variations }, (_, i) => {
+    const { between } = createRandom(mix(seed + i, 8))
+    const timed = steps
+      .flatMap(repeat)
+      .map(step => ({ ...step, at: step.at + Math.round(between(0, step.within ?? 0)) }))
+      .sort((a, b) => a.at - b.at)
+    return { name, seed: seed + i, config: { ...new Config(), ...config }, steps: timed, reaches }
+  })
 }
 
-/**
- * The parameters of each kind of step; steps.ts carries them out. Except in `start`, `who`, `part` and `topic` are
- * indexes into the running members, the partitions and the topics, and wrap around. `as` is the number of a new member.
- */
-export interface StepParameters {
-  start: PodSpec
-  stop: { who: number }
-  /** Calls handOver(), and then disconnect(). */
-  handOver: { who: number }
-  /** `pausesAfter`: the rollout stops after so many new pods. `hasProbe`: a pod is available only once run() has resolved. */
-  deploy: {
-    as: number
-    version: string
-    maxSurge: number
-    maxUnavailable: number
-    startMs: number
-    hasProbe?: boolean
-    pausesAfter?: number
-  }
-  restart: { who: number; ms: number; as: number }
-  pause: { who: number; part: number; ms: number }
-  seek: { part: number; back: number }
-  describe: { who: number }
-  setClock: { who: number; by: number }
-  kill: { who: number }
-  killAndRestart: { who: number; ms: number; as: number }
-  duplicateInstance: { who: number; as: number }
-  freeze: { who: number; ms: number }
-  throw: { who: number }
-  /** `broker` 0, or none, means all brokers. */
-  cut: { who: number; broker?: number; ms: number }
-  reset: { who: number; request?: string }
-  blackhole: { who: number; request: string }
-  brokerStop: { broker: number } & StopOptions
-  brokerStart: { broker: number }
-  emptyMetadata: { broker: number; ms: number }
-  coordinator: { broker: number; loadMs?: number; loseMs?: number }
-  leader: { part: number; broker: number }
-  omitOffsets: { ms: number }
-  grow: { topic: number; by: number }
-  recreateTopic: { topic: number; ms: number; records: number }
-  deleteTopic: { topic: number }
+/** Expands a step into `times` copies that are `everyMs` apart. The number of a new member goes up with each copy. */
+function repeat(step: SavedStep): SavedStep[] {
+  return Array.from({ length: step.times ?? 1 }, (_, i) => {
+    const copy = { ...step, at: step.at + i * (step.everyMs ?? 10) }
+    if (copy.do === 'start') copy.who += i
+    if ('as' in copy) copy.as += i
+    return copy
+  })
 }
 
-export type StepKind = keyof StepParameters
-/** With `after`, a regular expression, the time `at` counts from the first fact that matches it. */
-type Timing = { at: number; after?: string }
-export type Step<Kind extends StepKind = StepKind> = { [K in Kind]: Timing & { do: K } & StepParameters[K] }[Kind]
-
-/** A regular expression for a fact (see `World.log`), optionally with the time by which it must have occurred. */
-export type Milestone = string | [pattern: string, by: number]
-
-export interface Scenario {
-  name: string
-  seed: number
-  config: Config
-  steps: Step[]
-  /** What must happen, in this order. It shows that a saved scenario still gets into the situation it is about. */
-  reaches?: Milestone[]
+export function toFile({ seed, config, steps }: Scenario): ScenarioFile {
+  const usual = new Map(Object.entries(new Config()))
+  const changed = Object.entries(config).filter(([key, value]) => !isDeepStrictEqual(value, usual.get(key)))
+  return { about: '', seed, config: Object.fromEntries(changed), steps, reaches: [] }
 }

@@ -4,7 +4,7 @@ import type { Assigner } from '../../driver/service'
 import { type Modules, Simulation, type Trace } from '../../driver/simulation'
 import { partitionsOf } from '../../kafka/protocol'
 import { createRandom, mix, type Random } from '../../runtime/random'
-import type { Config, Milestone, PodSpec, Scenario } from './scenario'
+import type { Config, Milestone, PodSpec, Setup } from './config'
 
 /** What the checks know of a member. Times are virtual, and -1 until the event has happened. */
 export class PodFacts {
@@ -77,7 +77,7 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
   private readonly random: Random
   private readonly withProducer = new WeakSet<object>()
 
-  constructor({ seed, config, reaches = [] }: Scenario, modules: Modules, trace: Trace | undefined) {
+  constructor({ seed, config, reaches = [] }: Setup, modules: Modules, trace: Trace | undefined) {
     super({ ...config, seed, modules, trace })
     this.config = config
     this.unreached = [...reaches]

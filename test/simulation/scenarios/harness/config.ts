@@ -1,0 +1,86 @@
+// The settings of a scenario and of its members. Times are in ms.
+import type { AssignorOptions } from '../../../../src'
+import type { Assigner } from '../../driver/service'
+
+export const assigners = ['cooperative', 'sticky', 'range', 'roundrobin', 'stock', 'foreign'] as const
+
+/** The settings of a scenario, with the values that a saved one may omit. */
+export class Config {
+  durationMs = 12_000
+  brokers = 1
+  topics: [name: string, partitions: number][] = [['t0', 4]]
+  racks = 0
+  /** The broker setting group.initial.rebalance.delay.ms. */
+  initialDelay = 0
+  /** The one-way network latency. */
+  latency: [min: number, max: number] = [0.5, 1]
+  /** The approximate interval between two batches produced to one partition. */
+  producedEveryMs = 500
+  maxMembers = 6
+  /** With 'mixed' and 'changeover', each `start` step lists its member's assigners. */
+  assigner: Assigner | 'mixed' | 'changeover' = 'cooperative'
+  options: AssignorOptions = {}
+  sessionTimeout = 10_000
+  rebalanceTimeout = 10_000
+  heartbeatInterval = 500
+  maxWait = 500
+  metadataMaxAge = 300_000
+  retries = 5
+  logLevel: 'INFO' | 'DEBUG' = 'INFO'
+  /** The handler: eachMessage or eachBatch. */
+  each: 'message' | 'batch' = 'message'
+  autoCommit = true
+  autoCommitInterval: number | null = null
+  autoCommitThreshold: number | null = null
+  autoResolve = true
+  concurrency = 1
+  /** Whether eachBatch commits all of uncommittedOffsets() instead of only its partition. */
+  commitsUncommitted = false
+  /** Whether eachBatch commits only by commitOffsetsIfNecessary() without an argument. */
+  commitsIfNecessary = false
+  /** Whether eachBatch commits in a transaction. 'elsewhere': with a producer from another `Kafka` instance. */
+  transactions: boolean | 'elsewhere' = false
+  handlerMs = 5
+  /** The probability that handling a record takes `slowMs` instead of about `handlerMs`. */
+  slowProbability = 0
+  slowMs = 0
+  /** Whether members have onPartitionsAssigned, -Revoked and -Lost callbacks, which take `callbackMs`. */
+  callbacks = false
+  callbackMs = 1
+  /** Whether onPartitionsAssigned seeks to three records before the committed offset. */
+  seeksBack = false
+  /** The simulated CPU time of the members: see `Process.cost` in runtime/clock.ts. */
+  cost: [usual: number, rare: number] | null = null
+  /** How long onWarmUp takes; null if members have none. */
+  warmUpMs: number | null = null
+  /** Whether the deploy must move each partition exactly once, to a member that has warmed up, and without a timeout. */
+  movesOnce?: boolean
+  /** The longest pause of a partition that stays with its member. */
+  maxKeptStallMs?: number
+  /** The longest disconnect(). */
+  maxStopMs?: number
+  /** How many records must be handled by `durationMs`. */
+  minRecords?: number
+}
+
+export interface PodSpec {
+  /** The member's number: 3 names it `m3`. */
+  who: number
+  topics?: string[]
+  assigners?: Assigner[]
+  rack?: string
+  version?: string
+  /** The group.instance.id. */
+  instance?: string
+  onStop?: AssignorOptions['onStop']
+}
+
+/** A regular expression for a fact (see `World.log`), optionally with the time by which it must have occurred. */
+export type Milestone = string | [pattern: string, by: number]
+
+export interface Setup {
+  seed: number
+  config: Config
+  /** What must happen, in this order. It shows that a saved scenario still gets into the situation it is about. */
+  reaches?: Milestone[]
+}
