@@ -32,7 +32,7 @@ export function takeStep<Kind extends StepKind>(sim: Stage, step: StepParameters
 
 const at = <T>(list: T[], index: number) => list[index % list.length]
 /** Makes a step act on the running member `who`. Without running members it does nothing. */
-function onMember<More>(act: (sim: Stage, member: Pod, step: More) => unknown): Action<More & Numbers<'who'>> {
+function onMember<More>(act: (sim: Stage, member: Pod, step: More) => unknown): Action<NoInfer<More> & Numbers<'who'>> {
   return (sim, step) => {
     const member = at(sim.live(), step.who)
     return member && act(sim, member, step)
