@@ -5,35 +5,24 @@
  */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { clusterOptions } from '../test/support/chaos/cluster'
-import { saveEvidence } from '../test/support/chaos/evidence'
-import { figureTable, problems } from '../test/support/chaos/figures'
+import { problems } from '../test/support/chaos/report'
 import { runChaos } from '../test/support/chaos/run'
 import { type KafkaNode, type RunningKafka, startKafka } from '../test/support/kafka'
 import type { MemberProcess } from '../test/support/member-process'
 import { startGroup } from '../test/support/shared-kafka'
-import { topicsReady } from '../test/support/topics'
+import { createTopics } from '../test/support/topics'
 import { say, until } from '../test/support/wait'
 
 const racks = ['north', 'south', 'west']
 let kafka: RunningKafka
 
 beforeAll(async () => {
-  kafka = await startKafka({
-    ...clusterOptions,
-    racks,
-    properties: {
-      ...clusterOptions.properties,
-      'replica.selector.class': 'org.apache.kafka.common.replica.RackAwareReplicaSelector',
-    },
-  })
+  const nearest = { 'replica.selector.class': 'org.apache.kafka.common.replica.RackAwareReplicaSelector' }
+  kafka = await startKafka({ ...clusterOptions(nearest), racks })
 })
 afterAll(() => kafka?.remove())
 
-const inRack = (rackId: string, topics: string[]) => ({
-  topics,
-  consumer: { rackId },
-  options: { rackId },
-})
+const inRack = (rackId: string, topics: string[]) => ({ topics, consumer: { rackId }, options: { rackId } })
 
 // The two cases put the members into different racks, so that an assignor that ignores racks cannot pass both by luck.
 test.each([
@@ -42,9 +31,7 @@ test.each([
 ])('%s: each member owns the partitions whose replica is in its rack', async (topic, memberRacks) => {
   const group = await startGroup({ topics: {}, traffic: 0 }, kafka)
   const nodeOf = Array.from({ length: 12 }, (_, partition) => (Math.floor(partition / 2) % 3) + 1)
-  const replicaAssignment = nodeOf.map((node, partition) => ({ partition, replicas: [node] }))
-  await group.admin.createTopics({ waitForLeaders: false, topics: [{ topic, replicaAssignment }] })
-  await topicsReady(group.admin, { [topic]: 12 })
+  await createTopics(group.admin, { [topic]: 12 }, nodeOf)
   await Promise.all(['a', 'b', 'c'].map((name, i) => group.addWith(name, inRack(memberRacks[i]!, [topic]))))
   const { owners } = await group.settled()
   const expected = nodeOf.map((node, partition) => [
@@ -79,9 +66,8 @@ test('records are read from the nearest replica, before and after a join', async
 test('members, links, brokers and topics fail at random: the group breaks no rule, and recovers', async () => {
   // Seed 55 is the default because its first minute has every kind of member and broker fault, and most kinds of network fault.
   const seed = Number(process.env.RANDOM_SEED ?? 55)
-  const result = await runChaos(kafka, { seed, minutes: process.env.FULL ? 10 : 1, withStock: false, onEvent: say })
-  say(`timeline in ${await saveEvidence(kafka, seed, result)}\n${figureTable(result)}`)
-  const ours = result.groups[0]!
+  const ours = await runChaos(kafka, { seed, minutes: process.env.FULL ? 10 : 1, withStock: false, onEvent: say })
+  say(`timeline in ${ours.folder}\n${ours.table}`)
   expect(problems(ours).slice(0, 10)).toEqual([])
   // A run in which nothing was produced or committed would break no rule either, so check that both have happened.
   expect(ours.history.acknowledged.length).toBeGreaterThan(0)

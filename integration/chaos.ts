@@ -2,10 +2,9 @@
 import { parseArgs } from 'node:util'
 import { origin } from '../bench/live/page'
 import { clusterOptions } from '../test/support/chaos/cluster'
-import { saveEvidence } from '../test/support/chaos/evidence'
 import { faults } from '../test/support/chaos/faults'
-import { figureTable, problems } from '../test/support/chaos/figures'
-import { type ChaosOptions, runChaos, stableLimitMs } from '../test/support/chaos/run'
+import { problems, stableLimitMs } from '../test/support/chaos/report'
+import { type ChaosOptions, runChaos } from '../test/support/chaos/run'
 import { startKafka } from '../test/support/kafka'
 import { runMain } from '../test/support/run-main'
 import { startSecuredKafka } from '../test/support/secured'
@@ -40,27 +39,18 @@ async function main(args: string[]): Promise<number> {
   console.log(`Seed ${seed}`)
   // Make Kafka give a restarted broker the leadership of its partitions back within 5 s instead of 5 minutes. Otherwise most
   // faults would hit brokers that lead no partition, and would not affect the consumers.
-  const properties = { ...clusterOptions.properties, 'leader.imbalance.check.interval.seconds': '5' }
-  const kafka = await (values.secure ? startSecuredKafka : startKafka)({ ...clusterOptions, properties })
+  const options = clusterOptions({ 'leader.imbalance.check.interval.seconds': '5' })
+  const kafka = await (values.secure ? startSecuredKafka : startKafka)(options)
   try {
-    const result = await runChaos(kafka, {
-      seed,
-      minutes,
-      rate,
-      only,
-      recoveryMs,
-      withStock: !values.alone,
-      onEvent: console.log,
-    })
-    console.log(`\n${origin('chaos', args)}\nSeed ${seed}, ${result.faults.length} faults.\n\n${figureTable(result)}`)
-    console.log(`\nTimelines and broker logs: ${await saveEvidence(kafka, seed, result)}`)
-    const found = problems(result.groups[0]!, stableLimitMs)
+    const withStock = !values.alone
+    const result = await runChaos(kafka, { seed, minutes, rate, only, recoveryMs, withStock, onEvent: console.log })
+    console.log(`\n${origin('chaos', args)}\nSeed ${seed}, ${result.faults.length} faults.\n\n${result.table}`)
+    console.log(`\nTimelines and broker logs: ${result.folder}`)
+    const found = problems(result, stableLimitMs)
     console.log([`${found.length} violations`, ...found.slice(0, 20)].join('\n'))
     return found.length > 0 ? 1 : 0
   } finally {
     await kafka.remove()
-    // A kafkajs client whose connections were broken can leave a timer behind that keeps this process alive, so force the exit.
-    setTimeout(() => process.exit(), 1000).unref()
   }
 }
 

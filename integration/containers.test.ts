@@ -1,4 +1,5 @@
 /** Builds the project's Dockerfile, runs consumers as containers of that image, and kills, adds and replaces them. */
+import { createInterface } from 'node:readline'
 import { expect, test } from '@jest/globals'
 import { GenericContainer } from 'testcontainers'
 import { movedBetween, type Owners, stableOwners } from '../test/support/broker-view'
@@ -17,13 +18,9 @@ const image = `localhost/kafkajs-sticky-assignor-orders:test-${process.pid}`
 const topic = 'containers'
 
 async function startConsumer(name: string, VERSION: string, ledger: Ledger) {
-  let partialLine = ''
-  function readLog(chunk: string): void {
-    const lines = (partialLine + chunk).split('\n')
-    partialLine = lines.pop()!
-    for (const record of lines.map(parseRecord))
-      if (record?.event === 'handled')
-        ledger.ended(ledger.started(name, positionOf(record), record.time!), record.time!)
+  function readLine(line: string): void {
+    const record = parseRecord(line)
+    if (record?.event === 'handled') ledger.ended(ledger.started(name, positionOf(record), record.time!), record.time!)
   }
   const BROKERS = network!.brokers.join(',')
   const container = await new GenericContainer(image)
@@ -32,7 +29,7 @@ async function startConsumer(name: string, VERSION: string, ledger: Ledger) {
     .withEnvironment({ NAME: name, BROKERS, TOPIC: topic, GROUP: topic, LOG_LEVEL: 'debug' })
     // The timeout is so long that a slow machine cannot run into it.
     .withEnvironment({ VERSION, HAND_OVER_TIMEOUT_MS: '120000' })
-    .withLogConsumer(stream => stream.on('data', readLog))
+    .withLogConsumer(input => createInterface({ input }).on('line', readLine))
     .start()
   return (await docker()).getContainer(container.getId())
 }
@@ -42,7 +39,7 @@ const testWithEngine = network && NODE_IMAGE ? test : test.skip
 testWithEngine(
   'a kill and an added container move 4 of 12 partitions, and a deploy moves each once (needs a container engine)',
   async () => {
-    removeOnExit({ image })
+    removeOnExit('image', image)
     await GenericContainer.fromDockerfile(root).withBuildArgs({ NODE_IMAGE }).build(image, { deleteOnExit: false })
     const group = await startGroup({ topics: { [topic]: 12 } })
     const { ledger } = group

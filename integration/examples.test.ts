@@ -18,7 +18,7 @@ const producers: Program[] = []
 beforeAll(async () => {
   for (const TOPIC of ['orders', 'payments']) {
     await createExampleTopic({ BROKERS, TOPIC })
-    producers.push(startProgram('orders/producer.js', { BROKERS, TOPIC, PER_SECOND: '60' }))
+    producers.push(startProgram('orders/producer.js', { BROKERS, TOPIC, PER_SECOND: '12' }))
   }
 })
 afterEach(() => Promise.all(consumers.splice(0).map(program => program.end('SIGKILL'))))
@@ -62,6 +62,8 @@ test('join.js: every order meets its payment through an added member, a kill and
     expect(await exited).toBe(0)
     await joins(2)
   }
+  // No other example reads the payments.
+  await producers.pop()!.end('SIGKILL')
 })
 
 test('minimal.js: two processes share the topic, and leave on SIGINT', async () => {

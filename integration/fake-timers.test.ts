@@ -1,25 +1,21 @@
 // A service's own tests often freeze the timers. kafkajs consumes all the same, and so must this package.
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { afterEach, beforeAll, expect, jest, test } from '@jest/globals'
-import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { clientOf } from '../test/support/broker-view'
+import { run } from '../test/support/cache'
 import { root } from '../test/support/root'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
 import { createTopics } from '../test/support/topics'
 
 const topic = 'fake-timers'
-const brokers = [...sharedKafka.brokers]
+const { brokers } = sharedKafka
 const values = ['a', 'b', 'c']
 
 beforeAll(async () => {
   await createTopics(sharedAdmin, { [topic]: 1 })
-  const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
-  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
+  const producer = clientOf(sharedKafka).producer()
   await producer.connect()
   await producer.send({ topic, messages: values.map(value => ({ value })) })
   await producer.disconnect()
-  // A new broker has no coordinator yet, and kafkajs needs timers to wait for one.
-  await sharedAdmin.fetchOffsets({ groupId: topic, topics: [topic] })
 })
 afterEach(() => void jest.useRealTimers())
 
@@ -76,9 +72,6 @@ test.each([
     ...(when === 'before' ? [installers[library], load] : [load, installers[library]]),
     `(${consume})(${args}).then(String, error => error.code).then(console.log)`,
   ]
-  const { stdout } = await promisify(execFile)(process.execPath, ['-e', program.join(';')], {
-    cwd: root,
-    timeout: 30_000,
-  })
+  const { stdout } = await run(process.execPath, ['-e', program.join(';')], { cwd: root, timeout: 30_000 })
   expect(stdout.trim()).toBe(output)
 })

@@ -75,7 +75,7 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
 
 /** Stalls all handlers, produces records, and waits until `inspect` reports those records as the group's lag. */
 async function expectLag(group: GroupDriver, topic: string, partitions: number): Promise<void> {
-  for (const member of group.running) await member.setHandlerDelay(3_600_000)
+  for (const member of group.running) await member.call('delay', 3_600_000)
   const producer = new Kafka({ brokers: sharedKafka.brokers, logLevel: logLevel.NOTHING }).producer()
   await producer.connect()
   const messages = Array.from({ length: 3 * partitions }, (_, i) => ({ partition: i % partitions, value: 'x' }))

@@ -1,5 +1,5 @@
 /** Tests groups that mix this package's consumers with Kafka's Java consumers. Both kinds of consumer take a turn as the leader. */
-import { beforeAll, describe, expect, test } from '@jest/globals'
+import { describe, expect, test } from '@jest/globals'
 import { planFromJson } from '../src/tools/plan/plan-request'
 import type { GroupDriver } from '../test/support/driver'
 import { groupFlags, runCommand } from '../test/support/inspect'
@@ -24,8 +24,6 @@ const eager: [AssignerName, Kind, Kind][] = [
 const withJava = javaMissing ? describe.skip : describe
 
 withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
-  beforeAll(javaMember)
-
   test.each<[AssignerName, Kind, Kind]>([
     // The cases of the eager `sticky` strategy run only with FULL=1, because unit tests cover it with bytes recorded from Java.
     ...(process.env.FULL ? eager : []),

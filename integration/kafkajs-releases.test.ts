@@ -58,7 +58,8 @@ const program = `
 async function consumeWith(version: string, missingMethod = '') {
   const topic = `kafkajs-${version}${missingMethod}`
   await createTopics(sharedAdmin, { [topic]: 2 })
-  const settings = [await installed('kafkajs', version), sharedKafka.brokers, topic, missingMethod]
+  const path = version === '2.2.4' ? `${root}/node_modules/kafkajs` : await installed('kafkajs', version)
+  const settings = [path, sharedKafka.brokers, topic, missingMethod]
   const { stdout } = await run(process.execPath, ['-e', program, JSON.stringify(settings)], { cwd: root })
   return JSON.parse(stdout)
 }

@@ -19,13 +19,7 @@ test.each(['eachMessage', 'eachBatch'] as const)(
     const group = await startGroup({ topics: { [topic]: 6 }, mode })
     const handledBy = (name: string) => group.ledger.handlings.filter(({ member }) => member === name).map(recordKey)
     const a = await group.addWith('a', {}, traced)
-    await group.settled()
-    const b = await group.addWith('b', {}, traced)
-    expect((await group.settled()).moved).toBe(3)
-    await until('that b handles records', () => handledBy('b').length > 0)
-    await b.stop()
-    expect((await group.settled()).moved).toBe(3)
-    await group.everyRecordOnce()
+    const b = await group.visit({}, traced)
 
     for (const { name, logs, events } of [a, b]) {
       // No warning or error may be logged, except "The group is rebalancing", which stock kafkajs logs at each rebalance too.

@@ -4,30 +4,30 @@ import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatter
 import type { Report } from '../src/tools/inspect/report'
 import { GroupDriver } from '../test/support/driver'
 import { groupFlags, runCommand } from '../test/support/inspect'
+import { javaMissing } from '../test/support/java-member'
 import type { RunningKafka } from '../test/support/kafka'
-import { keytoolMissing, passwords, saslSessionMs, startSecuredKafka } from '../test/support/secured'
+import { fewThreads } from '../test/support/kafka/properties'
+import { passwords, saslSessionMs, startSecuredKafka } from '../test/support/secured'
 import { until } from '../test/support/wait'
 
 type User = keyof typeof passwords
 
 const properties = {
+  ...fewThreads,
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   // The broker connects to the controller without authenticating, as the user ANONYMOUS, so that user needs all permissions.
   'super.users': 'User:admin;User:ANONYMOUS',
 }
 
-const secured = keytoolMissing ? describe.skip : describe
+const secured = javaMissing ? describe.skip : describe
 
-secured(`TLS, SASL and ACLs${keytoolMissing ? ' (no keytool to make a certificate)' : ''}`, () => {
+secured(`TLS, SASL and ACLs${javaMissing ? ` (${javaMissing})` : ''}`, () => {
   let kafka: RunningKafka & { ca: string }
   let group: GroupDriver
 
   beforeAll(async () => {
     kafka = await startSecuredKafka({ properties })
-    group = await GroupDriver.start(kafka, {
-      topics: { orders: 4, audit: 2 },
-      events: ['HEARTBEAT'],
-    })
+    group = await GroupDriver.start(kafka, { topics: { orders: 4, audit: 2 }, events: ['HEARTBEAT'] })
     await allowToDescribe('operator', ['GROUP', group.groupId], ['TOPIC', 'orders'], ['TOPIC', 'audit'])
     await allowToDescribe('half', ['GROUP', group.groupId])
     await group.add('a')
@@ -120,11 +120,6 @@ secured(`TLS, SASL and ACLs${keytoolMissing ? ' (no keytool to make a certificat
     await until('a heartbeat after the SASL session has expired', () => a.events.at(-1)!.at > at + saslSessionMs + 4000)
     const generations = a.events.filter(beat => beat.at > at).map(({ payload }) => payload.groupGenerationId)
     expect(new Set(generations).size).toBe(1)
-    const [b] = await group.add('b')
-    expect((await group.settled()).moved).toBe(3)
-    await b!.stop()
-    expect((await group.settled()).moved).toBe(3)
-    await group.everyRecordOnce()
-    expect([...a.crashes, ...b!.crashes]).toEqual([])
+    await group.visit()
   })
 })

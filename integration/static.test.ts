@@ -4,12 +4,7 @@ import { groupFlags, runCommand } from '../test/support/inspect'
 import { javaMember, javaMissing } from '../test/support/java-member'
 import { startGroup } from '../test/support/shared-kafka'
 import { until } from '../test/support/wait'
-
-const withInstanceId = (groupInstanceId: string) => ({
-  options: { groupInstanceId },
-  // The session timeout is five minutes, so that a stopped member's session cannot expire while a test starts its replacement.
-  consumer: { sessionTimeout: 300_000 },
-})
+import { restartStaticMember, withInstanceId } from './versions/scenarios'
 
 test('a second process with the same instance id fences the first, and gets its partitions', async () => {
   const group = await startGroup({ topics: { fenced: 6 } })
@@ -41,15 +36,5 @@ test('the command leave removes a stopped member, and fails for an unknown insta
 
 const withJava = javaMissing ? test.skip : test
 withJava('our static member restarts without making a Java member rejoin', async () => {
-  const group = await startGroup({ topics: { beside: 6 } })
-  const ours = await group.addWith('ours', withInstanceId('pod-0'))
-  const java = await group.addWith('java', { properties: { 'group.instance.id': 'pod-1' } }, await javaMember())
-  await group.settled()
-  const joins = java.joins.length
-  const had = ours.assignment
-  await ours.kill()
-  const again = await group.addWith('again', withInstanceId('pod-0'))
-  await until('that the restarted member has its partitions', () => again.joins.at(-1))
-  expect(again.assignment).toEqual(had)
-  expect(java.joins).toHaveLength(joins)
+  await restartStaticMember(await startGroup({ topics: { beside: 6 } }), await javaMember())
 })

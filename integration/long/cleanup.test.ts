@@ -4,11 +4,10 @@ import { existsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
-import { root } from '../../test/support/root'
+import { startProgram } from '../../test/support/program'
 import { Unrecoverable, until } from '../../test/support/wait'
-import { spawnWatched } from '../../test/support/watchdog'
 
-const serve = [compile('scripts/kafka.ts')]
+const serve = compile('scripts/kafka.ts')
 
 const linesOf = (command: string, ...args: string[]): string[] =>
   spawnSync(command, args, { encoding: 'utf8' }).stdout.match(/\S.*/g) ?? []
@@ -21,13 +20,10 @@ test.each([
   ['process', 'SIGKILL'],
   ...(process.env.KAFKA_BROKER === 'container' ? [['container', 'SIGKILL']] : []),
 ])('nothing is left of a %s Kafka after %s', async (kind, signal) => {
-  const env = { ...process.env, KAFKA_BROKER: kind }
-  const { child, end } = spawnWatched(process.execPath, serve, { cwd: root, env })
-  let output = ''
-  for (const stream of [child.stdout!, child.stderr!]) stream.on('data', data => (output += data))
+  const { child, end, output } = startProgram(serve, { KAFKA_BROKER: kind })
   await until('that Kafka starts', () => {
-    if (child.exitCode !== null) throw new Unrecoverable(output)
-    return output.includes('export BROKERS')
+    if (child.exitCode !== null) throw new Unrecoverable(output.join('\n'))
+    return output.some(line => line.includes('export BROKERS'))
   })
   const children = linesOf('pgrep', '-P', String(child.pid))
   // `npm run kafka` starts at least three child processes: two producers, and the clean-up process of test/support/watchdog.ts.
@@ -45,7 +41,7 @@ test.each([
 
 test('without a container engine and Java, it exits with a message that says what to install', () => {
   const env = { PATH: '/nonexistent', DOCKER_HOST: 'tcp://127.0.0.1:1' }
-  const { status, stderr } = spawnSync(process.execPath, serve, { cwd: root, env, encoding: 'utf8' })
+  const { status, stderr } = spawnSync(process.execPath, [serve], { env, encoding: 'utf8' })
   expect(stderr).toMatch(/no container engine responds.*java is missing.*apt-get install/)
   expect(status).toBe(1)
 })

@@ -22,7 +22,7 @@ testWithCompose('scale to 4, kill one, and read the moves in the logs (needs an 
   const [up3, log3, up4, log4, kill, logAfterKill, down, ...more] = commands
   expect([down, more]).toEqual(['docker compose down -v', []])
   const env = { ...process.env, COMPOSE_PROJECT_NAME: `walk-${process.pid}`, KAFKA_PORT: String(await freePort()) }
-  removeOnExit({ label: `com.docker.compose.project=${env.COMPOSE_PROJECT_NAME}` })
+  removeOnExit('label', `com.docker.compose.project=${env.COMPOSE_PROJECT_NAME}`)
   const admin = adminOf({ brokers: [`127.0.0.1:${env.KAFKA_PORT}`] })
 
   async function shell(command: string): Promise<string> {

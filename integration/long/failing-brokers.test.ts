@@ -1,12 +1,11 @@
 /** Tests a group while one of three brokers is killed, or is frozen with SIGSTOP so that its connections stay open but silent. */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import { Kafka, logLevel } from 'kafkajs'
-import { javaHashCode } from '../../src/tools/kafka-sticky'
-import type { GroupDriver } from '../../test/support/driver'
+import { askUntil } from '../../test/support/broker-view'
+import { clusterOptions, coordinatorOf, inSync } from '../../test/support/chaos/cluster'
 import { inspect } from '../../test/support/inspect'
 import { type KafkaNode, type RunningKafka, startKafka } from '../../test/support/kafka'
 import { startGroup } from '../../test/support/shared-kafka'
-import { topicsReady } from '../../test/support/topics'
+import { createTopics } from '../../test/support/topics'
 import { sleep, until } from '../../test/support/wait'
 
 /** The members' session timeout in ms, as test/support/member/kafkajs.ts sets it. */
@@ -14,35 +13,23 @@ const sessionTimeout = 6000
 let kafka: RunningKafka
 
 beforeAll(async () => {
-  kafka = await startKafka({ nodes: 3, brokerSessionMs: 6000 })
+  kafka = await startKafka(clusterOptions())
 })
 afterAll(() => kafka?.remove())
-
-/** Returns the group's coordinator: the broker that leads the partition of __consumer_offsets to which the group id hashes. */
-const coordinatorOf = ({ admin, groupId }: GroupDriver): Promise<KafkaNode> =>
-  until(`that ${groupId} has a coordinator`, async () => {
-    const { partitions } = (await admin.fetchTopicMetadata({ topics: ['__consumer_offsets'] })).topics[0]!
-    const partition = Math.abs(javaHashCode(groupId)) % partitions.length
-    const { leader } = partitions.find(({ partitionId }) => partitionId === partition)!
-    return kafka.nodes.find(({ id }) => id === leader)
-  })
 
 test("the coordinator's broker freezes: no member loses its partitions", async () => {
   const group = await startGroup({ topics: { frozen: 12 }, traffic: 0 }, kafka)
   const kafkajsDefaults = { kafka: { requestTimeout: 30_000 } }
   const members = await Promise.all(['a', 'b', 'c'].map(name => group.addWith(name, kafkajsDefaults)))
   await group.settled()
-  const first = await coordinatorOf(group)
+  const first = await coordinatorOf(kafka)
   await first.pause()
   // This admin client is given only the brokers that are not frozen, because a request to the frozen broker would hang.
   const brokers = kafka.brokers.filter(each => each !== first.address)
-  const others = new Kafka({ brokers, requestTimeout: 1000, retry: { retries: 1 }, logLevel: logLevel.NOTHING })
-  const admin = others.admin()
-  await until('that another coordinator has the group', async () => {
+  await askUntil({ brokers }, 'that another coordinator has the group', async admin => {
     const { groups } = await admin.describeGroups([group.groupId])
     return groups[0]?.members.length === 3
   })
-  await admin.disconnect()
   // Wait for longer than the session timeout. A member that had failed to find the new coordinator would be expelled by then,
   // and the checks below would see its partitions move.
   await sleep(sessionTimeout + 1000)
@@ -56,11 +43,9 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   const group = await startGroup({ topics: { [topic]: 6 }, traffic: 0 }, kafka)
   await group.add('a')
   await group.settled()
-  const frozen = await coordinatorOf(group)
+  const frozen = await coordinatorOf(kafka)
   const others = kafka.nodes.filter(node => node !== frozen)
-  const replicaAssignment = [frozen, others[0]!].map(({ id }, partition) => ({ partition, replicas: [id] }))
-  await group.admin.createTopics({ waitForLeaders: false, topics: [{ topic: alone, replicaAssignment }] })
-  await topicsReady(group.admin, { [alone]: 2 })
+  await createTopics(group.admin, { [alone]: 2 }, [frozen.id, others[0]!.id])
   const flags = (nodes: KafkaNode[]) => ['--brokers', nodes.map(({ address }) => address).join(',')]
   // Freeze a broker that is not the coordinator, and list it first in `--brokers`. The cluster does not know of the freeze yet.
   await others[0]!.pause()
@@ -86,7 +71,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   } finally {
     await frozen.resume()
   }
-  await topicsReady(group.admin, { [alone]: 2 })
+  await inSync(kafka, alone)
   await group.deleteTopic(alone)
 })
 
@@ -94,19 +79,17 @@ test("the coordinator's broker dies and comes back: every partition keeps its ow
   const group = await startGroup({ topics: { outage: 12 } }, kafka)
   await group.add('a', 'b', 'c')
   await group.settled()
-  const first = await coordinatorOf(group)
+  const first = await coordinatorOf(kafka)
   await first.kill()
   // Run `inspect` while the coordinator is failing over, because that is when operators are likely to use the command.
   const shown = await inspect(group, '--timeout', '60000')
   expect(shown.group!.groupId).toBe(group.groupId)
-  await until('that the group has another coordinator', async () => {
-    return (await coordinatorOf(group)) !== first
-  })
+  await until('that the group has another coordinator', async () => (await coordinatorOf(kafka)) !== first)
   expect((await group.settled()).moved).toBe(0)
   await group.member('a').terminate()
   expect((await group.settled()).moved).toBe(4)
   await first.start()
-  await topicsReady(group.admin, { outage: 12 })
+  await inSync(kafka, 'outage')
   await group.add('d')
   expect((await group.settled()).moved).toBe(4)
   await group.everyRecordOnce()

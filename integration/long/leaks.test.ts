@@ -15,7 +15,7 @@ test.each(['sticky', 'cooperative-sticky'] as const)(
         members[1]!.run()
         await group.settled()
       }
-      return Promise.all(members.map(member => member.resources()))
+      return Promise.all(members.map(member => member.call('resources')))
     }
     const warmedUp = await resourcesAfter(5)
     for (const [i, after] of (await resourcesAfter(50)).entries()) {
@@ -26,7 +26,7 @@ test.each(['sticky', 'cooperative-sticky'] as const)(
       expect(after.sockets).toBeLessThan(before.sockets + 10)
       expect(after.timers).toBeLessThan(before.timers + 20)
       expect(after.heapMb).toBeLessThan(before.heapMb + 10)
-      expect(after.warnings).not.toContain('MaxListenersExceededWarning')
+      expect(members[i]!.warnings).toEqual([])
     }
     await group.everyRecordOnce()
   },

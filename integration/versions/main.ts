@@ -30,7 +30,7 @@ async function runOn(version: string): Promise<string[]> {
       const topic = name.replaceAll(' ', '-')
       // The scenario `transactions` gets no background traffic, because it produces its own records and checks their offsets.
       const traffic = name === 'transactions' ? 0 : 24
-      const group = await GroupDriver.start(kafka, { topics: { [topic]: 12 }, traffic, trafficEveryMs: 250 })
+      const group = await GroupDriver.start(kafka, { topics: { [topic]: 12 }, traffic })
       try {
         await scenario(group, topic)
         await group.everyRecordOnce()

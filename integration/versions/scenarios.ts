@@ -3,7 +3,7 @@
  * consumer group and a topic with twelve partitions.
  */
 import { deepEqual, equal } from 'node:assert/strict'
-import { Kafka, logLevel } from 'kafkajs'
+import { clientOf } from '../../test/support/broker-view'
 import type { GroupDriver } from '../../test/support/driver'
 import { until } from '../../test/support/wait'
 
@@ -51,27 +51,29 @@ export async function changeOverAndBack(group: GroupDriver): Promise<void> {
   deepEqual(protocols, ['RoundRobinAssigner', ours, 'RoundRobinAssigner', 'RoundRobinAssigner'])
 }
 
-async function restartStaticMember(group: GroupDriver): Promise<void> {
-  const add = (name: string, groupInstanceId: string) =>
-    group.addWith(name, {
-      options: { groupInstanceId },
-      consumer: { sessionTimeout: 20_000 },
-    })
-  const stays = await add('stays', 'pod-0')
+export const withInstanceId = (groupInstanceId: string) => ({
+  options: { groupInstanceId },
+  properties: { 'group.instance.id': groupInstanceId },
+  // The session timeout is five minutes, so that a stopped member's session cannot expire while a test starts its replacement.
+  consumer: { sessionTimeout: 300_000 },
+})
+
+/** @param command runs the member that stays, which must not have to rejoin. */
+export async function restartStaticMember(group: GroupDriver, command?: string[]): Promise<void> {
+  const stays = await group.addWith('stays', withInstanceId('pod-0'), command)
   await working(group)
-  const killed = await add('killed', 'pod-1')
+  const killed = await group.addWith('killed', withInstanceId('pod-1'))
   await working(group)
   const joins = stays.joins.length
   await killed.kill()
-  const restarted = await add('restarted', 'pod-1')
+  const restarted = await group.addWith('restarted', withInstanceId('pod-1'))
   await working(group)
   deepEqual(restarted.assignment, killed.assignment)
   equal(stays.joins.length, joins)
 }
 
 export async function transactions(group: GroupDriver, topic: string): Promise<void> {
-  const kafka = new Kafka({ brokers: group.kafka.brokers, logLevel: logLevel.NOTHING })
-  const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
+  const producer = clientOf(group.kafka).producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
   /**
    * Writes one record in a transaction, commits or aborts the transaction, and returns the record's offset. With `skip`, the
    * transaction also moves the group's committed offset past the record, which takes effect only if the transaction commits.
@@ -107,6 +109,6 @@ export const scenarios = {
   leave: loseMember('terminate'),
   kill: loseMember('kill'),
   'changeover and back': changeOverAndBack,
-  'static members': restartStaticMember,
+  'static members': (group: GroupDriver) => restartStaticMember(group),
   transactions,
 }

@@ -3,17 +3,39 @@
  * expected state, so a test can wait for that state by passing them to `until` (wait.ts), which retries on errors.
  */
 import { ok } from 'node:assert/strict'
-import { type Admin, AssignerProtocol, Kafka, logLevel } from 'kafkajs'
+import { type Admin, AssignerProtocol, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
 import type { KafkaAddress } from './kafka/types'
 import { type Assignment, partitionKeys } from './ledger'
+import { until } from './wait'
 
 /** Maps a partition, written like "orders-3", to the name of the member that owns the partition. */
 export type Owners = Map<string, string>
 
-export function adminOf({ brokers, credentials }: KafkaAddress): Admin {
+export const clientOf = ({ brokers, credentials }: KafkaAddress, config?: Partial<KafkaConfig>) =>
+  new Kafka({ brokers, ...credentials, logLevel: logLevel.NOTHING, ...config })
+
+export function adminOf(kafka: KafkaAddress): Admin {
   const retry = { retries: 20, initialRetryTime: 100, maxRetryTime: 1000 }
-  return new Kafka({ brokers, ...credentials, logLevel: logLevel.NOTHING, requestTimeout: 60_000, retry }).admin()
+  return clientOf(kafka, { requestTimeout: 60_000, retry }).admin()
 }
+
+/** Runs `action` with a new admin client, because a reused client keeps failing after a topic has been deleted. */
+export async function ask<T>(kafka: KafkaAddress, action: (admin: Admin) => Promise<T>): Promise<T> {
+  const admin = clientOf(kafka, { requestTimeout: 5000, retry: { retries: 2, initialRetryTime: 50 } }).admin()
+  try {
+    await admin.connect()
+    return await action(admin)
+  } finally {
+    await admin.disconnect()
+  }
+}
+
+/** Like `until`, for a question to a cluster whose brokers may be starting or failing. */
+export const askUntil = <T>(
+  kafka: KafkaAddress,
+  what: string,
+  probe: (admin: Admin) => Promise<T | undefined | false>,
+) => until(what, () => ask(kafka, probe), { everyMs: 250 })
 
 /** Returns the group's members; `name` is the client id. Throws unless the group is Stable and has `size` members. */
 export async function stableMembers(admin: Admin, groupId: string, size: number) {

@@ -19,7 +19,7 @@ export async function cached(name: string, build: (staging: string) => Promise<u
   if (existsSync(directory)) return directory
   say(`preparing ${directory}`)
   const staging = `${directory}.${process.pid}`
-  removeOnExit({ directory: staging })
+  removeOnExit('directory', staging)
   mkdirSync(staging, { recursive: true })
   await build(staging)
   try {

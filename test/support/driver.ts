@@ -2,37 +2,29 @@
  * Drives a consumer group on a real broker: its topics, its traffic and its member processes. Integration tests, chaos
  * runs, the demo and `bench:deploy` all use it. CONTRIBUTING.md has an example.
  */
-import { deepEqual, ok } from 'node:assert/strict'
+import { deepEqual, equal, ok } from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import type { Admin } from 'kafkajs'
-import { adminOf, completeOwnership, movedBetween, type Owners, stableMembers } from './broker-view'
+import { adminOf, askUntil, completeOwnership, movedBetween, type Owners, stableMembers } from './broker-view'
 import type { Holding } from './figures'
 import type { KafkaAddress } from './kafka/types'
 import { Ledger, partitionKeys, type RecordAt } from './ledger'
 import type { MemberConfig } from './member/protocol'
 import { MemberProcess } from './member-process'
 import { SteadyProducer } from './producer'
-import { createTopics, topicsReady } from './topics'
+import { createTopics } from './topics'
 import { now, say, seconds, Unrecoverable, until } from './wait'
 
 /** Fields inherited from MemberConfig are the defaults of every member. The default assigner is `cooperative-sticky`. */
 export interface GroupOptions extends Partial<Omit<MemberConfig, 'topics'>> {
   /** Topics to create, with their partition counts. By default members subscribe to all of them. */
   topics: Record<string, number>
-  /** How many records per second are produced, over all partitions together. The default is 60; 0 starts no producer. */
+  /** How many records per second are produced, over all partitions together. The default is 24; 0 starts no producer. */
   traffic?: number
   trafficEveryMs?: number
 }
 
-export interface Settled {
-  owners: Owners
-  leader: MemberProcess
-  protocol: string
-  /** How many partitions have changed their owner since the previous call of `GroupDriver.settled()`. */
-  moved: number
-  /** The fields of the leader's last `rebalance` log line, if the leader uses this package. */
-  rebalance: Record<string, unknown> | undefined
-}
+export type Settled = Awaited<ReturnType<GroupDriver['settled']>>
 
 export class GroupDriver {
   /** Every process that the group has had, oldest first. A name can be used again when its process has exited. */
@@ -67,12 +59,15 @@ export class GroupDriver {
       for (const topic of existing) ok(!(topic in options.topics), `another test uses the topic ${topic}`)
       await createTopics(admin, options.topics)
       await until('that the group has a coordinator', () => admin.describeGroups([group.groupId]))
-      if (options.traffic !== 0) await group.producer.start()
+      if (options.traffic === 0) return group
+      group.producer.start()
+      // A broker names the leaders of new partitions before it has created their logs.
+      await until('that records are written', () => group.ledger.produced > 0)
+      return group
     } catch (error) {
       await group.close()
       throw error
     }
-    return group
   }
 
   /** Starts a second group that reads the same records, for a comparison. Closing either group stops the traffic. */
@@ -102,7 +97,8 @@ export class GroupDriver {
       topics: Object.keys(this.options.topics),
       ...changes,
     }
-    const member = await MemberProcess.create(name, config, this.ledger, command)
+    const member = new MemberProcess(name, config, this.ledger, command)
+    await member.call('create', config)
     this.members.push(member)
     member.run()
     return member
@@ -110,17 +106,25 @@ export class GroupDriver {
 
   /** Raises a topic's partition count, and sends traffic to the new partitions too. */
   async grow(topic: string, count: number): Promise<void> {
-    await this.admin.createPartitions({ topicPartitions: [{ topic, count }] })
-    await topicsReady(this.admin, { [topic]: count })
-    this.producer.topics.set(topic, count)
-    if (this.producer.running) await this.producer.restart()
+    await askUntil(this.kafka, `that ${topic} has ${count} partitions`, async admin => {
+      const { topics } = await admin.fetchTopicMetadata({ topics: [topic] })
+      if (topics[0]!.partitions.length === count) return true
+      await admin.createPartitions({ topicPartitions: [{ topic, count }] })
+      return false
+    })
+    await this.producer.setPartitions(topic, count)
   }
 
-  /** Stops a topic's traffic, waits until its records are handled, and deletes it. */
-  async deleteTopic(topic: string): Promise<void> {
-    this.producer.topics.delete(topic)
-    await until(`that ${topic} is drained`, () => !this.ledger.missing().some(key => key.startsWith(`${topic}-`)))
-    await this.admin.deleteTopics({ topics: [topic] })
+  /** Stops a topic's traffic and deletes it. With `drain`, its records have to be handled first. */
+  async deleteTopic(topic: string, { drain = true } = {}): Promise<void> {
+    await this.producer.setPartitions(topic, 0)
+    const isDrained = () => !this.ledger.missing().some(key => key.startsWith(`${topic}-`))
+    if (drain) await until(`that ${topic} is drained`, isDrained)
+    await askUntil(this.kafka, `that ${topic} is deleted`, async admin => {
+      if (!(await admin.listTopics()).includes(topic)) return true
+      await admin.deleteTopics({ topics: [topic] })
+      return false
+    })
     this.deletedTopics.add(topic)
   }
 
@@ -134,9 +138,10 @@ export class GroupDriver {
 
   /**
    * Waits until the broker reports a stable group of exactly the running members, each member reports the same
-   * assignment as the broker, and every subscribed partition has one owner.
+   * assignment as the broker, and every subscribed partition has one owner. In the result, `moved` counts the partitions
+   * that have changed their owner since the previous call, and `rebalance` has the fields of the leader's log line.
    */
-  async settled({ quiet = false } = {}): Promise<Settled> {
+  async settled({ quiet = false } = {}) {
     const start = now()
     const explain = () => this.describe()
     const { owners, leader } = await until('a stable group', () => this.assertStable(), { explain })
@@ -164,6 +169,22 @@ export class GroupDriver {
       return Math.max(...sizes) - Math.min(...sizes) <= 1 && this.reportedOwners()
     }
     return until('a balanced group', isBalanced, { everyMs, explain: () => this.describe() })
+  }
+
+  /** Adds a second member to a group of one and stops it again. Each time, half of the partitions have to move. */
+  async visit(changes?: Partial<MemberConfig>, command?: string[]): Promise<MemberProcess> {
+    const half = (await this.settled()).owners.size / 2
+    const visitor = await this.addWith('visitor', changes, command)
+    equal((await this.settled()).moved, half)
+    await until('that the visitor handles records', () => this.ledger.handlings.some(call => call.member === 'visitor'))
+    await visitor.stop()
+    equal((await this.settled()).moved, half)
+    await this.everyRecordOnce()
+    deepEqual(
+      this.members.flatMap(({ crashes }) => crashes),
+      [],
+    )
+    return visitor
   }
 
   /** Returns a record that was produced before `time` and that no handler has finished yet, if there is one. */
@@ -207,7 +228,7 @@ export class GroupDriver {
   }
 
   async close(): Promise<void> {
-    await this.producer.stop().catch(() => {})
+    await this.producer.stop()
     await Promise.all(this.members.map(member => member.kill()))
     await this.admin.disconnect()
   }
@@ -221,11 +242,11 @@ export class GroupDriver {
     return lines.join('\n')
   }
 
-  private async assertStable(): Promise<Pick<Settled, 'owners' | 'leader'>> {
+  private async assertStable(): Promise<{ owners: Owners; leader: MemberProcess }> {
     const { running } = this
     for (const { name, dead } of running) if (dead) throw new Unrecoverable(`${name} has crashed and will not restart`)
-    const described = await stableMembers(this.admin, this.groupId, running.length)
-    for (const { memberId, assignment } of described) {
+    for (const { name, memberId } of running) ok(memberId, `${name} has not joined`)
+    for (const { memberId, assignment } of await stableMembers(this.admin, this.groupId, running.length)) {
       const member = running.find(each => each.memberId === memberId)
       ok(member, `${memberId} is not a running member`)
       deepEqual(partitionKeys(member.assignment), partitionKeys(assignment))

@@ -1,9 +1,12 @@
+import { javaMember, javaMissing } from './java-member'
 import { startKafka } from './kafka'
 import { chooseKafka, containers, describeChoice } from './kafka/choose'
+import { fewThreads } from './kafka/properties'
 import { say } from './wait'
 
 /** KIP-848 groups take their timeouts from the broker. With the defaults, a test would wait 45 s for a killed member's expiry. */
 const properties = {
+  ...fewThreads,
   'group.consumer.session.timeout.ms': '6000',
   'group.consumer.min.session.timeout.ms': '6000',
   'group.consumer.heartbeat.interval.ms': '500',
@@ -21,6 +24,7 @@ export default async function globalSetup(): Promise<void> {
     const images = NODE_IMAGE ? [NODE_IMAGE] : ['node:20-bookworm-slim', 'localhost/node:20']
     process.env.NODE_IMAGE = (await containers().findImage(images)) ?? ''
   }
-  const { brokers, network } = await startKafka({ properties }, choice)
+  // The jars are fetched here, or else several test files would fetch them at once.
+  const [{ brokers, network }] = await Promise.all([startKafka({ properties }, choice), javaMissing || javaMember()])
   process.env.SHARED_KAFKA = JSON.stringify({ brokers, network })
 }

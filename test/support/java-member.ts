@@ -7,10 +7,7 @@ const missingTool = ['javac', 'mvn'].find(command => spawnSync('sh', ['-c', `com
 /** Why this machine cannot run a Java member, or undefined if it can. */
 export const javaMissing = missingTool && `no ${missingTool}`
 
-let compiled: Promise<string[]> | undefined
-
 /** Compiles the Java member on first use, and returns the command line that starts it. */
 export async function javaMember(): Promise<string[]> {
-  compiled ??= compileJava('integration/java')
-  return ['java', '-Xmx128m', ...shortLivedJvm, ...(await compiled), 'Main']
+  return ['java', '-Xmx128m', ...shortLivedJvm, ...(await compileJava('integration/java')), 'Member']
 }

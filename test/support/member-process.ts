@@ -15,6 +15,7 @@ export class MemberProcess {
   readonly callbacks: Report<'callback'>[] = []
   readonly events: Report<'event'>[] = []
   readonly crashes: Report<'crash'>[] = []
+  readonly warnings: Report<'warning'>[] = []
   /** The errors with which the consumer has failed to start, that is, to connect, subscribe or run. */
   readonly failures: { at: number; error: string }[] = []
   processState: 'running' | 'paused' | 'exited' = 'running'
@@ -24,28 +25,14 @@ export class MemberProcess {
   /** One callback for each command sent to the child, indexed by command id. It settles the promise that `call()` has returned. */
   private readonly onResponse: ((response: { value?: unknown; error?: string }) => void)[] = []
 
-  /**
-   * Starts the child process and creates its consumer, which does not connect until `run()` is called.
-   * @param command the command line of the child. Its program has to speak member/protocol.ts.
-   */
-  static async create(name: string, config: MemberConfig, ledger: Ledger, command?: string[]): Promise<MemberProcess> {
-    const member = new MemberProcess(
-      name,
-      config,
-      ledger,
-      command ?? [process.execPath, '--expose-gc', kafkajsMember()],
-    )
-    await member.call('create', config)
-    return member
-  }
-
-  private constructor(
+  /** @param command the command line of the child. Its program has to speak member/protocol.ts. */
+  constructor(
     readonly name: string,
     readonly config: MemberConfig,
     private readonly ledger: Ledger,
-    [program, ...args]: string[],
+    command = [process.execPath, '--expose-gc', '--no-warnings', kafkajsMember()],
   ) {
-    this.process = spawnWatched(program!, args, { stdio: ['pipe', 'pipe', 'inherit'] })
+    this.process = spawnWatched(command[0]!, command.slice(1), { stdio: ['pipe', 'pipe', 'inherit'] })
     const { child } = this.process
     createInterface({ input: child.stdout! }).on('line', line => this.receive(line))
     // Writing a command fails if the child has just exited. Ignore that error: the 'close' listener below rejects the command.
@@ -79,7 +66,7 @@ export class MemberProcess {
     return this.joins.at(-1)?.assignment ?? {}
   }
 
-  /** Makes the consumer connect, subscribe and join its group, without waiting. Use `Group.settled()` to wait for the join. */
+  /** Makes the consumer connect, subscribe and join its group, without waiting. Use `GroupDriver.settled()` to wait for the join. */
   run(): void {
     this.isConsuming = true
     this.call('run').catch(error => this.failures.push({ at: now(), error: String(error) }))
@@ -90,20 +77,8 @@ export class MemberProcess {
     return this.call('stop')
   }
 
-  async handOver() {
-    return await this.call('handOver')
-  }
-
-  setHandlerDelay(ms: number): Promise<void> {
-    return this.call('delay', ms)
-  }
-
-  blockEventLoop(ms: number): Promise<void> {
-    return this.call('block', ms)
-  }
-
-  resources() {
-    return this.call('resources')
+  handOver() {
+    return this.call('handOver')
   }
 
   async kill(): Promise<void> {
@@ -130,7 +105,8 @@ export class MemberProcess {
     this.processState = 'running'
   }
 
-  private call<Name extends keyof Commands>(
+  /** Sends a command of member/protocol.ts to the child. */
+  call<Name extends keyof Commands>(
     command: Name,
     ...[argument]: Parameters<Commands[Name]>
   ): Promise<ReturnType<Commands[Name]>> {
@@ -163,6 +139,7 @@ export class MemberProcess {
     else if (type === 'callback') this.callbacks.push(report)
     else if (type === 'event') this.events.push(report)
     else if (type === 'crash') this.crashes.push(report)
+    else if (type === 'warning') this.warnings.push(report)
     else throw new Error(`${name} sent an unknown report: ${line}`)
   }
 }

@@ -3,32 +3,32 @@
  * test can check later that all were handled. The producer is idempotent and sends one request at a time, because a plain
  * kafkajs producer writes records twice when a broker dies.
  */
-import { Kafka, logLevel, type Producer } from 'kafkajs'
-import type { KafkaAddress } from './kafka'
+import type { Producer } from 'kafkajs'
+import { clientOf } from './broker-view'
+import { groupBy } from './history'
+import type { KafkaAddress } from './kafka/types'
 import { type RecordAt, recordKey } from './ledger'
-import { now, sleep, until } from './wait'
+import { now, sleep } from './wait'
 
 export class SteadyProducer {
   /** The records that the broker has acknowledged, by `recordKey`. */
   readonly acked = new Map<string, RecordAt & { at: number }>()
   /** When the latest record was acknowledged, in ms of `now()`. */
   ackedAt = 0
-  private producer: Producer | undefined
   private loop: Promise<void> | undefined
-  running = false
+  private running = false
   private turn = 0
 
   constructor(
     private readonly kafka: KafkaAddress,
-    /** The partition count of each topic that gets records. Callers may change the map while the producer runs. */
+    /** The partition count of each topic that gets records. */
     readonly topics: Map<string, number>,
-    private readonly perSecond = 60,
+    private readonly perSecond = 24,
     /** The time between two Produce requests, in ms. */
-    private readonly everyMs = 50,
+    private readonly everyMs = 250,
   ) {}
 
-  async start(): Promise<void> {
-    await this.connect()
+  start(): void {
     this.running = true
     this.loop = this.work()
   }
@@ -36,67 +36,48 @@ export class SteadyProducer {
   async stop(): Promise<void> {
     this.running = false
     await this.loop
-    await this.producer?.disconnect()
-    this.producer = undefined
   }
 
   /**
-   * Replaces the kafkajs producer with a new one; call this after adding partitions to a topic. The old producer would keep
-   * its metadata for minutes, and silently drop the records for partitions that it does not know.
+   * Changes a topic's partition count; 0 ends its traffic. This takes a new kafkajs producer, because the old one would
+   * keep its metadata for minutes, and silently drop the records for partitions that it does not know.
    */
-  async restart(): Promise<void> {
-    // Connecting fails if a broker dies at that moment, so the restart is retried until it succeeds.
-    await until('that the producer is connected', async () => {
-      await this.stop()
-      await this.start()
-      return true
-    })
-  }
-
-  private async connect(): Promise<void> {
-    const kafka = new Kafka({
-      clientId: 'steady-producer',
-      brokers: this.kafka.brokers,
-      ...this.kafka.credentials,
-      logLevel: logLevel.NOTHING,
-      requestTimeout: 5000,
-      retry: { retries: 100, initialRetryTime: 100, maxRetryTime: 500 },
-    })
-    this.producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1, allowAutoTopicCreation: false })
-    await this.producer.connect()
+  async setPartitions(topic: string, count: number): Promise<void> {
+    const wasRunning = this.running
+    await this.stop()
+    if (count > 0) this.topics.set(topic, count)
+    else this.topics.delete(topic)
+    if (wasRunning) this.start()
   }
 
   private async work(): Promise<void> {
-    const { everyMs } = this
+    const retry = { retries: 100, initialRetryTime: 100, maxRetryTime: 500 }
     while (this.running) {
-      const start = Date.now()
+      const client = clientOf(this.kafka, { clientId: 'steady-producer', requestTimeout: 5000, retry })
+      const producer = client.producer({ idempotent: true, maxInFlightRequests: 1, allowAutoTopicCreation: false })
       try {
-        await this.send(Math.max(1, Math.round((this.perSecond * everyMs) / 1000)))
+        await producer.connect()
+        while (this.running) await Promise.all([this.send(producer), sleep(this.everyMs)])
       } catch {
-        // After a failed send, the idempotent producer's sequence numbers or metadata may be wrong, so replace the producer.
-        await this.producer?.disconnect().catch(() => {})
-        await this.connect().catch(() => {})
+        // After a failed send, the idempotent producer's sequence numbers or metadata may be wrong, so it is replaced.
+        await sleep(this.everyMs)
       }
-      await sleep(Math.max(0, everyMs - (Date.now() - start)))
+      await producer.disconnect().catch(() => {})
     }
   }
 
-  private async send(count: number): Promise<void> {
-    const partitions = [...this.topics].flatMap(([topic, n]) =>
-      Array.from({ length: n }, (_, partition) => ({ topic, partition })),
+  private async send(producer: Producer): Promise<void> {
+    const partitions = [...this.topics].flatMap(([topic, length]) =>
+      Array.from({ length }, (_, partition) => ({ topic, partition, value: 'x' })),
     )
-    const messages = new Map<string, { partition: number; value: string }[]>()
-    for (let i = 0; i < count && partitions.length > 0; i++) {
-      const { topic, partition } = partitions[this.turn++ % partitions.length]!
-      messages.set(topic, [...(messages.get(topic) ?? []), { partition, value: String(this.turn) }])
-    }
-    const topicMessages = [...messages].map(([topic, each]) => ({ topic, messages: each }))
-    for (const { topicName: topic, partition, baseOffset } of await this.producer!.sendBatch({ topicMessages })) {
-      const sent = messages.get(topic)!.filter(message => message.partition === partition)
-      for (const i of sent.keys()) {
-        const record = { topic, partition, offset: Number(baseOffset) + i, at: now() }
+    const length = Math.max(1, Math.round((this.perSecond * this.everyMs) / 1000))
+    const records = Array.from({ length }, () => partitions[this.turn++ % partitions.length]!)
+    const topicMessages = [...groupBy(records, ({ topic }) => topic)].map(([topic, messages]) => ({ topic, messages }))
+    for (const { topicName: topic, partition, baseOffset } of await producer.sendBatch({ topicMessages })) {
+      this.ackedAt = now()
+      for (const i of records.filter(each => each.topic === topic && each.partition === partition).keys()) {
+        const record = { topic, partition, offset: Number(baseOffset) + i, at: this.ackedAt }
         this.acked.set(recordKey(record), record)
-        this.ackedAt = record.at
       }
     }
   }

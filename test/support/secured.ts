@@ -1,12 +1,9 @@
 /** Starts brokers that require TLS and SASL PLAIN. They read a local certificate file, so they never run in containers. */
-import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { run } from './cache'
 import { type KafkaOptions, type RunningKafka, startKafka } from './kafka'
 import { temporaryDirectory } from './watchdog'
-
-/** The JDK's `keytool` creates the brokers' certificate, so tests of secured brokers are skipped without it. */
-export const keytoolMissing = spawnSync('keytool', ['-help']).error !== undefined
 
 export const passwords = { admin: 'admin-pw', operator: 'operator-pw', half: 'half-pw', nobody: 'nobody-pw' }
 
@@ -16,9 +13,10 @@ export const saslSessionMs = 16_000
 /** Starts the brokers. The result's `credentials` are those of the user `admin`, and `ca` is the path of the certificate. */
 export async function startSecuredKafka(options: KafkaOptions): Promise<RunningKafka & { ca: string }> {
   const directory = temporaryDirectory('secured')
-  const ca = join(directory, 'ca.pem')
-  const store = join(directory, 'broker.p12')
-  makeCertificate(store, ca)
+  const [ca, key] = [join(directory, 'ca.pem'), join(directory, 'key.pem')]
+  const names = ['-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1']
+  await run('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', ca, ...names])
+  const oneLine = (file: string) => readFileSync(file, 'utf8').replaceAll('\n', ' ')
   const login = `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="${passwords.admin}"`
   const users = Object.entries(passwords).map(([user, password]) => `user_${user}="${password}"`)
   const trust = { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': ca }
@@ -30,9 +28,9 @@ export async function startSecuredKafka(options: KafkaOptions): Promise<RunningK
     'sasl.enabled.mechanisms': 'PLAIN',
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     'connections.max.reauth.ms': String(saslSessionMs),
-    'ssl.keystore.type': 'PKCS12',
-    'ssl.keystore.location': store,
-    'ssl.keystore.password': 'changeit',
+    'ssl.keystore.type': 'PEM',
+    'ssl.keystore.key': oneLine(key),
+    'ssl.keystore.certificate.chain': oneLine(ca),
     ...trust,
     ...options.properties,
   }
@@ -56,15 +54,4 @@ export async function startSecuredKafka(options: KafkaOptions): Promise<RunningK
       ...trust,
     },
   }
-}
-
-/** Writes a new key pair into the keystore file `store`, and its self-signed certificate into the file `pem`. */
-function makeCertificate(store: string, pem: string): void {
-  const keytool = (...args: string[]) => {
-    const { status, stdout, stderr } = spawnSync('keytool', [...args, '-keystore', store, '-storepass', 'changeit'])
-    if (status !== 0) throw new Error(`keytool ${args[0]}: ${stdout}${stderr}`)
-  }
-  const names = ['-dname', 'CN=127.0.0.1', '-ext', 'SAN=IP:127.0.0.1']
-  keytool('-genkeypair', '-alias', 'broker', '-keyalg', 'EC', '-storetype', 'PKCS12', '-validity', '2', ...names)
-  keytool('-exportcert', '-rfc', '-alias', 'broker', '-file', pem)
 }

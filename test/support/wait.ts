@@ -38,7 +38,8 @@ export async function until<T>(
     }
     if (problem instanceof Unrecoverable || now() - start > timeoutMs)
       throw new Error(`Expected ${what}, but gave up after ${seconds(now() - start)}. ${problem}\n${explain()}`)
-    await sleep(everyMs)
+    // A long wait polls less often, because most probes cost this process and a broker CPU time.
+    await sleep(Math.max(everyMs, Math.min(250, (now() - start) / 10)))
   }
 }
 

@@ -1,37 +1,46 @@
 /**
- * Makes sure that nothing a test starts outlives the test process, even after Ctrl-C or kill -9. A separate process, the
- * watchdog, keeps a list of processes, directories and containers. It removes them when its stdin closes, which the operating
- * system does whenever the test process ends.
+ * Makes sure that nothing a test starts outlives the test process, even after Ctrl-C or kill -9. A shell, the
+ * watchdog, knows how to remove the processes, directories and containers. It does so when its stdin closes, which the
+ * operating system does whenever the test process ends.
  */
 import { type SpawnOptions, spawn } from 'node:child_process'
 import { mkdtempSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { compile } from './compile'
 
-/** Something that the watchdog process can remove. A `label` stands for all containers and networks with that Docker label. */
-type Resource = { pid: number } | { directory: string } | { label: string } | { image: string }
-
-let watchdogInput: Socket | undefined
-
-function startWatchdog(): Socket {
-  const program = compile('test/support/watchdog-process.ts')
-  const watchdog = spawn(process.execPath, [program], { detached: true, stdio: ['pipe', 'ignore', 'inherit'] })
-  watchdog.unref()
-  return (watchdog.stdin as Socket).on('error', () => {}).unref()
+/** For each kind of resource, the shell command that removes the resource `$1`. */
+const removers = {
+  pid: 'kill -9 "$1"',
+  // A process that has just been killed can still add a file.
+  directory: 'rm -rf "$1" || { sleep 1; rm -rf "$1"; }',
+  image: 'docker rmi -f "$1"',
+  // A label stands for all containers and networks with that Docker label.
+  label: 'docker rm -fv $(docker ps -aqf "label=$1"); docker network rm $(docker network ls -qf "label=$1")',
 }
 
-/** Has the watchdog process remove the resource when this process exits. Returns a function that cancels the removal. */
-export function removeOnExit(resource: Resource): () => void {
-  watchdogInput ??= startWatchdog()
-  watchdogInput.write(`+${JSON.stringify(resource)}\n`)
-  return () => watchdogInput!.write(`-${JSON.stringify(resource)}\n`)
+const commands = new Set<string>()
+let watchdog: Socket | undefined
+
+function startWatchdog(): Socket {
+  const shell = spawn('/bin/sh', { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
+  shell.unref()
+  return (shell.stdin as Socket).on('error', () => {}).unref()
+}
+
+/** Has the watchdog remove the resource when this process exits, the newest first. Returns a function that cancels that. */
+export function removeOnExit(kind: keyof typeof removers, name: string): () => void {
+  const quote = (text: string) => `'${text.replaceAll("'", "'\\''")}'`
+  const update = () => (watchdog ??= startWatchdog()).write(`trap ${quote([...commands].reverse().join('\n'))} EXIT\n`)
+  const command = `set -- ${quote(name)}; ${removers[kind]}`
+  commands.add(command)
+  update()
+  return () => commands.delete(command) && update()
 }
 
 export function temporaryDirectory(prefix: string): string {
   const directory = mkdtempSync(join(tmpdir(), `${prefix}-`))
-  removeOnExit({ directory })
+  removeOnExit('directory', directory)
   return directory
 }
 
@@ -44,9 +53,9 @@ export type WatchedProcess = ReturnType<typeof spawnWatched>
 export function spawnWatched(command: string, args: string[], options: SpawnOptions) {
   // The child is detached, so that Ctrl-C in the terminal signals only this process, which decides when to stop each child.
   const child = spawn(command, args, { ...options, detached: true })
-  // The watchdog process kills the child when this process exits. That is cancelled if the child exits first, because the
+  // The watchdog kills the child when this process exits. That is cancelled if the child exits first, because the
   // operating system may give the child's process id to an unrelated process.
-  if (child.pid) child.once('exit', removeOnExit({ pid: child.pid }))
+  if (child.pid) child.once('exit', removeOnExit('pid', String(child.pid)))
   const exited = new Promise<number | null>(resolve => child.once('close', resolve))
   const end = (signal: NodeJS.Signals) => {
     child.ref()

@@ -16,11 +16,11 @@ async function deploy(group: GroupDriver, version: number, client?: string[]): P
   await group.balanced()
 }
 
-async function overAndBack(name: string, client: string[]): Promise<void> {
+async function overAndBack(): Promise<void> {
+  const client = await confluent()
   // With two topics, a librdkafka leader lists a topic twice in one assignment, which our members must handle.
-  const topics = { [`${name}-orders`]: 6, [`${name}-audit`]: 5 }
-  const load = { traffic: 150, handlerDelayMs: 2 }
-  const group = await startGroup({ topics, ...load })
+  const topics = { 'roll-over-orders': 6, 'roll-over-audit': 5 }
+  const group = await startGroup({ topics, traffic: 150, trafficEveryMs: 50, handlerDelayMs: 2 })
   await group.add('a1', 'b1', 'c1')
   await group.balanced()
   await deploy(group, 2, client)
@@ -29,8 +29,4 @@ async function overAndBack(name: string, client: string[]): Promise<void> {
 }
 
 // The timeout is long, because Confluent's client is compiled from source if its binary cannot be downloaded.
-test(
-  'to @confluentinc/kafka-javascript and back',
-  async () => overAndBack('to-confluent', await confluent()),
-  30 * 60_000,
-)
+test('to @confluentinc/kafka-javascript and back', overAndBack, 30 * 60_000)

@@ -1,10 +1,13 @@
 /** The faults of a chaos run. Each fault function breaks something, and resolves when the fault is over. */
 import { createHash } from 'node:crypto'
-import type { KafkaNode } from '../kafka'
-import type { Impairment } from '../proxy'
+import type { KafkaNode, RunningKafka } from '../kafka'
+import type { BrokerProxy, Impairment } from '../proxy'
 import { now, seconds, sleep } from '../wait'
-import { type Cluster, mainTopic } from './cluster'
+import { controllerOf, coordinatorOf, inSync } from './cluster'
 import { gracePeriodMs, podNames, type Service, sessionTimeout } from './service'
+
+/** Faults add partitions to this topic, but never delete it. */
+export const mainTopic = 'chaos'
 
 /** The consumers' `metadataMaxAge` if topic faults are on. Each topic fault waits this long, so that consumers notice it. */
 export const topicChangeMs = 15_000
@@ -29,7 +32,9 @@ export class Random {
 }
 
 export interface FaultContext {
-  cluster: Cluster
+  /** Has `credentials` that send the producer and the admin clients through `proxies`. */
+  kafka: RunningKafka
+  proxies: BrokerProxy[]
   services: Service[]
   random: Random
   /** Faults are injected for one minute at a time. This is when the current minute ends, in ms of `now()`. */
@@ -58,7 +63,7 @@ async function member(context: FaultContext): Promise<void> {
   announce(`${kind} member ${name} for ${seconds(ms)}`)
   await inEachGroup(context, async service => {
     const member = service.group.member(name)
-    if (kind === 'block') return member.blockEventLoop(ms)
+    if (kind === 'block') return member.call('block', ms)
     if (kind === 'freeze') {
       member.pause()
       await sleep(ms)
@@ -70,7 +75,7 @@ async function member(context: FaultContext): Promise<void> {
 }
 
 async function link(context: FaultContext): Promise<void> {
-  const { random, cluster, announce } = context
+  const { random, kafka, announce } = context
   const name = random.pick(nodePods)
   const kind = random.pick(['cut', 'reset', 'delay', 'throttle', 'stall'])
   const scope = random.pick(kind === 'cut' ? ['the link', 'all links'] : ['a connection', 'the link', 'all links'])
@@ -82,7 +87,7 @@ async function link(context: FaultContext): Promise<void> {
     stall: { stalled: true },
   } satisfies Record<string, Impairment>
   const ms = duration(context)
-  const ids = scope === 'all links' ? cluster.kafka.nodes.map(node => node.id) : [id]
+  const ids = scope === 'all links' ? kafka.nodes.map(node => node.id) : [id]
   announce(`${kind} ${scope} of ${name} to broker ${ids}${kind === 'reset' ? '' : ` for ${seconds(ms)}`}`)
   await inEachGroup(context, async ({ proxies }) => {
     const links = ids.map(each => proxies.get(name)![each - 1]!)
@@ -105,27 +110,42 @@ async function link(context: FaultContext): Promise<void> {
 }
 
 async function broker(context: FaultContext): Promise<void> {
-  const { random, cluster, announce } = context
+  const { random, kafka, announce } = context
   const kind = random.pick(['stop', 'kill', 'freeze'])
   const role = random.pick(roles)
   const node = await findNode(context, role)
   const ms = duration(context)
   announce(`${kind} ${role} ${node.id} for ${seconds(ms)}`)
-  if (kind === 'freeze') await cluster.whileFrozen(node, () => sleep(ms))
-  else {
-    await Promise.all([node[kind](), sleep(ms)])
-    await node.start()
-  }
-  await cluster.inSync()
+  if (kind === 'freeze') return freeze(context, node, ms)
+  await Promise.all([node[kind](), sleep(ms)])
+  await node.start()
+  await inSync(kafka, mainTopic)
+}
+
+/**
+ * Freezes the broker with SIGSTOP. Meanwhile the producer's proxy to that broker refuses connections, so that the
+ * producer fails fast and keeps writing to the other brokers. If the producer hung, there would be no records to show
+ * whether the consumers hang too.
+ */
+async function freeze({ kafka, proxies }: FaultContext, node: KafkaNode, ms: number): Promise<void> {
+  const proxy = proxies[node.id - 1]!
+  proxy.close()
+  await node.pause()
+  await sleep(ms)
+  await node.resume()
+  await proxy.open()
+  await inSync(kafka, mainTopic)
 }
 
 /** Adds a partition to the main topic or deletes a temporary topic, at most once a minute so that partitions stay few. */
-async function topic({ random, cluster, end, announce }: FaultContext): Promise<void> {
+async function topic({ random, services, end, announce }: FaultContext): Promise<void> {
+  const { group } = services[0]!
+  const { topics } = group.producer
   await sleep(random.between(0, Math.max(0, end - now() - topicChangeMs)))
-  const temporary = [...cluster.topics.keys()].find(name => name !== mainTopic)
+  const temporary = [...topics.keys()].find(name => name !== mainTopic)
   const deletes = temporary && random.pick([true, false])
   announce(deletes ? `delete topic ${temporary}` : `grow topic ${mainTopic}`)
-  await (deletes ? cluster.deleteTopic(temporary) : cluster.growMainTopic())
+  await (deletes ? group.deleteTopic(temporary, { drain: false }) : group.grow(mainTopic, topics.get(mainTopic)! + 1))
   await sleep(Math.max(topicChangeMs, end - now()))
 }
 
@@ -139,13 +159,12 @@ export async function longFreeze(context: FaultContext): Promise<void> {
   const role = context.random.pick(roles)
   const node = await findNode(context, role)
   context.announce(`freeze ${role} ${node.id} for ${seconds(longFreezeMs)}, and nothing else`)
-  await context.cluster.whileFrozen(node, () => sleep(longFreezeMs))
-  await context.cluster.inSync()
+  await freeze(context, node, longFreezeMs)
 }
 
 const roles = ['broker', 'coordinator', 'controller'] as const
 
-async function findNode({ cluster, random }: FaultContext, role: (typeof roles)[number]): Promise<KafkaNode> {
-  if (role === 'coordinator') return cluster.coordinator()
-  return role === 'controller' ? cluster.controller() : random.pick(cluster.kafka.nodes)
+async function findNode({ kafka, random }: FaultContext, role: (typeof roles)[number]): Promise<KafkaNode> {
+  if (role === 'coordinator') return coordinatorOf(kafka)
+  return role === 'controller' ? controllerOf(kafka) : random.pick(kafka.nodes)
 }

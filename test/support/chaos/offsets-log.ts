@@ -3,7 +3,8 @@
  * on what the members report. The records have Kafka's formats OffsetCommitKey, OffsetCommitValue,
  * GroupMetadataKey and GroupMetadataValue.
  */
-import { AssignerProtocol, Kafka, type KafkaMessage, logLevel } from 'kafkajs'
+import { AssignerProtocol, type KafkaMessage } from 'kafkajs'
+import { clientOf } from '../broker-view'
 import type { LogEntry } from '../history'
 import type { KafkaAddress } from '../kafka'
 import { partitionKeys } from '../ledger'
@@ -11,21 +12,13 @@ import { now, until } from '../wait'
 
 const Decoder = require('kafkajs/src/protocol/decoder')
 
-/** A member as the coordinator has stored it at the end of a rebalance. `member` is the client id. */
-interface StoredMember {
-  member: string
-  memberId: string
-  partitions: string[]
-}
-
 /**
- * Returns all commits and assignments of a group, oldest first. Requires a cluster whose __consumer_offsets has a
- * single partition. Compaction removes none of the entries: Kafka never compacts the newest log segment, which has
- * room for hours of a chaos run.
+ * Returns all commits and assignments of a group, oldest first. Compaction removes none of the entries: Kafka never
+ * compacts the newest log segment, which has room for hours of a chaos run.
  */
-export async function readOffsetsLog({ brokers, credentials }: KafkaAddress, groupId: string): Promise<LogEntry[]> {
-  const kafka = new Kafka({ brokers, ...credentials, connectionTimeout: 10_000, logLevel: logLevel.NOTHING })
-  const consumer = kafka.consumer({ groupId: `reader-of-${groupId}`, maxWaitTimeInMs: 100 })
+export async function readOffsetsLog(kafka: KafkaAddress, groupId: string): Promise<LogEntry[]> {
+  const client = clientOf(kafka, { connectionTimeout: 10_000 })
+  const consumer = client.consumer({ groupId: `reader-of-${groupId}`, maxWaitTimeInMs: 100 })
   const messages: KafkaMessage[] = []
   let isAtEnd = false
   try {
@@ -48,7 +41,7 @@ export async function readOffsetsLog({ brokers, credentials }: KafkaAddress, gro
 }
 
 function* decode(messages: KafkaMessage[], groupId: string, clockOffset: number): Iterable<LogEntry> {
-  let before: StoredMember[] = []
+  let before: ReturnType<typeof decodeMembers> = []
   for (const message of messages.filter(Boolean)) {
     const at = Number(message.timestamp) + clockOffset
     const key = new Decoder(message.key)
@@ -69,7 +62,8 @@ function* decode(messages: KafkaMessage[], groupId: string, clockOffset: number)
   }
 }
 
-function decodeMembers(bytes: Buffer): StoredMember[] {
+/** Returns the members as the coordinator has stored them at the end of a rebalance. `member` is the client id. */
+function decodeMembers(bytes: Buffer): { member: string; memberId: string; partitions: string[] }[] {
   const value = new Decoder(bytes)
   const version = value.readInt16()
   if (version !== 3) throw new Error(`cannot read version ${version} of GroupMetadataValue`)

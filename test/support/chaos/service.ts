@@ -2,13 +2,13 @@
  * A `Service` is a consumer group of a chaos run, modelled on a Kubernetes deployment. It has five pods. A pod has its
  * own proxies to the brokers, and runs one member process at a time.
  */
-import { completeOwnership, stableMembers } from '../broker-view'
+import { ask, completeOwnership, stableMembers } from '../broker-view'
 import type { GroupDriver } from '../driver'
 import { javaMember, javaMissing } from '../java-member'
 import { recordKey } from '../ledger'
 import type { MemberConfig } from '../member/protocol'
 import { type BrokerProxy, routesOf, startProxies } from '../proxy'
-import type { Cluster } from './cluster'
+import { now, sleep } from '../wait'
 
 export const sessionTimeout = 10_000
 const rebalanceTimeout = 30_000
@@ -27,20 +27,30 @@ const workloads = {
 export type PodName = keyof typeof workloads
 export const podNames = Object.keys(workloads) as PodName[]
 
+/** How a consumer group recovered after one minute of faults. */
+export interface Recovery {
+  /** The time from the end of the last fault until the group was stable and balanced for good; Infinity if it never was. */
+  stableMs: number
+  /** The time from the end of the last fault until the group had also handled its backlog; Infinity if it never had. */
+  caughtUpMs: number
+  /** Says what was still wrong with the group when the wait for its recovery timed out. Undefined if the group recovered. */
+  stuck: string | undefined
+}
+
 export class Service {
   readonly proxies = new Map<PodName, BrokerProxy[]>()
   /** Counts the restarts that no fault had planned: the process had exited, or its consumer had crashed for good. */
   restarts = 0
+  readonly recoveries: Recovery[] = []
 
   constructor(
     readonly group: GroupDriver,
-    private readonly cluster: Cluster,
     private readonly settings: { metadataMaxAge: number; withStock: boolean },
   ) {}
 
   async start(): Promise<void> {
     for (const name of podNames) {
-      this.proxies.set(name, await startProxies(this.cluster.kafka.brokers))
+      this.proxies.set(name, await startProxies(this.group.kafka.brokers))
       await this.startPod(name)
     }
   }
@@ -48,14 +58,14 @@ export class Service {
   async startPod(name: PodName): Promise<void> {
     const { metadataMaxAge, withStock } = this.settings
     const config: Partial<MemberConfig> = {
-      topics: [...this.cluster.topics.keys()],
+      topics: [...this.group.producer.topics.keys()],
       options: name === 'static' && !withStock ? { groupInstanceId: name } : {},
       handlerDelayMs: 20,
       routes: routesOf(this.proxies.get(name)!),
       defaultTimeouts: true,
       consumer: { sessionTimeout, rebalanceTimeout, metadataMaxAge, heartbeatInterval: 1000, maxWaitTimeInMs: 1000 },
       properties: {
-        ...this.cluster.kafka.javaCredentials,
+        ...this.group.kafka.javaCredentials,
         'session.timeout.ms': String(sessionTimeout),
         'max.poll.interval.ms': String(rebalanceTimeout),
         'metadata.max.age.ms': String(metadataMaxAge),
@@ -78,11 +88,31 @@ export class Service {
     }
   }
 
+  /**
+   * Waits until the group is stable and balanced, and has handled all records that were produced up to one second after it
+   * became stable. Returns how long that took, or what is still wrong after `timeoutMs`.
+   */
+  async recover(timeoutMs: number): Promise<Recovery> {
+    const start = now()
+    let stableSince: number | undefined
+    for (;;) {
+      await this.restartDeadPods()
+      const whyUnstable = await this.whyUnstable()
+      stableSince = whyUnstable ? undefined : (stableSince ?? now())
+      const stableAt = stableSince ?? now()
+      const stuck = whyUnstable ?? this.backlog(stableAt + 1000)
+      const stableMs = (stableSince ?? Infinity) - start
+      if (!stuck && now() > stableAt + 1000) return { stableMs, caughtUpMs: now() - start, stuck }
+      if (stuck && now() - start > timeoutMs) return { stableMs, caughtUpMs: Infinity, stuck }
+      await sleep(500)
+    }
+  }
+
   /** Says why the group is not yet stable, balanced and made up of exactly the running pods. Undefined if it is. */
-  whyUnstable(): Promise<string | undefined> {
-    const { cluster, group } = this
-    const topics = [...cluster.topics.keys()]
-    const problem = cluster.withAdmin(async admin => {
+  private whyUnstable(): Promise<string | undefined> {
+    const { group } = this
+    const topics = [...group.producer.topics.keys()]
+    const problem = ask(group.kafka, async admin => {
       const members = await stableMembers(admin, group.groupId, podNames.length)
       const absent = podNames.find(name => !members.some(({ memberId }) => memberId === group.member(name).memberId))
       if (absent) return `${absent} has not joined`
@@ -94,7 +124,7 @@ export class Service {
   }
 
   /** Names a record that was produced before `time` and is still unhandled. Undefined if there is none. */
-  backlog(time: number): string | undefined {
+  private backlog(time: number): string | undefined {
     const waiting = this.group.backlog(time)
     if (!waiting) return undefined
     const owner = this.group.running.find(({ assignment }) => assignment[waiting.topic]?.includes(waiting.partition))

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { GenericContainer, getContainerRuntimeClient, Wait } from 'testcontainers'
 import { removeOnExit } from '../watchdog'
-import { shortLivedJvm } from './java'
+import { brokerHeap, shortLivedJvm } from './java'
 import { freePort } from './ports'
 import { commonProperties, kraftProperties } from './properties'
 import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
@@ -43,7 +43,7 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
   const name = `kafka-${process.pid}-${randomBytes(3).toString('hex')}`
   const labels = { 'kafkajs-sticky-assignor.owner': String(process.pid), 'kafkajs-sticky-assignor.run': name }
   const label = `kafkajs-sticky-assignor.run=${name}`
-  removeOnExit({ label })
+  removeOnExit('label', label)
   const network = await engine.createNetwork({ Name: name, Labels: labels })
   const hosts = Array.from({ length: options.nodes ?? 1 }, (_, i) => `kafka${i + 1}`)
   const controllers = hosts.map(host => `${host}:9093`)
@@ -58,7 +58,7 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
       'listener.security.protocol.map': 'HOST:PLAINTEXT,NETWORK:PLAINTEXT,CONTROLLER:PLAINTEXT',
       'inter.broker.listener.name': 'NETWORK',
     })
-    const jvm = { KAFKA_HEAP_OPTS: '-Xms64m -Xmx256m', KAFKA_JVM_PERFORMANCE_OPTS: shortLivedJvm.join(' ') }
+    const jvm = { KAFKA_HEAP_OPTS: brokerHeap.join(' '), KAFKA_JVM_PERFORMANCE_OPTS: shortLivedJvm.join(' ') }
     const container = await new GenericContainer(image)
       .withExposedPorts({ container: 9092, host: port })
       .withEnvironment({ ...environment, ...jvm })

@@ -1,5 +1,4 @@
-import { Kafka, logLevel } from 'kafkajs'
-import { until } from '../wait'
+import { askUntil } from '../broker-view'
 import { type Choice, chooseKafka, containers } from './choose'
 import { startProcessKafka } from './process'
 import { type KafkaOptions, KafkaUnavailable, type RunningKafka } from './types'
@@ -19,21 +18,9 @@ export async function startKafka(options: KafkaOptions = {}, choice?: Choice): P
     if (!(error instanceof KafkaUnavailable)) throw error
     throw new KafkaUnavailable(`No Kafka can run here. Not in a container: ${why}. Not as a process: ${error.message}.`)
   })
-  if (!options.properties?.['listener.security.protocol.map']) await coordinatorReady(kafka.brokers)
+  // The first request makes a new cluster create __consumer_offsets. If a consumer sent it, that would take so long on
+  // a busy machine that stock kafkajs runs out of retries.
+  if (!options.properties?.['listener.security.protocol.map'])
+    await askUntil(kafka, 'that groups have a coordinator', admin => admin.describeGroups(['nobody']))
   return kafka
-}
-
-/**
- * Makes a new cluster create __consumer_offsets, and waits until groups have a coordinator. Otherwise the first consumer would
- * trigger the creation, which on a busy machine takes so long that stock kafkajs runs out of retries.
- */
-async function coordinatorReady(brokers: string[]): Promise<void> {
-  const admin = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { retries: 0 } }).admin()
-  // Each partition of __consumer_offsets becomes ready separately, and a group id hashes to one partition. Describing ten
-  // made-up groups therefore checks most of the five partitions that a test cluster has.
-  const groupIds = Array.from({ length: 10 }, (_, i) => `nobody-${i}`)
-  await until('that groups have a coordinator', async () => {
-    await admin.connect()
-    return admin.describeGroups(groupIds)
-  }).finally(() => admin.disconnect())
 }

@@ -8,8 +8,17 @@ import { KafkaUnavailable } from './types'
 const pom = join(root, 'test/support/kafka/pom.xml')
 const copyDependencies = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies'
 
-/** Turns off the optimising compiler and the parallel garbage collector, which cost a short-lived JVM more CPU than they save. */
-export const shortLivedJvm = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
+/** Turns off what costs a short-lived JVM more CPU than it saves. */
+export const shortLivedJvm = [
+  '-XX:TieredStopAtLevel=1',
+  '-XX:+UseSerialGC',
+  '-XX:+UnlockDiagnosticVMOptions',
+  '-XX:-BytecodeVerificationRemote',
+  // Otherwise the loading of classes causes several full garbage collections.
+  '-XX:MetaspaceSize=128m',
+  '-Dlog4j2.disableJmx=true',
+]
+export const brokerHeap = ['-Xms128m', '-Xmx256m']
 
 export async function checkJava(): Promise<void> {
   const { stderr } = await run('java', ['-version']).catch(() => ({ stderr: '' }))
@@ -27,7 +36,8 @@ export function fetchJars(version?: string): Promise<string> {
     // Exclude the SLF4J bindings that Kafka before 4.0 depends on. They could override the binding in pom.xml and leave the
     // broker's log empty, and tests read that log to see when the broker has started.
     if (version) args.push(`-Dkafka.version=${version}`, '-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j')
-    await run('mvn', args).catch(error => {
+    const env = { MAVEN_OPTS: shortLivedJvm.join(' '), ...process.env }
+    await run('mvn', args, { env }).catch(error => {
       throw new KafkaUnavailable(
         error.code === 'ENOENT'
           ? 'mvn is missing: it fetches the broker (Debian: apt-get install maven)'
@@ -42,7 +52,7 @@ export async function compileJava(folder: string): Promise<string[]> {
   const sources = readdirSync(join(root, folder)).map(name => join(root, folder, name))
   const jars = `${await fetchJars()}/*`
   const classes = await cached(`java-${contentHash(sources)}`, staging =>
-    run('javac', ['-cp', jars, '-d', staging, ...sources]),
+    run('javac', [...shortLivedJvm.map(flag => `-J${flag}`), '-proc:none', '-cp', jars, '-d', staging, ...sources]),
   )
   // Log4j's simple logger writes only errors, and to stderr. That keeps stdout free for the JSON that the program prints.
   const logger = '-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory'

@@ -6,7 +6,7 @@ import { run } from '../cache'
 import { root } from '../root'
 import { Unrecoverable, until } from '../wait'
 import { spawnWatched, temporaryDirectory, type WatchedProcess } from '../watchdog'
-import { checkJava, fetchJars, shortLivedJvm } from './java'
+import { brokerHeap, checkJava, fetchJars, shortLivedJvm } from './java'
 import { freePort } from './ports'
 import { commonProperties, kraftProperties } from './properties'
 import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
@@ -22,7 +22,7 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
   await checkJava()
   // Kafka before 4.0 cannot read log4j2.yaml. So if the caller chooses a `version`, set only the log level.
   const logging = version ? 'level=INFO' : `configurationFile=${join(root, 'test/support/kafka/log4j2.yaml')}`
-  const jvm = ['-Xms64m', '-Xmx256m', ...shortLivedJvm, `-Dlog4j2.${logging}`, '-cp', `${await fetchJars(version)}/*`]
+  const jvm = [...brokerHeap, ...shortLivedJvm, `-Dlog4j2.${logging}`, '-cp', `${await fetchJars(version)}/*`]
   const directory = temporaryDirectory('kafka')
   const quorumPorts = await Promise.all(Array.from({ length: count }, freePort))
   const controllers = quorumPorts.map(port => `127.0.0.1:${port}`)

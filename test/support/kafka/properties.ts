@@ -10,8 +10,12 @@ export function commonProperties(
   return {
     'broker.session.timeout.ms': String(brokerSessionMs),
     // Frequent heartbeats shorten the start: a broker serves clients only after the controller has processed one.
-    'broker.heartbeat.interval.ms': '300',
-    'offsets.topic.num.partitions': '5',
+    'broker.heartbeat.interval.ms': '500',
+    // By default an idle controller writes two empty records a second, which every node has to replay.
+    'metadata.max.idle.interval.ms': '0',
+    // With a single partition of __consumer_offsets, all groups have the same coordinator, so a broker fault hits them equally.
+    'offsets.topic.num.partitions': '1',
+    'transaction.state.log.num.partitions': '1',
     'offsets.topic.replication.factor': replication,
     'transaction.state.log.replication.factor': replication,
     'transaction.state.log.min.isr': '1',
@@ -28,6 +32,9 @@ export function commonProperties(
     ...properties,
   }
 }
+
+/** Each thread of a broker wakes up several times a second. Tests need few of them; benchmarks keep the defaults. */
+export const fewThreads = { 'num.io.threads': '2', 'num.network.threads': '1' }
 
 /**
  * Returns the broker properties that make node `id` both a broker and a KRaft controller.

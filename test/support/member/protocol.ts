@@ -45,8 +45,8 @@ export interface Commands {
   delay(handlerDelayMs: number): void
   /** Blocks the event loop, as a long computation would, but without using CPU time. */
   block(ms: number): void
-  /** Says what the process has open or allocated, and names the warnings that Node has emitted. */
-  resources(): { sockets: number; timers: number; heapMb: number; warnings: string[] }
+  /** Says what the process has open or allocated. */
+  resources(): { sockets: number; timers: number; heapMb: number }
 }
 
 export interface Reports {
@@ -58,6 +58,8 @@ export interface Reports {
   log: { level: string; message: string; fields: Record<string, unknown> }
   callback: { callback: string; partitions: Readonly<Record<string, readonly number[]>> }
   event: { payload: Record<string, unknown> }
+  /** A warning that Node has emitted, such as of a leak of listeners. */
+  warning: { text: string }
   crash: { error: string; restart: boolean }
 }
 

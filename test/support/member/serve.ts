@@ -30,7 +30,6 @@ export async function handle(topic: string, partition: number, offset: string | 
 /** Executes the test's commands from stdin. */
 export function serve(createClient: (config: MemberConfig) => Client): void {
   let client: Client | undefined
-  const warnings: string[] = []
   const commands: Commands = {
     create(config) {
       delayMs = config.handlerDelayMs ?? 0
@@ -45,7 +44,7 @@ export function serve(createClient: (config: MemberConfig) => Client): void {
       global.gc!()
       const count = (kind: string) => process.getActiveResourcesInfo().filter(each => each === kind).length
       const heapMb = process.memoryUsage().heapUsed / 2 ** 20
-      return { sockets: count('TCPSocketWrap'), timers: count('Timeout'), heapMb, warnings }
+      return { sockets: count('TCPSocketWrap'), timers: count('Timeout'), heapMb }
     },
   }
   const input = createInterface({ input: process.stdin })
@@ -59,7 +58,7 @@ export function serve(createClient: (config: MemberConfig) => Client): void {
   })
   // stdin closes when the test process exits. Exit then too, so that no consumer is left running.
   input.on('close', () => process.exit(1))
-  process.on('warning', ({ name }) => warnings.push(name))
+  process.on('warning', ({ stack }) => report('warning', { text: String(stack) }))
   process.on('SIGTERM', async () => {
     await client?.shutDown()
     // The empty write calls back when all earlier reports are written.
