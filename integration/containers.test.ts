@@ -5,8 +5,8 @@ import { GenericContainer } from 'testcontainers'
 import { movedBetween, type Owners, stableOwners } from '../test/support/broker-view'
 import { countMoves } from '../test/support/figures'
 import { docker } from '../test/support/kafka/container'
-import { type Ledger, partitionKey } from '../test/support/ledger'
-import { parseRecord, positionOf } from '../test/support/program'
+import { type Ledger, partitionKey, type RecordAt } from '../test/support/ledger'
+import { type LogRecord, parseRecord } from '../test/support/program'
 import { root } from '../test/support/root'
 import { sharedKafka, startGroup } from '../test/support/shared-kafka'
 import { until } from '../test/support/wait'
@@ -20,7 +20,8 @@ const topic = 'containers'
 async function startConsumer(name: string, VERSION: string, ledger: Ledger) {
   function readLine(line: string): void {
     const record = parseRecord(line)
-    if (record?.event === 'handled') ledger.ended(ledger.started(name, positionOf(record), record.time!), record.time!)
+    if (record?.event === 'handled')
+      ledger.ended(ledger.started(name, record as LogRecord & RecordAt, record.time!), record.time!)
   }
   const BROKERS = network!.brokers.join(',')
   const container = await new GenericContainer(image)

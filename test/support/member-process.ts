@@ -9,6 +9,13 @@ import { spawnWatched, type WatchedProcess } from './watchdog'
 /** Returns the path of the program that a member runs by default. */
 export const kafkajsMember = () => compile('test/support/member/kafkajs.ts')
 
+/** Stock kafkajs leaks listeners while a broker is down, so Node's warnings about a stock member are only collected. */
+const defaultCommand = ({ assigner }: MemberConfig) => [
+  process.execPath,
+  assigner === 'stock' ? '--no-warnings' : '--expose-gc',
+  kafkajsMember(),
+]
+
 export class MemberProcess {
   readonly joins: Report<'join'>[] = []
   readonly logs: Report<'log'>[] = []
@@ -30,7 +37,7 @@ export class MemberProcess {
     readonly name: string,
     readonly config: MemberConfig,
     private readonly ledger: Ledger,
-    command = [process.execPath, '--expose-gc', '--no-warnings', kafkajsMember()],
+    command = defaultCommand(config),
   ) {
     this.process = spawnWatched(command[0]!, command.slice(1), { stdio: ['pipe', 'pipe', 'inherit'] })
     const { child } = this.process

@@ -1,14 +1,10 @@
 import { resolve } from 'node:path'
 import { createInterface } from 'node:readline'
-import type { RecordAt } from './ledger'
 import { root } from './root'
 import { spawnWatched } from './watchdog'
 
 /** One parsed line of the JSON log that an example program writes with pino. */
 export type LogRecord = Record<string, unknown> & { msg?: string; time?: number; event?: string }
-
-/** Returns the topic, partition and offset from a log line in which an example program reports a produced or handled record. */
-export const positionOf = ({ topic, partition, offset }: LogRecord) => ({ topic, partition, offset }) as RecordAt
 
 export type Program = ReturnType<typeof startProgram>
 

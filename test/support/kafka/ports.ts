@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { createServer } from 'node:net'
 
 const taken = new Set<number>()
@@ -9,16 +10,10 @@ const taken = new Set<number>()
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = 15_000 + Math.floor(Math.random() * 17_000)
-    if (taken.has(port) || !(await isFree(port))) continue
+    if (taken.has(port)) continue
     taken.add(port)
-    return port
+    const server = createServer().listen(port, '127.0.0.1')
+    const isFree = await once(server, 'listening').catch(() => false)
+    if (isFree) return once(server.close(), 'close').then(() => port)
   }
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise(resolve => {
-    const server = createServer()
-    server.once('error', () => resolve(false))
-    server.listen({ port, host: '127.0.0.1' }, () => server.close(() => resolve(true)))
-  })
 }
