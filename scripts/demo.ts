@@ -8,7 +8,6 @@ import { fewestMoves, type Owners } from '../test/support/broker-view'
 import { GroupDriver } from '../test/support/driver'
 import { countMoves } from '../test/support/figures'
 import { startKafka } from '../test/support/kafka'
-import { chooseKafka, describeChoice } from '../test/support/kafka/choose'
 import { runMain } from '../test/support/run-main'
 import { now } from '../test/support/wait'
 
@@ -32,9 +31,7 @@ async function deploy(group: GroupDriver): Promise<void> {
 }
 
 async function main(): Promise<number> {
-  const choice = await chooseKafka()
-  console.log(`Kafka in ${describeChoice(choice)}\n`)
-  const kafka = await startKafka({}, choice)
+  const kafka = await startKafka({ announce: true })
   const ours = await GroupDriver.start(kafka, {
     topics: { orders: partitions },
     groupId: 'this package',
@@ -42,7 +39,7 @@ async function main(): Promise<number> {
     options: { version: '1' },
   })
   const groups = [await ours.beside({ groupId: "kafkajs' default", assigner: 'stock' }), ours]
-  console.log(`Two groups read the ${partitions} partitions of a topic. Each consumer is a process.\n`)
+  console.log(`\nTwo groups read the ${partitions} partitions of a topic. Each consumer is a process.\n`)
   console.log(row('', 'moved', 'least possible', 'who reads partition 0, 1, …'))
   let before: Owners[] = []
   for (const [title, change] of steps) {

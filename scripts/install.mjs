@@ -10,6 +10,7 @@ if (Number.parseInt(process.versions.node, 10) < 20) {
 const installed = statSync('node_modules/.package-lock.json', { throwIfNoEntry: false })
 if (!installed || installed.mtimeMs < statSync('package-lock.json').mtimeMs) {
   console.error(`npm ci, because the packages are ${installed ? 'older than package-lock.json' : 'not installed'}`)
-  process.exitCode =
-    spawnSync('npm ci --no-audit --no-fund --loglevel=error', { shell: true, stdio: 'inherit' }).status ?? 1
+  // No package needs its install script. Those of testcontainers' dependencies would compile optional native code.
+  const command = 'npm ci --ignore-scripts --no-audit --no-fund --loglevel=error'
+  process.exitCode = spawnSync(command, { shell: true, stdio: 'inherit' }).status ?? 1
 }

@@ -1,14 +1,11 @@
 /** Runs a Kafka with the examples' topics and some traffic, until SIGINT or SIGTERM. Then watchdog.ts removes both. */
 import { once } from 'node:events'
 import { startKafka } from '../test/support/kafka'
-import { chooseKafka, describeChoice } from '../test/support/kafka/choose'
 import { createExampleTopic, startProgram } from '../test/support/program'
 import { runMain } from '../test/support/run-main'
 
 async function main(): Promise<number> {
-  const choice = await chooseKafka()
-  console.log(`Kafka in ${describeChoice(choice)}`)
-  const BROKERS = (await startKafka({}, choice)).brokers.join(',')
+  const BROKERS = (await startKafka({ announce: true })).brokers.join(',')
   for (const TOPIC of ['orders', 'payments']) {
     await createExampleTopic({ BROKERS, TOPIC })
     startProgram('orders/producer.js', { BROKERS, TOPIC })

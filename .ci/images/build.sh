@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 kind=$1 image=$2
 label=kafkajs-sticky-assignor.content
-key=$({ cat .ci/images/* test/support/kafka/{pom.xml,log4j2.yaml} package-lock.json; node --version; } | sha256sum | cut -c1-16)
+key=$({ cat .ci/images/* test/support/kafka/pom.xml package-lock.json; node --version; } | sha256sum | cut -c1-16)
 root=$(mktemp -d)
 container=substitute-$$
 trap 'rm -rf "$root"; docker rm -f "$container" >/dev/null 2>&1' EXIT
@@ -51,7 +51,7 @@ build_kafka() {
   for folder in bin conf lib; do add "$java/$folder" "/opt/java/$folder"; done
   add_libraries "$java"/lib/{server/libjvm,libzip}.so
   add "$(npx tsx -e "require('./test/support/kafka/java').fetchJars().then(console.log)")" /opt/kafka/libs
-  add test/support/kafka/log4j2.yaml /etc/kafka/log4j2.yaml
+  add .ci/images/log4j2.yaml /etc/kafka/log4j2.yaml
   add .ci/images/run-kafka.sh /opt/kafka/run
   mkdir "$root/opt/kafka/config"
   import_root

@@ -30,10 +30,7 @@ async function main(argv: string[]): Promise<number> {
     return 1
   }
   const chosen = select(scenarios, values.only?.split(','))
-  const [kafka, api] = await Promise.all([
-    startKafka({}, { kind: 'process', why: 'a container would be measured too' }),
-    startControlPlane(),
-  ])
+  const [kafka, api] = await Promise.all([startKafka({ asProcesses: true }), startControlPlane()])
   const cells: string[][] = []
   for (const loadMs of values['state-seconds'].split(',').map(state => Number(state) * 1000))
     for (const [name, scenario] of chosen) {

@@ -10,7 +10,7 @@ export type Broker = Awaited<ReturnType<typeof startBroker>>
 export async function startBroker() {
   // The test broker's default heap of 256 MB is too small for thousands of partitions.
   process.env._JAVA_OPTIONS ??= '-Xms1g -Xmx1g'
-  const { brokers } = await startKafka({}, { kind: 'process', why: 'a container would be measured too' })
+  const { brokers } = await startKafka({ asProcesses: true })
   const client = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { retries: 10 } })
   const admin = client.admin()
   const producer = client.producer({ createPartitioner: Partitioners.DefaultPartitioner })

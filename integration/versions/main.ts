@@ -24,7 +24,7 @@ async function main(args: string[]): Promise<number> {
 
 async function runOn(version: string): Promise<string[]> {
   console.log(`Kafka ${version}`)
-  const kafka = await startKafka({ version }, { kind: 'process', why: 'old releases have no official image' })
+  const kafka = await startKafka({ version, asProcesses: true })
   try {
     const outcomes = Object.entries(scenarios).map(async ([name, scenario]) => {
       const topic = name.replaceAll(' ', '-')

@@ -1,8 +1,6 @@
 import { javaMember, javaMissing } from './java-member'
-import { startKafka } from './kafka'
-import { chooseKafka, containers, describeChoice } from './kafka/choose'
+import { containers, startKafka } from './kafka'
 import { fewThreads } from './kafka/properties'
-import { say } from './wait'
 
 /** KIP-848 groups take their timeouts from the broker. With the defaults, a test would wait 45 s for a killed member's expiry. */
 const properties = {
@@ -15,16 +13,16 @@ const properties = {
 
 /** Starts the broker that all integration tests share. It needs no teardown: watchdog.ts removes it when jest exits. */
 export default async function globalSetup(): Promise<void> {
-  const choice = await chooseKafka()
-  say(`Kafka in ${describeChoice(choice)}`)
-  process.env.KAFKA_BROKER = choice.kind
-  if (choice.kind === 'container') {
-    process.env.KAFKA_IMAGE = choice.image
-    const { NODE_IMAGE } = process.env
-    const images = NODE_IMAGE ? [NODE_IMAGE] : ['node:20-bookworm-slim', 'localhost/node:20']
-    process.env.NODE_IMAGE = (await containers().findImage(images)) ?? ''
-  }
   // The jars are fetched here, or else several test files would fetch them at once.
-  const [{ brokers, network }] = await Promise.all([startKafka({ properties }, choice), javaMissing || javaMember()])
+  const [{ brokers, network }] = await Promise.all([
+    startKafka({ properties, announce: true }),
+    javaMissing || javaMember(),
+  ])
   process.env.SHARED_KAFKA = JSON.stringify({ brokers, network })
+  process.env.KAFKA_BROKER = network ? 'container' : 'process'
+  if (!network) return
+  const { NODE_IMAGE } = process.env
+  const images = NODE_IMAGE ? [NODE_IMAGE] : ['node:20-bookworm-slim', 'localhost/node:20']
+  process.env.NODE_IMAGE = (await containers().findImage(images)) ?? ''
+  process.env.KAFKA_IMAGE = network.image
 }

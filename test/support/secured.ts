@@ -34,10 +34,7 @@ export async function startSecuredKafka(options: KafkaOptions): Promise<RunningK
     ...trust,
     ...options.properties,
   }
-  const kafka = await startKafka(
-    { ...options, properties },
-    { kind: 'process', why: 'its certificate is a local file' },
-  )
+  const kafka = await startKafka({ ...options, properties, asProcesses: true })
   return {
     ...kafka,
     ca,

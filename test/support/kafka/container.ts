@@ -75,7 +75,7 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
   return {
     nodes,
     brokers: nodes.map(node => node.address),
-    network: { name, brokers: hosts.map(host => `${host}:19092`), labels },
+    network: { name, brokers: hosts.map(host => `${host}:19092`), labels, image },
     async remove() {
       const containers = await engine.listContainers({ all: true, filters: JSON.stringify({ label: [label] }) })
       await Promise.all(containers.map(({ Id }) => engine.getContainer(Id).remove({ force: true, v: true })))

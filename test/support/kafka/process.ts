@@ -3,7 +3,6 @@ import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { run } from '../cache'
-import { root } from '../root'
 import { Unrecoverable, until } from '../wait'
 import { spawnWatched, temporaryDirectory, type WatchedProcess } from '../watchdog'
 import { brokerHeap, checkJava, fetchJars, shortLivedJvm } from './java'
@@ -20,9 +19,7 @@ export const needsZooKeeper = (version: string): boolean => version.localeCompar
 export async function startProcessKafka(options: KafkaOptions): Promise<RunningKafka> {
   const { version, nodes: count = 1 } = options
   await checkJava()
-  // Kafka before 4.0 cannot read log4j2.yaml. So if the caller chooses a `version`, set only the log level.
-  const logging = version ? 'level=INFO' : `configurationFile=${join(root, 'test/support/kafka/log4j2.yaml')}`
-  const jvm = [...brokerHeap, ...shortLivedJvm, `-Dlog4j2.${logging}`, '-cp', `${await fetchJars(version)}/*`]
+  const jvm = [...brokerHeap, ...shortLivedJvm, '-Dlog4j2.level=INFO', '-cp', `${await fetchJars(version)}/*`]
   const directory = temporaryDirectory('kafka')
   const quorumPorts = await Promise.all(Array.from({ length: count }, freePort))
   const controllers = quorumPorts.map(port => `127.0.0.1:${port}`)

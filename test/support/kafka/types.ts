@@ -4,7 +4,11 @@ import type { KafkaConfig } from 'kafkajs'
 export interface KafkaOptions {
   /** The number of nodes, by default 1. Each node is both broker and controller, and has a replica of every partition. */
   nodes?: 1 | 3
-  /** The Kafka release to run instead of the default 4.3.1. Ignored when Kafka runs in containers. */
+  /** Runs no containers, even if there is a container engine. */
+  asProcesses?: boolean
+  /** Prints whether Kafka runs in containers or as processes, and why. */
+  announce?: boolean
+  /** The Kafka release to run instead of the default 4.3.1. It needs `asProcesses`. */
   version?: string
   /** The `broker.rack` property of each node, in the order of the node ids. */
   racks?: string[]
@@ -43,10 +47,10 @@ export interface KafkaAddress {
   readonly javaCredentials?: Record<string, string>
   readonly brokers: string[]
   /**
-   * Set only if Kafka runs in containers: the Docker network that another container has to join, and the brokers' addresses
-   * in that network. A container that carries `labels` is removed together with the cluster.
+   * Set only if Kafka runs in containers: their image, the Docker network that another container has to join, and the
+   * brokers' addresses in it. A container that carries `labels` is removed together with the cluster.
    */
-  readonly network?: { readonly name: string; readonly brokers: string[]; readonly labels: Record<string, string> }
+  readonly network?: { name: string; brokers: string[]; labels: Record<string, string>; image: string }
 }
 
 export interface RunningKafka extends KafkaAddress {
