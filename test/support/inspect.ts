@@ -4,17 +4,15 @@ import { join } from 'node:path'
 import type { Report } from '../../src/tools/inspect/report'
 import type { GroupDriver } from './driver'
 import { root } from './root'
+import { childEnv } from './watchdog'
 
-interface Outcome {
-  status: number
-  stdout: string
-  stderr: string
-}
-
-export function runCommand(args: string[], env: NodeJS.ProcessEnv = {}): Promise<Outcome> {
+export function runCommand(
+  args: string[],
+  env?: NodeJS.ProcessEnv,
+): Promise<{ status: number; stdout: string; stderr: string }> {
   const command = [join(root, 'dist/tools/main.js'), ...args]
   return new Promise(resolve => {
-    execFile(process.execPath, command, { env: { ...process.env, ...env } }, (error, stdout, stderr) =>
+    execFile(process.execPath, command, { env: childEnv(env) }, (error, stdout, stderr) =>
       resolve({ status: error ? Number(error.code) : 0, stdout, stderr }),
     )
   })

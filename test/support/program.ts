@@ -10,7 +10,7 @@ export type Program = ReturnType<typeof startProgram>
 
 /** Starts a Node program; `file` is absolute or relative to `examples/`. `onLog` gets each output line that contains JSON. */
 export function startProgram(file: string, env: Record<string, string>, onLog?: (record: LogRecord) => void) {
-  const program = spawnWatched(process.execPath, [resolve(root, 'examples', file)], { env: { ...process.env, ...env } })
+  const program = spawnWatched(process.execPath, [resolve(root, 'examples', file)], { env })
   const output: string[] = []
   for (const input of [program.child.stdout!, program.child.stderr!])
     createInterface({ input }).on('line', line => {

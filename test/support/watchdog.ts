@@ -44,6 +44,13 @@ export function temporaryDirectory(prefix: string): string {
   return directory
 }
 
+/** The environment of a child that talks only to local brokers. Loading extra certificates slows each start of Node. */
+export const childEnv = (changes?: NodeJS.ProcessEnv) => ({
+  ...process.env,
+  NODE_EXTRA_CA_CERTS: undefined,
+  ...changes,
+})
+
 export type WatchedProcess = ReturnType<typeof spawnWatched>
 
 /**
@@ -52,7 +59,7 @@ export type WatchedProcess = ReturnType<typeof spawnWatched>
  */
 export function spawnWatched(command: string, args: string[], options: SpawnOptions) {
   // The child is detached, so that Ctrl-C in the terminal signals only this process, which decides when to stop each child.
-  const child = spawn(command, args, { ...options, detached: true })
+  const child = spawn(command, args, { ...options, env: childEnv(options.env), detached: true })
   // The watchdog kills the child when this process exits. That is cancelled if the child exits first, because the
   // operating system may give the child's process id to an unrelated process.
   if (child.pid) child.once('exit', removeOnExit('pid', String(child.pid)))
