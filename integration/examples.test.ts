@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals'
 import { stableOwners } from '../test/support/broker-view'
+import { compile } from '../test/support/compile'
 import { freePort } from '../test/support/kafka/ports'
 import { createExampleTopic, type Program, parseRecord, startProgram } from '../test/support/program'
 import { root } from '../test/support/root'
@@ -16,9 +17,10 @@ const consumers: Program[] = []
 const producers: Program[] = []
 
 beforeAll(async () => {
+  const NODE_OPTIONS = `--require "${compile('test/support/no-idle-polling.ts')}"`
   for (const TOPIC of ['orders', 'payments']) {
     await createExampleTopic({ BROKERS, TOPIC })
-    producers.push(startProgram('orders/producer.js', { BROKERS, TOPIC, PER_SECOND: '12' }))
+    producers.push(startProgram('orders/producer.js', { BROKERS, TOPIC, NODE_OPTIONS, PER_SECOND: '12' }))
   }
 })
 afterEach(() => Promise.all(consumers.splice(0).map(program => program.end('SIGKILL'))))

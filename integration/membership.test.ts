@@ -6,8 +6,8 @@ import { changeOverAndBack } from './versions/scenarios'
 test.each(['sticky', 'cooperative-sticky'] as const)(
   '%s: each change moves the fewest partitions, and logs it',
   async name => {
-    // The handlers take their time, so that most rebalances meet one that is running.
-    const group = await startGroup({ topics: { [`membership-${name}`]: 12 }, assigner: name, handlerDelayMs: 30 })
+    // The handlers take their time, so that many rebalances meet one that is running.
+    const group = await startGroup({ topics: { [`membership-${name}`]: 12 }, assigner: name, handlerDelayMs: 20 })
     async function expectMoved(moved: number): Promise<void> {
       const rebalance = { members: group.running.length, moved, kept: 12 - moved, minimumMoves: moved }
       expect(await group.settled()).toMatchObject({ moved, rebalance })

@@ -6,6 +6,7 @@ import { ok } from 'node:assert/strict'
 import { type Admin, AssignerProtocol, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
 import type { KafkaAddress } from './kafka/types'
 import { type Assignment, partitionKeys } from './ledger'
+import './no-idle-polling'
 import { until } from './wait'
 
 /** Maps a partition, written like "orders-3", to the name of the member that owns the partition. */

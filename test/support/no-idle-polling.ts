@@ -1,0 +1,7 @@
+// Gives a process's plain kafkajs clients the repair of src/kafkajs/repairs/idle-queues.ts, which saves much of the
+// tests' CPU time. Members never load this file, because a stock member has to stay stock.
+const { prototype } = require('kafkajs/src/network/requestQueue')
+const schedule = prototype.scheduleCheckPendingRequests
+prototype.scheduleCheckPendingRequests = function () {
+  if (this.pending.length > 0) schedule.call(this)
+}
