@@ -62,7 +62,7 @@ export class Testbed extends Simulation {
     this.assigner = assigner
     // Turn off the network's random latency spikes. They would hit only one of the two runs whose durations the test compares.
     this.network.spikeProbability = 0
-    if (this.trace) this.cluster.onFetch = fetch => fetch.log(fetch.describe())
+    this.cluster.logsFetches = Boolean(this.trace)
     this.createTopic(topic, partitions)
     if (records) this.fill(records)
   }

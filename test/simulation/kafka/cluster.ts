@@ -27,14 +27,11 @@ export class Partition extends Log {
   }
 }
 
-/** A Fetch request, as far as the cluster and tests need it. fetch.ts implements it. */
+/** A Fetch request, as far as the cluster needs it. fetch.ts implements it. */
 export interface PendingFetch {
   readonly broker: Broker
-  readonly link: Link
   wants(partition: Partition): boolean
   tryComplete(): void
-  describe(): string
-  log(text: string): void
 }
 
 export type StopOptions = { clean?: boolean; silent?: boolean; frozen?: boolean; failOverMs?: number; loseMs?: number }
@@ -61,8 +58,8 @@ export class Cluster {
   saslLifetime = 0
   /** How the coordinator answers a JoinGroup with made-up ids, if not as Apache Kafka does: see requests.ts. */
   unknownJoin?: 'accepts' | 'closes' | 'ignores' | number | undefined
-  /** Is called before the response to a Fetch is sent. */
-  onFetch?: ((fetch: PendingFetch) => void) | undefined
+  /** Whether each response to a Fetch is logged, and not only its errors. */
+  logsFetches = false
   /** The id of the broker that is the group coordinator. */
   coordinator = 1
   /** The virtual time at which the latest new coordinator has loaded the group. */

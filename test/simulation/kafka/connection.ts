@@ -8,7 +8,8 @@ import { handlers } from './requests'
 /** The broker's end of a connection. As in Kafka, a request is read only after the previous one has got its response. */
 export class Connection implements Peer {
   closed = false
-  private data: Buffer = Buffer.alloc(0)
+  /** kafkajs writes each request at once, and the network does not split it. */
+  private readonly requests: Buffer[] = []
   private busy = false
   private ended = false
   constructor(
@@ -17,8 +18,7 @@ export class Connection implements Peer {
     private readonly link: Link,
   ) {}
   receive(bytes: Buffer) {
-    if (this.closed) return
-    this.data = this.data.length ? Buffer.concat([this.data, bytes]) : bytes
+    this.requests.push(bytes)
     this.next()
   }
   finish() {
@@ -27,19 +27,14 @@ export class Connection implements Peer {
   }
   private next() {
     if (this.busy || this.closed) return
-    const end = this.data.length >= 4 ? 4 + this.data.readInt32BE(0) : Number.POSITIVE_INFINITY
-    if (this.data.length < end) {
-      if (this.ended) this.link.reset(false)
-      return
-    }
-    const bytes = this.data.subarray(4, end)
-    this.data = this.data.subarray(end)
-    this.busy = true
-    this.handle(bytes)
+    const request = this.requests.shift()
+    if (request) this.handle(request.subarray(4))
+    else if (this.ended) this.link.reset(false)
   }
 
   private handle(bytes: Buffer) {
     const { cluster, broker, link } = this
+    this.busy = true
     const { key, version, correlationId, clientId, body } = decode(requestHeader, bytes)
     const api = apis.find(api => api.key === key && api.version === version)
     if (!api) throw new Error(`the simulated broker has no API ${key} in version ${version}`)

@@ -31,8 +31,6 @@ const empty = {
 
 export class Fetch implements PendingFetch {
   readonly broker: Broker
-  readonly link: Link
-  readonly log: Context<'Fetch'>['log']
   /** The requested partitions, each with what the latest attempt has found for it. */
   readonly topics: { topic: string; partitions: (Wanted & typeof empty)[] }[]
   private timer?: ClockEvent
@@ -42,8 +40,6 @@ export class Fetch implements PendingFetch {
     private readonly context: Context<'Fetch'>,
   ) {
     this.broker = context.broker
-    this.link = context.link
-    this.log = context.log
     this.topics = request.topics.map(t => ({ ...t, partitions: t.partitions.map(p => Object.assign(p, empty)) }))
   }
 
@@ -52,7 +48,7 @@ export class Fetch implements PendingFetch {
   }
 
   tryComplete(hasExpired = false) {
-    const { cluster } = this.context
+    const { cluster, link } = this.context
     const { maxWait, minBytes } = this.request
     let [isDue, size] = [hasExpired || maxWait <= 0 || this.topics.length === 0, 0]
     for (const { topic, partitions } of this.topics)
@@ -64,7 +60,7 @@ export class Fetch implements PendingFetch {
     if (isDue || size >= minBytes) return this.complete()
     if (cluster.delayedFetches.has(this)) return
     cluster.delayedFetches.add(this)
-    this.timer = cluster.clock.at(cluster.clock.now + maxWait, null, this.link.id, () => this.tryComplete(true))
+    this.timer = cluster.clock.at(cluster.clock.now + maxWait, null, link.id, () => this.tryComplete(true))
   }
 
   /** Returns one partition's part of the response. `size` is the number of record bytes that are in the response already. */
@@ -95,7 +91,7 @@ export class Fetch implements PendingFetch {
       .find(b => b.rack === rack && log.replicas.includes(b.id) && cluster.endAt(log, b.id) >= offset)
   }
 
-  describe() {
+  private describe() {
     const parts = this.topics.flatMap(t =>
       t.partitions.map(p => `${t.topic}-${p.partition}@${p.offset}: ${p.records.length}`),
     )
@@ -103,13 +99,13 @@ export class Fetch implements PendingFetch {
   }
 
   private complete() {
-    const { cluster, respond } = this.context
+    const { cluster, log, respond } = this.context
     cluster.delayedFetches.delete(this)
     cluster.clock.cancel(this.timer)
-    cluster.onFetch?.(this)
+    if (cluster.logsFetches) log(this.describe())
     for (const { topic, partitions } of this.topics)
       for (const p of partitions) {
-        if (p.error) this.log(`${topic}-${p.partition}@${p.offset}`, p.error)
+        if (p.error) log(`${topic}-${p.partition}@${p.offset}`, p.error)
         if (!this.request.readCommitted) p.aborted = []
       }
     respond({ topics: this.topics })

@@ -140,13 +140,6 @@ export const apis = [
     commitResponse,
   ),
   api(
-    'OffsetCommit',
-    8,
-    7,
-    { ...groupMember, topics: byTopic({ offset: int64, leaderEpoch: int32, metadata: string }) },
-    commitResponse,
-  ),
-  api(
     'OffsetFetch',
     9,
     4,

@@ -11,10 +11,7 @@ const stateNames = {
   completing: 'CompletingRebalance',
   stable: 'Stable',
 }
-const versionRanges = [...new Set(apis.map(({ key }) => key))].map(key => {
-  const versions = apis.filter(api => api.key === key).map(({ version }) => version)
-  return { key, min: Math.min(...versions), max: Math.max(...versions) }
-})
+const versionRanges = apis.map(({ key, version }) => ({ key, min: version, max: version }))
 
 const mapPartitions = <In, Out>(
   topics: { topic: string; partitions: In[] }[],

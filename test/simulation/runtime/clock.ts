@@ -2,7 +2,7 @@
 // Importing this file replaces the global timers, Date and Math.random, so import it before kafkajs.
 // Each event belongs either to a simulated `Process` that runs a consumer, or to no process (network, brokers, scenario steps).
 // A fake-timer library would not do: it cannot freeze or kill the timers of one process, or order simultaneous events by a seed.
-import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+import { AsyncResource } from 'node:async_hooks'
 import nodeTimers from 'node:timers'
 import { countWhile } from '../../support/count-while'
 import { mix, rng } from './random'
@@ -21,14 +21,6 @@ const drainMicrotasks: () => void = Reflect.get(process, '_tickCallback').bind(p
 
 /** The clock of the current run. */
 let clock: Clock
-
-/** The AsyncLocalStorages that this run has used. The next run's `Clock` disables them, because they slow down all promises. */
-const storages = new Set<AsyncLocalStorage<unknown>>()
-const { run: runInStorage } = AsyncLocalStorage.prototype
-AsyncLocalStorage.prototype.run = function (this: AsyncLocalStorage<unknown>, ...args: unknown[]) {
-  storages.add(this)
-  return Reflect.apply(runInStorage, this, args)
-}
 
 /** A scheduled callback. `tie` orders those of the same `time`. */
 export interface ClockEvent {
@@ -53,8 +45,6 @@ export class Clock {
     this.random = rng(mix(seed, 1)) // the global Math.random() returns these numbers
     this.randomCost = rng(mix(seed, 2)) // draws the simulated CPU time of events: see `Process.cost`
     clock = this
-    for (const storage of storages) storage.disable()
-    storages.clear()
   }
 
   /**

@@ -188,8 +188,7 @@ class Socket extends EventEmitter {
       queueMicrotask(() => this.fail('ERR_STREAM_WRITE_AFTER_END'))
       return false
     }
-    const copy = Buffer.from(bytes)
-    this.whenOpen(() => this.link.toServer(() => this.link.peer?.receive(copy)))
+    this.whenOpen(() => this.link.toServer(() => this.link.peer?.receive(bytes)))
     return true
   }
   end() {

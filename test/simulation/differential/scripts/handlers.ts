@@ -164,6 +164,8 @@ export default {
       sim.send()
     }
     await sleep(1000)
+    // An enabled storage would slow down the promises of all later runs in this process.
+    storage.disable()
     sim.check('contexts', [...seen], ['run'])
     sim.expect({ offsets: asStock })
   },
