@@ -68,14 +68,8 @@ function describeState({ at, state, protocol, members, topics }: Snapshot): stri
   const partitions = Object.values(topics).reduce((sum, count) => sum + count, 0)
   const generation = Math.max(-1, ...members.map(({ claimed }) => claimed.generation ?? -1))
   const claims = generation >= 0 && `joined with claims of generation ${generation}`
-  return listed(
-    state,
-    protocol,
-    `${members.length} members`,
-    `${partitions} partitions`,
-    claims,
-    `seen at ${timeOf(at)}`,
-  )
+  const size = [`${members.length} members`, `${partitions} partitions`]
+  return listed(state, protocol, ...size, claims, `seen at ${timeOf(at)}`)
 }
 
 const listed = (...facts: unknown[]): string => facts.filter(Boolean).join(' · ')

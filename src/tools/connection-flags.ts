@@ -44,13 +44,8 @@ export function connectionSettings(values: { [flag in Flag]?: string | boolean |
   const brokers = (given('brokers') ?? '').split(',').flatMap(broker => broker.trim() || [])
   if (brokers.length === 0) throw new UsageError('--brokers is missing, and so is KAFKA_BROKERS')
   const timeoutMs = integerFlag('--timeout', 'milliseconds', given('timeout') ?? '10000', 1, 9_999_999)
-  return {
-    groupId: String(values.group),
-    brokers: brokers.map(withPort),
-    ssl: sslOf(given),
-    sasl: saslOf(given),
-    timeoutMs,
-  }
+  const groupId = String(values.group)
+  return { groupId, brokers: brokers.map(withPort), ssl: sslOf(given), sasl: saslOf(given), timeoutMs }
 }
 
 function withPort(broker: string): string {

@@ -104,9 +104,8 @@ async function inspect(flags: Flags): Promise<Report> {
 }
 
 async function replay({ changes, strategy, reasons, ...flags }: Flags, file: string): Promise<Report> {
-  for (const other of ['group', 'brokers', 'save', 'claims'] as const) {
+  for (const other of ['group', 'brokers', 'save', 'claims'] as const)
     if (flags[other] !== undefined) throw new UsageError(`--${other} cannot be combined with --replay`)
-  }
   const saved = parseJson(await readFile(file, 'utf8').catch(fileError(`cannot read ${file}`)))
   const request = isObject(saved) ? { ...saved, reasons, ...(strategy && { strategy }) } : saved
   return { group: null, whatIf: whatIf(readRequest(request), changes) }

@@ -119,29 +119,19 @@ test.each([
 })
 
 const joins = { topics: ['u', 'v'], says: { coPartitioned: [['u', 'v']] } }
+const withUnit = { ...joins, assigned: { u: [0], v: [0] } }
+const stray = { topics: ['t'], assigned: { t: [0, 1, 2, 7], u: [0] } }
 const u = { topics: ['u'], assigned: { u: [0] } }
 const badUserData = { bytes: { memberMetadata: hex('0000 00000001 0001 74 00000002 7b7d') } }
 
 test.each<[string, Record<string, FakeMember>, RegExp]>([
   ['an empty group as balanced', {}, /Balance +0 partitions per member, which is optimal/],
   ['shares that the subscriptions force as optimal', { a: u, b: t([0, 1, 2]) }, /1 to 3 .* which is optimal/],
-  [
-    'balance and moves in units',
-    { a: { ...joins, assigned: { u: [0], v: [0] } }, b: joins },
-    /is optimal.*Moves +0 of 2/s,
-  ],
+  ['balance and moves in units', { a: withUnit, b: joins }, /is optimal.*Moves +0 of 2/s],
   ['partitions with two owners', { a: t([0, 1]), b: t([1, 2]) }, /not optimal.*Twice +1: t 1\n/s],
-  [
-    'stray partitions',
-    { a: { topics: ['t'], assigned: { t: [0, 1, 2, 7], u: [0] } } },
-    /not optimal.*a has 2: t 7 · u 0/s,
-  ],
+  ['nonexistent and unsubscribed partitions', { a: stray }, /not optimal.*Stray +a has 2: t 7 · u 0/s],
   ['moves into the racks of replicas', { a: t([], { rackId: 'r1' }), b: t([], { rackId: 'r0' }) }, /a .*gets t 1\n/],
-  [
-    'that unreadable userData claim nothing, as for a real leader',
-    { a: t([0], badUserData) },
-    /Moves +3 of 3.* 0 stay/,
-  ],
+  ['that a leader would ignore unreadable claims', { a: t([0], badUserData) }, /Moves +3 of 3.* 0 stay/],
 ])('shows %s', async (_, members, output) => {
   fakeCluster({ t: 3, u: 1, v: 1 }, groupOf(members))
   expect(await textOf('--reasons')).toMatch(output)

@@ -1,50 +1,38 @@
 import type { PlanMember } from '../../planner/types'
 import { claimsOf, decodeSubscription, describeProblem, NameTable } from '../../protocol'
-import {
-  checked,
-  fieldOf,
-  integer,
-  invalid,
-  listOf,
-  listOr,
-  objectOf,
-  optional,
-  recordOf,
-  text,
-  wordOf,
-} from '../fields'
+import * as json from '../fields'
 import { strategies } from '../strategies'
 
 /** The most partitions in a request. The limit only keeps a mistyped count from exhausting the memory. */
 const maxPartitions = 10_000_000
 
-const name = optional(text('a string or null'))
-const flag = optional(checked('true or false', value => typeof value === 'boolean'))
-const topicNames = listOf('a list of topic names', text('a name'))
-const racks = listOf('a list of replica racks', (rack, field) => name(rack, field) ?? null)
-const topicSpec = listOr(racks, integer('a partition count, or a list of replica racks for each partition', 0))
+const name = json.optional(json.text('a string or null'))
+const flag = json.optional(json.checked('true or false', value => typeof value === 'boolean'))
+const topicNames = json.listOf('a list of topic names', json.text('a name'))
+const racks = json.listOf('a list of replica racks', (rack, field) => name(rack, field) ?? null)
+const count = json.integer('a partition count, or a list of replica racks for each partition', 0)
 
-const partitions = checked<number[]>('a list of partition ids', Array.isArray)
-const partitionList = objectOf('a topic and its partitions', { topic: text('a topic name'), partitions })
-const claims = optional(listOr(partitionList, recordOf('an object of topics', partitions)))
+const partitions = json.checked<number[]>('a list of partition ids', Array.isArray)
+const partitionList = json.objectOf('a topic and its partitions', { topic: json.text('a topic name'), partitions })
+const claims = json.optional(json.listOr(partitionList, json.recordOf('an object of topics', partitions)))
 
-const coPartitioned = optional((value, field) => {
-  const lists = listOf('lists of topic names', topicNames)(value, field)
+const coPartitioned = json.optional((value, field) => {
+  const lists = json.listOf('lists of topic names', topicNames)(value, field)
   const twice = lists.flat().find((topic, i, all) => all.indexOf(topic) < i)
-  if (twice !== undefined) throw invalid(field, 'each topic at most once', twice)
+  if (twice !== undefined) throw json.invalid(field, 'each topic at most once', twice)
   return lists
 })
 
 const base64 = /^(?:[\w+/-]{4})*(?:[\w+/-]{2}(?:==)?|[\w+/-]{3}=?)?$/
 const isBase64 = (value: unknown): value is string => typeof value === 'string' && base64.test(value)
 
-const member = objectOf('a member', {
-  memberId: text('a member id'),
-  metadata: optional(checked('the base64 of subscription bytes', isBase64)),
-  topics: optional(topicNames),
+const member = json.objectOf('a member', {
+  memberId: json.text('a member id'),
+  metadata: json.optional(json.checked('the base64 of subscription bytes', isBase64)),
+  topics: json.optional(topicNames),
   owned: claims,
   released: claims,
-  generation: optional(integer('an integer or null')),
+  generation: json.optional(json.integer('an integer or null')),
   instanceId: name,
   rackId: name,
   coPartitioned,
@@ -56,12 +44,12 @@ const member = objectOf('a member', {
   warming: claims,
 })
 
-const request = objectOf('a JSON object', {
-  strategy: wordOf(strategies),
+const request = json.objectOf('a JSON object', {
+  strategy: json.wordOf(strategies),
   reasons: flag,
-  topics: recordOf('an object of topics', topicSpec),
+  topics: json.recordOf('an object of topics', json.listOr(racks, count)),
   coPartitioned,
-  members: listOf('a list of members', member),
+  members: json.listOf('a list of members', member),
 })
 
 /** The validated input of the `plan` command, which computes an assignment without touching a cluster (a dry run). */
@@ -80,17 +68,17 @@ export function readRequest(value: unknown) {
   for (const [topic, spec] of Object.entries(given.topics)) {
     total += typeof spec === 'number' ? spec : spec.length
     if (total > maxPartitions)
-      throw invalid(fieldOf('topics', topic), `at most ${maxPartitions} partitions in all`, spec)
+      throw json.invalid(json.fieldOf('topics', topic), `at most ${maxPartitions} partitions in all`, spec)
   }
   const names = new NameTable()
   const ids = new Set<string>()
   const members = given.members.map((member, i): PlanMember & { metadataProblem?: string | null } => {
     const { memberId, metadata, topics, instanceId, rackId } = member
-    if (ids.has(memberId)) throw invalid(`members[${i}].memberId`, 'an id that no other member has', memberId)
+    if (ids.has(memberId)) throw json.invalid(`members[${i}].memberId`, 'an id that no other member has', memberId)
     ids.add(memberId)
     if (metadata === undefined) return { ...member, topics: topicNames(topics, `members[${i}].topics`) }
     const other = (['topics', 'owned', 'released', 'generation'] as const).find(field => member[field] !== undefined)
-    if (other) throw invalid(`members[${i}].${other}`, 'no value, because metadata is given', member[other])
+    if (other) throw json.invalid(`members[${i}].${other}`, 'no value, because metadata is given', member[other])
     const subscription = decodeSubscription(Buffer.from(metadata, 'base64'), names)
     const { problem, ...claims } = claimsOf(subscription, given.strategy, names)
     const own = { topics: subscription.topics, rackId: subscription.rackId || rackId }

@@ -54,29 +54,17 @@ export const refuse = (code: number) => async (): Promise<never> => {
  */
 export function fakeCluster(sizes: Record<string, number>, group: ReturnType<typeof groupOf>): Broker {
   const ids = (topic: string) => [...Array(sizes[topic] ?? 0).keys()]
-  const offsets = (topics: string[], offsetOf: (partition: number) => string) => ({
-    responses: topics.map(topic => ({
-      topic,
-      partitions: ids(topic).map(p => ({ partition: p, offset: offsetOf(p) })),
-    })),
-  })
+  const at = (offset: string) => (partition: number) => ({ partition, offset })
+  const commitsOf = (topic: string) => ({ topic, partitions: [at('-1')(0), ...ids(topic).slice(1).map(at('3'))] })
+  const endsOf = (topic: string) => ({ topic, partitions: ids(topic).map(at('9')) })
   const partitionOf = (id: number) => ({ partitionId: id, leader: id % 2, replicas: [id % 2], isr: [id % 2] })
+  const brokers = [0, 1].map(nodeId => ({ nodeId, host: 'a', port: nodeId, rack: `r${nodeId}` }))
+  const topicOf = (topic: string) => ({ topic, topicErrorCode: 0, partitionMetadata: ids(topic).map(partitionOf) })
   const broker = {
     describeGroups: async () => ({ groups: [group] }),
-    metadata: async topics => ({
-      brokers: [0, 1].map(nodeId => ({ nodeId, host: 'a', port: nodeId, rack: `r${nodeId}` })),
-      topicMetadata: topics.map(topic => ({
-        topic,
-        topicErrorCode: 0,
-        partitionMetadata: ids(topic).map(partitionOf),
-      })),
-    }),
-    offsetFetch: async () => offsets(Object.keys(sizes), partition => (partition === 0 ? '-1' : '3')),
-    listOffsets: async ({ topics }) =>
-      offsets(
-        topics.map(({ topic }) => topic),
-        () => '9',
-      ),
+    metadata: async topics => ({ brokers, topicMetadata: topics.map(topicOf) }),
+    offsetFetch: async () => ({ responses: Object.keys(sizes).map(commitsOf) }),
+    listOffsets: async ({ topics }) => ({ responses: topics.map(({ topic }) => endsOf(topic)) }),
   } satisfies Partial<Broker> as unknown as Broker
   jest.spyOn(Cluster.prototype, 'send').mockImplementation((_, request) => request(broker))
   jest.spyOn(Coordinator.prototype, 'send').mockImplementation(request => request(broker))
