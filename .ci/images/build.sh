@@ -54,7 +54,7 @@ build_kafka() {
   add .ci/images/log4j2.yaml /etc/kafka/log4j2.yaml
   add .ci/images/run-kafka.sh /opt/kafka/run
   mkdir "$root/opt/kafka/config"
-  import_root
+  import_root -c 'EXPOSE 9092' -c 'CMD ["/opt/kafka/run"]'
 
   # Run a broker once, and keep the classes that Java has loaded as class data sharing archives. They halve the CPU time
   # of every later start. The label is set only now, so that an interrupted build is not taken for up to date.
@@ -64,7 +64,7 @@ build_kafka() {
     KAFKA_JVM_PERFORMANCE_OPTS=-XX:TieredStopAtLevel=1 /opt/kafka/run
   grep -q 'Kafka Server started' <(timeout 240 docker logs -f "$container") || { docker logs "$container" >&2; exit 1; }
   docker stop -t 120 "$container"
-  docker commit -c "LABEL $label=$key" -c 'EXPOSE 9092' -c 'CMD ["/opt/kafka/run"]' "$container" "$image"
+  docker commit -c "LABEL $label=$key" -c 'CMD ["/opt/kafka/run"]' "$container" "$image"
 }
 
 build_node() {
