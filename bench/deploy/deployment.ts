@@ -37,7 +37,7 @@ export class Deployment {
   private watch: IncomingMessage | undefined
   private failure: unknown
   private replicas = 0
-  private revision = 0
+  private isScalingIn = false
 
   constructor(
     private readonly kubernetes: Api,
@@ -72,6 +72,7 @@ export class Deployment {
   }
 
   async scale(replicas: number): Promise<void> {
+    this.isScalingIn = replicas < this.replicas
     this.replicas = replicas
     await this.patch({ replicas })
     await this.settled([])
@@ -80,7 +81,7 @@ export class Deployment {
   /** Replaces every pod, as `kubectl rollout restart` does. */
   async roll(): Promise<void> {
     const old = [...this.pods.keys()]
-    await this.patch({ template: { metadata: { annotations: { revision: String(++this.revision) } } } })
+    await this.patch({ template: { metadata: { annotations: { revision: String(Date.now()) } } } })
     await this.settled(old)
   }
 
@@ -116,6 +117,8 @@ export class Deployment {
     else if (type === 'ADDED') await this.startPod(pod)
     else if (deletionTimestamp && this.pods.get(name) !== 'terminating') {
       this.pods.set(name, 'terminating')
+      // Scaling in only prepares a run, and a hand-over would wait for a successor until its timeout.
+      if (this.isScalingIn) await this.group.member(name).stop()
       await this.group.member(name)?.terminate(pod.spec.terminationGracePeriodSeconds * 1000)
       await this.remove(name)
     }

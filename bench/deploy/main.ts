@@ -34,9 +34,9 @@ async function main(argv: string[]): Promise<number> {
   const cells: string[][] = []
   for (const loadMs of values['state-seconds'].split(',').map(state => Number(state) * 1000))
     for (const [name, scenario] of chosen) {
-      const row = { name: `${name}-${loadMs}`, scenario, loadMs }
-      const stock = await measure(kafka, api, row, 'stock', Number(values.runs))
-      const ours = await measure(kafka, api, row, 'ours', Number(values.runs))
+      const row = { ...scenario, name, loadMs, runs: Number(values.runs) }
+      const stock = await measure(kafka, api, row, 'stock')
+      const ours = await measure(kafka, api, row, 'ours')
       const pairs = columns.map(([, key, format]) => `${format(median(stock, key))} / ${format(median(ours, key))}`)
       cells.push([scenario.title, loadMs ? seconds(loadMs) : '–', whole(median(ours, 'least')), ...pairs])
     }

@@ -11,7 +11,7 @@ import { Deployment, type Rollout } from './deployment'
 export const pods = 8
 export const partitions = 72
 
-export interface Scenario extends Rollout {
+interface Scenario extends Rollout {
   title: string
   /** The number of pods before the change, if that is not `pods`. */
   from?: number
@@ -28,9 +28,9 @@ export const scenarios: Record<string, Scenario> = {
   kill: { title: 'a pod is killed and replaced', change: deployment => deployment.killPod() },
 }
 
-export interface Row {
+interface Row extends Scenario {
   name: string
-  scenario: Scenario
+  runs: number
   /** How long a pod needs to load the state of a partition. */
   loadMs: number
 }
@@ -38,9 +38,8 @@ export interface Row {
 export type Figures = Awaited<ReturnType<typeof measureChange>>
 
 /** Returns the figures of each run of one side. A side is measured alone, because starting pods take a whole core. */
-export async function measure(kafka: KafkaAddress, api: Api, row: Row, side: Contender, runs: number) {
-  const { scenario, loadMs } = row
-  const name = `${row.name}-${side}`
+export async function measure(kafka: KafkaAddress, api: Api, row: Row, side: Contender) {
+  const name = `${row.name}-${row.loadMs}-${side}`
   const group = await GroupDriver.start(kafka, {
     groupId: name,
     topics: { [name]: partitions },
@@ -49,7 +48,7 @@ export async function measure(kafka: KafkaAddress, api: Api, row: Row, side: Con
     defaultTimeouts: true,
     // A partition that waits for its state must not hold up the others.
     run: { partitionsConsumedConcurrently: partitions },
-    loadMs,
+    loadMs: row.loadMs,
     handOver: true,
     ...(side === 'stock' && { assigner: 'stock' }),
   })
@@ -58,11 +57,13 @@ export async function measure(kafka: KafkaAddress, api: Api, row: Row, side: Con
   try {
     // A broker names the leaders of new partitions before it has created their logs.
     await until('that records are written', () => group.ledger.produced > 0)
-    await deployment.create(scenario)
-    while (results.length < runs) {
-      await deployment.scale(scenario.from ?? pods)
-      await group.caughtUp(1000)
-      results.push(await measureChange(deployment, scenario))
+    await deployment.create(row)
+    while (results.length < row.runs) {
+      if (group.running.length !== (row.from ?? pods)) {
+        await deployment.scale(row.from ?? pods)
+        await group.caughtUp(1000)
+      }
+      results.push(await measureChange(deployment, row))
       say(`${name}: ${JSON.stringify(results.at(-1))}`)
     }
     await group.nothingLost()

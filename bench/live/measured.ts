@@ -21,22 +21,17 @@ export interface Target {
   contender: Contender
   broker: string
   groupId: string
+  clientId?: string
 }
 
-export function consumerOf(
-  { contender, broker, groupId }: Target,
-  config?: Partial<ConsumerConfig>,
-  clientId = 'kafkajs',
-) {
+export function consumerOf(target: Target, config?: Partial<ConsumerConfig>) {
+  const { contender, broker, groupId, clientId = 'kafkajs' } = target
   // Only `ours` loads the package, so that its code does not count as stock's memory.
   const sticky: typeof import('../../src') | false = contender === 'ours' && require('kafkajs-sticky-assignor')
   // kafkajs' default connection timeout of one second is too short when hundreds of consumers connect at once.
   const kafka = new Kafka({ brokers: [broker], clientId, connectionTimeout: 10_000, logLevel: logLevel.NOTHING })
-  return kafka.consumer({
-    groupId,
-    ...config,
-    ...(sticky && { partitionAssigners: [sticky.cooperativeStickyAssignor()] }),
-  })
+  const assigners = sticky && { partitionAssigners: [sticky.cooperativeStickyAssignor()] }
+  return kafka.consumer({ groupId, ...config, ...assigners })
 }
 
 export type Commands = Record<string, (argument: never) => unknown>

@@ -11,7 +11,7 @@ const lastJoins = new Map<string, { name: string; at: number; partitions: string
 let crashes = 0
 
 async function startMember(name: string, target: Target, topics: string[]): Promise<void> {
-  const consumer = consumerOf(target, {}, name)
+  const consumer = consumerOf({ ...target, clientId: name })
   consumers.push(consumer)
   consumer.on(consumer.events.CRASH, () => crashes++)
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
