@@ -62,7 +62,7 @@ build_kafka() {
     KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093 \
     KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER KAFKA_LISTENERS=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093 \
     KAFKA_JVM_PERFORMANCE_OPTS=-XX:TieredStopAtLevel=1 /opt/kafka/run
-  grep -q 'Kafka Server started' <(timeout 240 docker logs -f "$container") || { docker logs "$container" >&2; exit 1; }
+  grep -q 'Kafka Server started' <(timeout 600 docker logs -f "$container") || { docker logs "$container" >&2; exit 1; }
   docker stop -t 120 "$container"
   docker commit -c "LABEL $label=$key" -c 'CMD ["/opt/kafka/run"]' "$container" "$image"
 }
