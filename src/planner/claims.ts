@@ -26,6 +26,9 @@ export interface Claims {
   readonly rejected: readonly RejectedClaims[]
 }
 
+/** The part of the claims that the sticky strategy reads. */
+export type Owners = Pick<Claims, 'owner' | 'former'>
+
 /** Whether partition `p`, planned for member `m`, must stay unassigned until another member has revoked it (KIP-429). */
 export function isWithheld({ owner, holder, ownerMustWait }: Claims, p: number, m: number): boolean {
   if (holder[p] === nobody || holder[p] === m) return false

@@ -1,10 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { topicsTogether } from './co-partitioning'
 import { plan } from './index'
-import { expectBestPlan } from './testing/expect-best-plan'
-import { assignments, oneLine, readClaim, text } from './testing/notation'
-import { forAllRequests } from './testing/random-requests'
-import type { PartitionList, PlanMember } from './types'
+import { assignments, oneLine, readClaim } from './testing/notation'
 
 test.each([
   ['units are balanced', 't=3 u=3 | A: *: | B: *:', { A: 't-0,2 u-0,2', B: 't-1 u-1' }],
@@ -26,32 +23,6 @@ test("members' lists that share a topic are merged", () => {
   const lists = [[['t', 'u']], [['v', 'u']], []]
   const members = request.members.map((member, m) => ({ ...member, coPartitioned: lists[m]! }))
   expect(assignments(plan({ ...request, members }))).toEqual({ A: 't-0 u-0 v-0', B: 't-1 u-1 v-1', C: '' })
-})
-
-test('a random group whose topics each have a co-partitioned copy gets the optimal plan of the group without the copies', () => {
-  const copy = (topic: string) => `${topic} copy`
-  const withCopies = (lists: PlanMember['owned'] = []) =>
-    (lists as PartitionList[]).flatMap(list => [list, { ...list, topic: copy(list.topic) }])
-  const sorted = (lists: PartitionList[]) => lists.toSorted((a, b) => (a.topic < b.topic ? -1 : 1))
-  forAllRequests(Number(process.env.ORACLE_GROUPS ?? 1000), folded => {
-    expectBestPlan(folded)
-    const expected = plan(folded)
-    const copies = Object.entries(folded.topics).map(([topic, spec]) => [copy(topic), spec])
-    const result = plan({
-      strategy: 'sticky',
-      topics: { ...folded.topics, ...Object.fromEntries(copies) },
-      members: folded.members.map(member => ({
-        ...member,
-        topics: member.topics.flatMap(topic => [topic, copy(topic)]),
-        owned: withCopies(member.owned),
-        released: withCopies(member.released),
-      })),
-      coPartitioned: Object.keys(folded.topics).map(topic => [copy(topic), topic]),
-    })
-    const shares = expected.memberIds.map(id => [id, text(sorted(withCopies(expected.assignment(id))))])
-    expect(assignments(result)).toEqual(Object.fromEntries(shares))
-    expect(result.report).toMatchObject({ moved: 2 * expected.report.moved, kept: 2 * expected.report.kept })
-  })
 })
 
 test('topics count as together if their partition counts and all their owners are equal', () => {

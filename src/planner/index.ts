@@ -48,15 +48,11 @@ function planning(request: PlanRequest): Work<NumberedPlan> {
 }
 
 type AnyRequest = Omit<PlanRequest, 'strategy'> & { readonly strategy: string }
+/** A strategy. It returns each partition's new owner, as an index into `group.members`. */
+type Assign = (group: NumberedGroup, claims: Claims, racks: Racks | undefined) => Work<Int32Array>
 
-/**
- * Builds a plan and its report, with `assign` as the strategy.
- * @param assign returns each partition's new owner, as an index into `group.members`
- */
-export function* planBy(
-  request: AnyRequest,
-  assign: (group: NumberedGroup, claims: Claims, racks: Racks | undefined) => Work<Int32Array>,
-): Work<NumberedPlan> {
+/** Builds a plan and its report, with `assign` as the strategy. */
+export function* planBy(request: AnyRequest, assign: Assign): Work<NumberedPlan> {
   const input = yield* read(request)
   const outcome = { ...input, owners: yield* assign(input.group, input.claims, input.racks) }
   return new NumberedPlan(yield* reportOn(request.strategy, outcome, false), outcome)

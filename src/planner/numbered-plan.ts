@@ -1,4 +1,4 @@
-import { isWithheld } from './claims'
+import { isWithheld, nobody } from './claims'
 import { type NumberedGroup, topicsByPartition } from './numbered-group'
 import { reasonsFor } from './reasons'
 import type { Outcome } from './report'
@@ -27,15 +27,15 @@ export class NumberedPlan implements Plan {
   }
 
   assignment(memberId: string): PartitionList[] {
-    return this.named(this.select(memberId, this.outcome.owners, true))
+    return this.named(memberId, this.outcome.owners, true)
   }
 
   withheld(memberId: string): PartitionList[] {
-    return this.report.withheld === 0 ? [] : this.named(this.select(memberId, this.outcome.owners, false))
+    return this.report.withheld === 0 ? [] : this.named(memberId, this.outcome.owners, false)
   }
 
   revoked(memberId: string): PartitionList[] {
-    return this.named(this.select(memberId, this.outcome.claims.owner, false))
+    return this.named(memberId, this.outcome.claims.owner, false)
   }
 
   incoming(memberId: string): IncomingPartitions[] {
@@ -43,7 +43,9 @@ export class NumberedPlan implements Plan {
     if (!handOvers) return []
     this.topicOf ??= topicsByPartition(group)
     const found = new Map<string, IncomingPartitions & { partitions: number[] }>()
-    for (const p of this.select(memberId, handOvers.target, false)) {
+    const { m, partitions } = this.shareOf(memberId, handOvers.target)
+    for (const p of partitions) {
+      if (isAssigned(this.outcome, p, m)) continue
       const t = this.topicOf[p]!
       const from = this.memberIds[claims.holder[p]!] ?? ''
       const isRevoked = owners[p] === handOvers.target[p]
@@ -58,27 +60,24 @@ export class NumberedPlan implements Plan {
     return reasonsFor(this.outcome)
   }
 
-  /** Of a member's partitions in `memberOf`, returns either those that it is assigned in this round, or the others. */
-  private select(memberId: string, memberOf: Int32Array, isAssigned: boolean): number[] {
-    const { group, claims, owners } = this.outcome
+  /** Returns a member's index, and its partitions in `memberOf`. An unknown member has none. */
+  private shareOf(memberId: string, memberOf: Int32Array) {
     this.numbers ??= new Map(this.memberIds.map((id, m) => [id, m]))
-    const m = this.numbers.get(memberId)
-    if (m === undefined) return []
-    if (!this.lists.has(memberOf)) this.lists.set(memberOf, runAtOnce(listByMember(group, memberOf)))
-    const selected: number[] = []
-    for (const p of this.lists.get(memberOf)!(m))
-      if ((owners[p] === m && !isWithheld(claims, p, m)) === isAssigned) selected.push(p)
-    return selected
+    if (!this.lists.has(memberOf)) this.lists.set(memberOf, runAtOnce(listByMember(this.outcome.group, memberOf)))
+    const m = this.numbers.get(memberId) ?? nobody
+    return { m, partitions: m === nobody ? new Int32Array() : this.lists.get(memberOf)!(m) }
   }
 
-  /** Turns ascending partition indexes into lists of ids by topic. */
-  private named(partitions: readonly number[]): PartitionList[] {
+  /** Lists a member's partitions in `memberOf` by topic: either those that it is `assigned` in this round, or the others. */
+  private named(memberId: string, memberOf: Int32Array, assigned: boolean): PartitionList[] {
+    const { m, partitions } = this.shareOf(memberId, memberOf)
     const { topics, start } = this.outcome.group
     const result: PartitionList[] = []
     let ids: number[] = []
     let end = 0
     let t = -1
     for (const p of partitions) {
+      if (isAssigned(this.outcome, p, m) !== assigned) continue
       if (p < end) {
         ids.push(p - start[t]!)
         continue
@@ -93,6 +92,8 @@ export class NumberedPlan implements Plan {
     return result
   }
 }
+
+const isAssigned = ({ owners, claims }: Outcome, p: number, m: number) => owners[p] === m && !isWithheld(claims, p, m)
 
 /** Inverts `owner`, which gives each partition's member. Returns a function that gives a member's partitions, ascending. */
 function* listByMember({ members, topics, start }: NumberedGroup, owner: Int32Array): Work<(m: number) => Int32Array> {

@@ -1,4 +1,4 @@
-import { nobody } from './claims'
+import { nobody, type Owners } from './claims'
 import type { Grid } from './grid'
 import { append } from './numbered-group'
 import type { Shares } from './shares'
@@ -65,15 +65,8 @@ function turnsOf(grid: Grid, { firstShare, planned }: Shares, r: number, load: I
 /**
  * Gives members that rejoin after an absence their former partitions back where possible, by swapping partitions of the same
  * row (a topic or part of one, see `Grid`) in `plan`. A swap changes neither the balance nor the number of moves.
- *
- * @param former maps a partition to the rejoining member that had it before its current owner
  */
-export function restoreFormerOwners(
-  { partitions, start }: Grid,
-  plan: Int32Array,
-  owner: Int32Array,
-  former: ReadonlyMap<number, number>,
-): void {
+export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Array, { owner, former }: Owners): void {
   if (former.size === 0) return
   for (let r = 0; r + 1 < start.length; r++) {
     const row = partitions.subarray(start[r], start[r + 1])

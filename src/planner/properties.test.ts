@@ -1,18 +1,66 @@
-/** Invariants of every plan, checked on random groups. */
+/**
+ * Invariants of every plan, checked on random groups and against the independent checker in testing/oracle.ts.
+ * ORACLE_GROUPS=100000 checks the optimality of 100,000 groups instead of 5,000. These tests share one file because V8
+ * compiles the planner anew for each test file, which takes seconds.
+ */
 import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
 import { canonicalPartitions } from '../protocol'
 import { plan } from './index'
-import { expectValid } from './testing/expect-best-plan'
+import { expectBestPlan, expectValid } from './testing/expect-best-plan'
 import { assignments, namesOf, nextRequest, text } from './testing/notation'
+import { compareScores, findFlaws, type Solution, scoreOf } from './testing/oracle'
 import { type OracleGroup, type OracleMember, readOracleGroup } from './testing/oracle-group'
-import { forAllRequests } from './testing/random-requests'
+import { forAllRequests, times } from './testing/random-requests'
 import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest } from './types'
 
 const runs = process.env.FULL ? 3200 : 320
 
 const cooperative = (request: PlanRequest): PlanRequest => ({ ...request, strategy: 'cooperative-sticky' })
 const idsOf = (members: readonly OracleMember[]) => members.map(({ memberId }) => memberId)
+
+test('balance, rack mismatches, moves and spread are optimal', () => {
+  forAllRequests(Number(process.env.ORACLE_GROUPS ?? 5000), expectBestPlan)
+})
+
+test('of all possible plans for a small group, the oracle accepts exactly the best ones', () => {
+  let plans = 0
+  const check = (request: PlanRequest) => {
+    const group = readOracleGroup(request)
+    let all: Solution[] = [[]]
+    for (const { subscribers } of group.partitions) {
+      all = all.flatMap(solution => subscribers.map(member => [...solution, member]))
+      if (all.length > 300) return
+    }
+    plans += all.length
+    const scores = all.map(solution => scoreOf(group, solution))
+    const best = scores.toSorted(compareScores)[0]!
+    const accepted = all.map(solution => findFlaws(group, solution).length === 0)
+    expect(accepted).toEqual(scores.map(score => compareScores(score, best) === 0))
+  }
+  forAllRequests(600, check, [3, 4, 4])
+  expect(plans).toBeGreaterThan(5000)
+})
+
+test.each([
+  ['uniform', 80, 100, 1, false],
+  ['mixed', 60, 200, 2, false],
+  ['mixed, racks', 40, 100, 2, true],
+])('the plan is optimal at production size: %s', (_, members, partitions, modulus, hasRacks) => {
+  const names = times(100, t => `topic-${t}`)
+  const racks = (t: number) => times(partitions + (t % 7), p => [`r${p % 3}`, `r${(p + 1 + (t % 2)) % 3}`])
+  expectBestPlan({
+    strategy: 'sticky',
+    topics: Object.fromEntries(names.map((name, t) => [name, hasRacks ? racks(t) : racks(t).length])),
+    members: times(members, m => ({
+      memberId: `member-${m}`,
+      topics: names.filter((_, t) => ((t * 7 + m * 3) % 5) % modulus === 0),
+      owned: Object.fromEntries(names.map((name, t) => [name, [(m * 31 + t) % partitions]])),
+      generation: m % 3,
+      rackId: hasRacks ? `r${m % 4}` : null,
+    })),
+  })
+})
 
 function shuffle(request: PlanRequest, random: () => number): PlanRequest {
   const mixed = <T>([...rest]: readonly T[]): T[] => [...rest].flatMap(() => rest.splice(random() * rest.length, 1))
@@ -76,6 +124,31 @@ test('a cooperative group is stable after two rounds and never assigns a partiti
     expectValid(readOracleGroup(next), second)
     const third = plan(nextRequest(next, second))
     expect(third.report).toMatchObject({ withheld: 0, moved: 0, minimumMoves: 0, rejectedClaims: [] })
+  })
+})
+
+test('a random group whose topics each have a co-partitioned copy gets the plan of the group without the copies', () => {
+  const copy = (topic: string) => `${topic} copy`
+  const withCopies = (lists: PlanMember['owned'] = []) =>
+    (lists as PartitionList[]).flatMap(list => [list, { ...list, topic: copy(list.topic) }])
+  const sorted = (lists: PartitionList[]) => lists.toSorted((a, b) => (a.topic < b.topic ? -1 : 1))
+  forAllRequests(Number(process.env.ORACLE_GROUPS ?? 1000), folded => {
+    const expected = plan(folded)
+    const copies = Object.entries(folded.topics).map(([topic, spec]) => [copy(topic), spec])
+    const result = plan({
+      strategy: 'sticky',
+      topics: { ...folded.topics, ...Object.fromEntries(copies) },
+      members: folded.members.map(member => ({
+        ...member,
+        topics: member.topics.flatMap(topic => [topic, copy(topic)]),
+        owned: withCopies(member.owned),
+        released: withCopies(member.released),
+      })),
+      coPartitioned: Object.keys(folded.topics).map(topic => [copy(topic), topic]),
+    })
+    const shares = expected.memberIds.map(id => [id, text(sorted(withCopies(expected.assignment(id))))])
+    expect(assignments(result)).toEqual(Object.fromEntries(shares))
+    expect(result.report).toMatchObject({ moved: 2 * expected.report.moved, kept: 2 * expected.report.kept })
   })
 })
 

@@ -8,6 +8,8 @@ const empty = [{ topic: 'a', partitions: [] }]
 const nothing: MemberClaims = { owned: [], released: [], generation: null, problem: null }
 const problem = { field: 'userData', reason: 'unknown-layout', offset: 0 } as const
 
+const owning = { ownedPartitions: owned, generationId: 9 }
+const notOwning = { ...owning, ownedPartitions: empty }
 const sticky = stickyUserDataBytes(released, 6)
 const oldSticky = stickyUserDataBytes(released, 0, 'v0')
 const fourBytes = bytesOf('00000004')
@@ -30,16 +32,13 @@ for (const strategy of ['sticky', 'kafka-sticky'])
     ['null', null, {}],
     ['an empty list (franz-go)', bytesOf('00000000 00000002'), {}],
     ['an unknown layout', json, { problem }],
-  ])(`${strategy} reads only userData: %s`, check(strategy, { ownedPartitions: owned, generationId: 9 }))
+  ])(`${strategy} reads only userData: %s`, check(strategy, owning))
 
 for (const strategy of ['cooperative-sticky', 'roundrobin'])
   test.each<Case>([
     ['4 bytes (Java)', fourBytes, { owned, generation: 9 }],
     ['the sticky layout (franz-go, librdkafka)', sticky, { owned, generation: 9 }],
-  ])(
-    `${strategy} prefers ownedPartitions to userData with %s`,
-    check(strategy, { ownedPartitions: owned, generationId: 9 }),
-  )
+  ])(`${strategy} prefers ownedPartitions to userData with %s`, check(strategy, owning))
 
 test.each<Case>([
   ['4 bytes (Java before 3.4)', fourBytes, { owned, generation: 4 }],
@@ -55,10 +54,7 @@ test.each<Case>([
   ['4 bytes (Java)', fourBytes, {}],
   ['no bytes (librdkafka)', bytesOf(''), {}],
   ['an unknown layout', json, { problem }],
-])(
-  'without owned partitions, claims are read from userData: %s',
-  check('cooperative-sticky', { ownedPartitions: empty, generationId: 9 }),
-)
+])('without owned partitions, claims are read from userData: %s', check('cooperative-sticky', notOwning))
 
 test.each<Case>([
   ['reads the sticky layout', sticky, { released, generation: 6 }],

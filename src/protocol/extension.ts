@@ -58,20 +58,17 @@ export function extendUserData(standard: Uint8Array, extension: SubscriptionExte
 }
 
 /** Splits a subscription's userData into its standard bytes and the extension. A malformed extension is null. Never throws. */
-export function splitUserData(
-  userData: Uint8Array | null,
-  names: NameTable,
-): { standard: Uint8Array | null; extension: SubscriptionExtension | null; problem: Problem | null } {
+export function splitUserData(userData: Uint8Array | null, names: NameTable) {
   const end = (userData?.length ?? 0) - 8
   const tail = new Reader(end < 0 ? null : userData?.subarray(end), names)
   const length = tail.int32('extension')
   if (!userData || tail.int32('extension') !== marker) return { standard: userData, extension: null, problem: null }
-  if (length < 0 || length > end)
-    return { standard: userData, extension: null, problem: { field: 'extension', reason: 'oversized', offset: end } }
+  const oversized: Problem = { field: 'extension', reason: 'oversized', offset: end }
+  if (length < 0 || length > end) return { standard: userData, extension: null, problem: oversized }
   const reader = new Reader(userData.subarray(end - length, end), names)
   reader.int16('extension.version')
   const flags = reader.int16('extension.flags')
-  const extension = {
+  const extension: SubscriptionExtension = {
     waiting: (flags & 1) !== 0,
     leaving: (flags & 2) !== 0,
     warmsUp: (flags & 4) !== 0,

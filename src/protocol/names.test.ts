@@ -6,21 +6,16 @@ const read = (names: NameTable, name: string): string => {
   return names.read(bytes, 1, bytes.length - 1)
 }
 
-test('thousands of names, in several orders, are all decoded correctly', () => {
-  const names = new NameTable()
-  const all = Array.from({ length: 5000 }, (_, i) => (i % 3 === 0 ? `topic-${i}` : i % 3 === 1 ? `${i}` : `thème.${i}`))
-  const backwards = [...all].reverse()
-  const everySecond = all.filter((_, i) => i % 2 === 0)
-  for (const order of [all, all, backwards, everySecond, all]) {
-    expect(order.map(name => read(names, name))).toEqual(order)
-  }
-})
+const many = Array.from({ length: 5000 }, (_, i) => [`topic-${i}`, `${i}`, `thème.${i}`][i % 3]!)
+// "costarring" and "liquid" have the same FNV-1a hash, so they collide in the NameTable.
+const alike = ['', 'a', 'aa', 'ab', 'a', '', 'b', 'aaa'.repeat(200), 'aaa'.repeat(201), 'costarring', 'liquid']
 
-test('empty names, long names, and names with a common prefix or the same hash are distinguished', () => {
+test.each([
+  ['thousands of names, in several orders', [many, many, many.toReversed(), many.filter((_, i) => i % 2 === 0), many]],
+  ['empty names, long names, and names with a common prefix or the same hash', [alike, alike, alike]],
+])('%s, are all decoded correctly', (_, orders) => {
   const names = new NameTable()
-  // "costarring" and "liquid" have the same FNV-1a hash, so they collide in the NameTable.
-  const order = ['', 'a', 'aa', 'ab', 'a', '', 'b', 'aaa'.repeat(200), 'aaa'.repeat(201), 'costarring', 'liquid']
-  for (let round = 0; round < 3; round++) for (const name of order) expect(read(names, name)).toBe(name)
+  for (const order of orders) expect(order.map(name => read(names, name))).toEqual(order)
 })
 
 test('members with equal subscriptions share one list of topics', () => {

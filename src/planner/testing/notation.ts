@@ -10,12 +10,15 @@ export function group(topics: Topics, byId: Members, strategy: Strategy = 'stick
   return { strategy, topics, members }
 }
 
-/** Names each partition of claims in either form, like `t-0`. An id that is a string keeps its quotes. */
+/** Names each partition of claims in either form, like `t-0`. An id that is a string is quoted. */
 export function namesOf(claims: PlanMember['owned'] = []): string[] {
   const lists: readonly PartitionList[] = Array.isArray(claims)
     ? claims
     : Object.entries(claims).map(([topic, partitions]) => ({ topic, partitions }))
-  return lists.flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${JSON.stringify(id)}`))
+  const names: string[] = []
+  for (const { topic, partitions } of lists)
+    for (const id of partitions) names.push(typeof id === 'string' ? `${topic}-'${id}'` : `${topic}-${id}`)
+  return names
 }
 
 /** Formats partitions for tests: `t-0,1 u-2` means partitions 0 and 1 of topic t, and partition 2 of topic u. */

@@ -17,10 +17,14 @@ export function readOracleGroup(request: PlanRequest) {
     topics: new Set(member.topics.filter(topic => topics.get(topic)?.length)),
     rackId: member.rackId || null,
     generation: Math.max(member.generation ?? -1, -1),
-    /** The partitions that the member may still be consuming. `claimed` adds those that it has given up. */
+    /** The partitions that the member may still be consuming, and those that it has given up. */
     held: new Set(namesOf(member.owned)),
-    claimed: new Set([...namesOf(member.owned), ...namesOf(member.released)]),
+    released: new Set(namesOf(member.released)),
   }))
+  const claimedBy = new Map<string, typeof members>()
+  for (const member of members)
+    for (const name of new Set([...member.held, ...member.released]))
+      claimedBy.set(name, [...(claimedBy.get(name) ?? []), member])
 
   /** The partitions of subscribed topics, ascending by topic and id. */
   const partitions = [...topics.keys()].sort().flatMap(topic => {
@@ -28,10 +32,11 @@ export function readOracleGroup(request: PlanRequest) {
     if (subscribers.length === 0) return []
     return topics.get(topic)!.map((racks, id) => {
       const name = `${topic}-${id}`
-      const claimants = subscribers.filter(member => member.claimed.has(name))
+      const everybody = claimedBy.get(name) ?? []
+      const claimants = everybody.filter(member => member.topics.has(topic))
       const newest = claimants.filter(member => claimants.every(other => other.generation <= member.generation))
       const owner = newest.length === 1 ? newest[0]! : null
-      const holders = members.filter(member => member.held.has(name))
+      const holders = everybody.filter(member => member.held.has(name))
       /** Whether `owner` gets the partition only in the next rebalance, because another member may still be consuming it. */
       const ownerMustWait = holders.some(
         holder =>

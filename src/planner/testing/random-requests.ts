@@ -10,11 +10,11 @@ const memberNames = 'm1 m0 consumer-1-f00 B __proto__ a m10 m2 z toString 7 m-é
 /** The most topics, members, and partitions of a topic. */
 type Limits = readonly [topics: number, members: number, partitions: number]
 
-export const times = <Item>(length: number, item: (i: number) => Item) => Array.from({ length }, (_, i) => item(i))
+export const times = <Item>(length: number, item: (i: number) => Item) => [...Array(length).keys()].map(item)
 
 /** Generates a request for the `sticky` strategy: a group in which partitions were added and members have changed. */
 function randomRequest({ int, chance, pick }: Random, [maxTopics, maxMembers, maxPartitions]: Limits): PlanRequest {
-  const [hasRacks, hasStrays, hasRandomOwners] = [chance(0.5), chance(0.5), chance(0.5)]
+  const [hasRacks, hasStrays] = [chance(0.5), chance(0.5)]
   const density = pick([1, 1, 0.25, 0.5, 0.75])
   const names = topicNames.slice(0, int(1, maxTopics))
   const subscribe = () => (chance(0.05) ? ['gone'] : names.filter(() => chance(density)))
@@ -37,7 +37,8 @@ function randomRequest({ int, chance, pick }: Random, [maxTopics, maxMembers, ma
     .map(each => (chance(1 / 7) ? { ...each, topics: subscribe() } : each))
 
   // Members claim either what the planner gave them before the changes, or partitions that have a random subscriber or none.
-  const previous = plan({ strategy: 'sticky', topics: Object.fromEntries(topicsBefore), members: membersBefore })
+  const before = { strategy: 'sticky', topics: Object.fromEntries(topicsBefore), members: membersBefore } as const
+  const previous = chance(0.5) ? plan(before) : null
   const dealt = topics.map(([topic, spec]) => {
     const owners = [null, ...members.filter(member => member.topics.includes(topic))]
     return { topic, owners: times(typeof spec === 'number' ? spec : spec.length, () => pick(owners)) }
@@ -50,7 +51,7 @@ function randomRequest({ int, chance, pick }: Random, [maxTopics, maxMembers, ma
     partitions: [chance(6 / 7) ? int(0, 9) : (pick([-1, 1.5, null, '0', 1e9]) as number)],
   })
   const withClaims = (member: PlanMember): PlanMember => {
-    const owned = hasRandomOwners ? dealtTo(member) : previous.assignment(member.memberId)
+    const owned = previous?.assignment(member.memberId) ?? dealtTo(member)
     if (!hasStrays) return { ...member, generation: 5, owned }
     const claims = [...owned, ...times(int(0, 6), stray)]
     return { ...member, generation: pick([null, -1, 0, 4, 5]), [pick(['owned', 'released'])]: claims }

@@ -1,6 +1,8 @@
 /** Encoders that let tests imitate other clients, with older versions, other layouts, unsorted lists and duplicates. */
 import type { PartitionList, SubscriptionFields } from '..'
 
+type Layout = 'v0' | 'v1' | 'kafka-python'
+
 const int16 = (value: number) => Buffer.from(Int16Array.of(value).buffer).swap16()
 const int32 = (value: number) => Buffer.from(Int32Array.of(value).buffer).swap32()
 const string = (value: string | null) =>
@@ -25,11 +27,7 @@ export const assignmentBytes = (partitions: readonly PartitionList[], userData: 
  * Encodes the userData of the `sticky` strategy. `v1` is Java's layout since Kafka 2.3, `v0` is Java's older layout without a
  * generation, and `kafka-python` is `v1` preceded by a version number.
  */
-export function stickyUserDataBytes(
-  partitions: readonly PartitionList[],
-  generation: number,
-  layout: 'v0' | 'v1' | 'kafka-python' = 'v1',
-): Uint8Array {
+export function stickyUserDataBytes(partitions: readonly PartitionList[], generation: number, layout: Layout = 'v1') {
   if (layout === 'v0') return joined(entries(partitions))
   return joined(...(layout === 'v1' ? [] : [int16(1)]), entries(partitions), int32(generation))
 }
