@@ -6,8 +6,10 @@ import { ok } from 'node:assert/strict'
 import { type Admin, AssignerProtocol, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
 import type { KafkaAddress } from './kafka/types'
 import { type Assignment, partitionKeys } from './ledger'
-import './no-idle-polling'
 import { until } from './wait'
+
+// esbuild would drop a bare import, because package.json declares that no file has side effects.
+require('./no-idle-polling')
 
 /** Maps a partition, written like "orders-3", to the name of the member that owns the partition. */
 export type Owners = Map<string, string>
