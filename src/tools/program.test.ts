@@ -58,6 +58,14 @@ test('plan --jsonl reads a line of 40 MB in small chunks', async () => {
   expect(JSON.parse(stdout).moved).toBe(2)
 }, 60_000)
 
+test.each(['plan', 'plan --jsonl'])('%s gives an error response to a request too long for a string', async command => {
+  // In object mode the stream passes one string many times, and copies nothing.
+  const stdin = Readable.from(Array(520).fill('x'.repeat(2 ** 20)))
+  const stdout = new PassThrough()
+  await runProgram(command.split(' '), { stdin, stdout, stderr: new PassThrough() })
+  expect(JSON.parse(stdout.read())).toMatchObject({ error: { code: 'STICKY_ERR_INTERNAL' } })
+})
+
 test.each([
   ['', 'Commands:'],
   ['constructor', 'unknown command'],

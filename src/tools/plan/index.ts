@@ -1,4 +1,3 @@
-import { text } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'
 import { describeError, StickyAssignorError } from '../../errors'
 import { type Command, type Io, write } from '../command'
@@ -33,31 +32,33 @@ export const planCommand: Command = {
   help,
   async run(args, { stdin, stdout }) {
     const { values } = parseArgs({ args, options: { jsonl: { type: 'boolean', default: false } } })
-    if (values.jsonl) {
-      for await (const line of linesOf(stdin)) if (line.trim()) await respond(line, stdout)
-      return 0
+    for await (const parts of requestsOf(stdin, values.jsonl)) {
+      if (!values.jsonl) return respond(parts, stdout)
+      if (parts.some(part => part.trim())) await respond(parts, stdout)
     }
-    return respond(await text(stdin), stdout)
+    return 0
   },
 }
 
-/** Splits at line feeds. node:readline would also split at carriage returns, which JSON allows inside a request. */
-async function* linesOf(input: Io['stdin']): AsyncGenerator<string> {
-  let unfinished = ''
-  for await (const chunk of input.setEncoding('utf8')) {
-    const lines = String(chunk).split('\n')
-    lines[0] = unfinished + lines[0]
-    unfinished = lines.pop()!
-    yield* lines
-  }
-  yield unfinished
+/**
+ * Yields each line, or else the whole input, in parts, because a request may be too long for one string. Splits at line
+ * feeds. node:readline would also split at carriage returns, which JSON allows inside a request.
+ */
+async function* requestsOf(input: Io['stdin'], byLine: boolean): AsyncGenerator<string[]> {
+  const parts: string[] = []
+  for await (const chunk of input.setEncoding('utf8'))
+    for (const [i, part] of (byLine ? String(chunk).split('\n') : [String(chunk)]).entries()) {
+      if (i > 0) yield parts.splice(0)
+      parts.push(part)
+    }
+  yield parts
 }
 
 /** Prints the response to one request as a line of JSON, and returns the exit status. */
-async function respond(request: string, stdout: Io['stdout']): Promise<number> {
+async function respond(parts: string[], stdout: Io['stdout']): Promise<number> {
   let response: string
   try {
-    response = JSON.stringify(planFromJson(request))
+    response = JSON.stringify(planFromJson(parts.join('')))
   } catch (error) {
     // A bug in the planner, or a request that is too large, is not thrown either, so that `--jsonl` goes on.
     const internal = { code: 'STICKY_ERR_INTERNAL', field: undefined, message: describeError(error) }
