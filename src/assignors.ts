@@ -4,8 +4,9 @@ import { type ConsumerStatus, notStarted } from './health'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { invalidOption } from './option-checks'
 import { type AssignorOptions, validateOptions } from './options'
+import { listsOf } from './planner/claims'
 import type { Strategy } from './planner/types'
-import { partitionLists, partitionsByTopic } from './report/topics'
+import { partitionsByTopic } from './report/topics'
 
 /** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
 export interface Assignor {
@@ -95,8 +96,8 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
 
 const combine = (results: readonly HandOverResult[]): HandOverResult => ({
   outcome: results.find(({ outcome }) => outcome !== 'complete')?.outcome ?? 'complete',
-  handedOver: partitionsByTopic(results.flatMap(({ handedOver }) => partitionLists(handedOver))),
-  remaining: partitionsByTopic(results.flatMap(({ remaining }) => partitionLists(remaining))),
+  handedOver: partitionsByTopic(results.flatMap(({ handedOver }) => listsOf(handedOver))),
+  remaining: partitionsByTopic(results.flatMap(({ remaining }) => listsOf(remaining))),
 })
 
 const unused: ConsumerStatus = { ...notStarted, reason: 'no consumer uses this assigner yet' }

@@ -1,10 +1,10 @@
 /** Plays a scenario through the planner. In each round, the consumers claim what the last round gave them. */
 
 import { StickyAssignorError } from '../../src/errors'
-import { listsOf } from '../../src/planner/claims'
 import { append } from '../../src/planner/numbered-group'
-import type { ClaimedPartitions, PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
+import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
 import { canonicalPartitions } from '../../src/protocol/canonical'
+import { namesOf } from '../../src/report/topics'
 import { fewestMoves, planAny, type ToolRequest } from '../../src/tools/strategies'
 import type { Consumer, Scenario, Service, Step, Topic } from './scenario'
 import { deployTo, partitionsOf, servicesOf } from './scenario'
@@ -145,9 +145,6 @@ function planRound(
   const coming = ownersBy(id => [...plan.withheld(id), ...plan.incoming(id)])
   return { request, plan, members, owners: ownersBy(id => plan.assignment(id)), coming }
 }
-
-export const namesOf = (claims: ClaimedPartitions): string[] =>
-  listsOf(claims).flatMap(({ topic, partitions }) => partitions.map(partition => `${topic}-${partition}`))
 
 /** Inverts `owners`: returns the partitions of each consumer, by its id. */
 function sharesOf(topics: readonly Topic[], owners: Owners): Map<string | undefined, readonly PartitionList[]> {

@@ -1,8 +1,8 @@
 /** Functions on the snapshots of a live group that the server sends: finding what changed, and converting one to a scenario. */
 
+import { namesOf } from '../../src/report/topics'
 import type { Snapshot } from '../../src/tools/lab/poller'
 import { enumerate, type Scenario, type Topic } from './scenario'
-import { namesOf } from './simulate'
 
 /** Says what changed between two snapshots, if anything. A partition that moved several times in between counts once. */
 export function describeChange(before: Snapshot, after: Snapshot): string | undefined {

@@ -1,9 +1,10 @@
-/** Shows a button for each topic and consumer of the scenario's group. Clicking one opens a form that edits it (editors.tsx). */
+/** Shows a button for each topic and consumer. Clicking one opens a form, which adds a step to the scenario. */
 
-import { deployOf, nextNames } from '../model/scenario'
-import { ConsumerEditor, NewConsumers, NewGroup, TopicEditor } from './editors'
+import type { ComponentChildren, ComponentProps } from 'preact'
+import { type Action, type Consumer, deployOf, nextNames, podId, type Topic } from '../model/scenario'
+import { limits } from '../model/url'
 import { hueOf, topicLabel } from './rows'
-import { addSteps, service, state, update } from './state'
+import { addSteps, openScenario, service, state, update } from './state'
 
 export function GroupStrip() {
   const { editor } = state
@@ -61,3 +62,118 @@ const Token = ({ opens, kind, label, style }: { opens: string; kind: string; lab
     {label}
   </button>
 )
+
+function NewGroup() {
+  const submit = (form: FormData) => {
+    const topics = new Map(words(form, 'Topics').map(word => [word.split('=')[0]!, Number(word.split('=')[1])]))
+    const start = {
+      topics: [...topics].map(([topic, partitions]) => ({ topic, partitions })),
+      consumers: Array.from({ length: Number(text(form, 'Consumers')) }, (_, i) => ({ id: podId(i, 1) })),
+    }
+    openScenario({ start, steps: [] })
+  }
+  return (
+    <Form title="New group" verb="Start" submit={submit}>
+      <Field name="Topics" required pattern="\s*([^\s,=]+=[1-9]\d*([\s,]+|$))+" defaultValue="orders=12 audit=3" />
+      <Count name="Consumers" max={limits.consumers} defaultValue={4} />
+    </Form>
+  )
+}
+
+/** A form that adds partitions to `topic`, or creates a new topic if `topic` is undefined. */
+function TopicEditor({ topic }: { topic: Topic | undefined }) {
+  const min = (topic?.partitions ?? 0) + 1
+  const read = (form: FormData): Topic => ({
+    topic: topic?.topic ?? text(form, 'Name'),
+    partitions: Number(text(form, 'Partitions')),
+    racks: words(form, 'Broker racks'),
+  })
+  const submit = (form: FormData) => addSteps([{ do: 'grow', topic: read(form) }])
+  return (
+    <Form title={topic?.topic ?? 'New topic'} verb={topic ? 'Apply' : 'Add'} submit={submit}>
+      {topic ? <Act label="Delete" action={{ do: 'delete', topic }} /> : <Name />}
+      <Count name="Partitions" min={min} max={limits.partitions} defaultValue={topic ? min : 6} />
+      <Field name="Broker racks" placeholder="none" defaultValue={topic?.racks?.join(' ') ?? ''} />
+    </Form>
+  )
+}
+
+function ConsumerEditor({ consumer, topics }: { consumer: Consumer; topics: readonly Topic[] }) {
+  const submit = (form: FormData) => addSteps([{ do: 'subscribe', consumer: { ...consumer, topics: chosenIn(form) } }])
+  return (
+    <Form title={consumer.id} verb="Apply" submit={submit}>
+      <Act label="Crash" action={{ do: 'crash', consumer }} />
+      <Act label="Remove" action={{ do: 'leave', consumer }} />
+      <Subscription topics={topics} chosen={consumer.topics} />
+    </Form>
+  )
+}
+
+function NewConsumers({ topics, taken }: { topics: readonly Topic[]; taken: readonly string[] }) {
+  const submit = (form: FormData) => {
+    const first = text(form, 'Name')
+    const ids = [first, ...nextNames([...taken, first], Number(text(form, 'How many')) - 1)]
+    const settings = { topics: chosenIn(form), rackId: text(form, 'Rack') || undefined }
+    addSteps(ids.map(id => ({ do: 'join', consumer: { id, ...settings } })))
+  }
+  return (
+    <Form title="New consumers" verb="Add" submit={submit}>
+      <Name defaultValue={nextNames(taken, 1)[0]} />
+      <Count name="How many" max={limits.consumers} defaultValue={1} />
+      <Field name="Rack" placeholder="none" />
+      <Subscription topics={topics} chosen={undefined} />
+    </Form>
+  )
+}
+
+function Form(props: { title: string; verb: string; submit: (form: FormData) => void; children: ComponentChildren }) {
+  const submit = (event: SubmitEvent & { currentTarget: HTMLFormElement }) => {
+    event.preventDefault()
+    props.submit(new FormData(event.currentTarget))
+    if (state.editor?.startsWith('new-')) update({ editor: undefined })
+  }
+  return (
+    <form class="line card" onSubmit={submit}>
+      <h3>{props.title}</h3>
+      {props.children}
+      <button type="submit">{props.verb}</button>
+    </form>
+  )
+}
+
+const Act = ({ label, action }: { label: string; action: Action }) => (
+  <button type="button" onClick={() => addSteps([action])}>
+    {label}
+  </button>
+)
+
+const Field = (props: ComponentProps<'input'>) => (
+  <label class="field">
+    {props.name} <input {...props} />
+  </label>
+)
+
+const Name = (props: { defaultValue?: string | undefined }) => (
+  <Field name="Name" required pattern=".*\S.*" {...props} />
+)
+const Count = (props: { name: string; min?: number; max: number; defaultValue: number }) => (
+  <Field type="number" min={1} required {...props} />
+)
+
+const Subscription = ({ topics, chosen }: { topics: readonly Topic[]; chosen: Consumer['topics'] }) => (
+  <fieldset class="line" aria-label="Subscription">
+    Subscribes to
+    <label>
+      <input type="checkbox" name="every" defaultChecked={!chosen} /> every topic
+    </label>
+    {topics.map(({ topic }) => (
+      <label key={topic}>
+        <input type="checkbox" name="topics" value={topic} defaultChecked={chosen?.includes(topic) ?? true} /> {topic}
+      </label>
+    ))}
+  </fieldset>
+)
+
+const text = (form: FormData, field: string): string => String(form.get(field) ?? '').trim()
+const words = (form: FormData, field: string): string[] => text(form, field).match(/[^\s,]+/g) ?? []
+const chosenIn = (form: FormData) => (form.has('every') ? undefined : form.getAll('topics').map(String))

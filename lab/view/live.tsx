@@ -1,7 +1,7 @@
 /** The entry point of live.html, which `lab --group` serves. The page shows a real group's assignment and logs its changes. */
 
+import { namesOf } from '../../src/report/topics'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
-import { namesOf } from '../model/simulate'
 import { describeChange, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { checkSize, encode } from '../model/url'
 import { draw } from './draw'

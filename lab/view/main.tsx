@@ -1,7 +1,9 @@
+import { presets } from '../model/presets'
+import { encode } from '../model/url'
 import { Boards } from './board'
+import { CopyButton } from './controls'
 import { draw } from './draw'
 import { GroupStrip } from './group-strip'
-import { Header } from './header'
 import { handleShortcut, Player } from './player'
 import { Scores } from './scores'
 import { lastStep, loadUrl, runs, service, state, stepTitle, update } from './state'
@@ -29,6 +31,34 @@ const App = () => (
     </p>
   </>
 )
+
+function Header() {
+  const preset = presets.find(preset => preset === state.scenario)
+  return (
+    <header>
+      <div>
+        <h1>Rebalance lab</h1>
+        <p class="faint wide-only">Assignment strategies side by side, on the same consumer group</p>
+      </div>
+      <div class="line">
+        <select
+          aria-label="Scenario"
+          value={preset?.key ?? ''}
+          onChange={event => location.assign(`#preset=${event.currentTarget.value}`)}
+        >
+          {!preset && <option value="">Custom</option>}
+          {presets.map(({ key, title }) => (
+            <option key={key} value={key}>
+              {title}
+            </option>
+          ))}
+        </select>
+        <CopyButton label="Copy link" text={() => new URL(encode(state), location.href).href} />
+      </div>
+      <p class="about">{preset?.about ?? 'This custom scenario is stored in the URL: copy the link to share it.'}</p>
+    </header>
+  )
+}
 
 const Legend = () => (
   <section class="legend faint" aria-label="Legend">

@@ -13,7 +13,7 @@ interface State extends Position {
   isPlaying?: boolean
   /** A message at the top of the page, such as why an edit was impossible. Stays until dismissed or the scenario changes. */
   note?: string | undefined
-  /** The open form of editors.tsx: `topic-NAME`, `consumer-ID`, `new-topic`, `new-consumer` or `new-group`. */
+  /** The open form of group-strip.tsx: `topic-NAME`, `consumer-ID`, `new-topic`, `new-consumer` or `new-group`. */
   editor?: string | undefined
 }
 

@@ -203,7 +203,12 @@ export class Coordinator {
       // An error from a connection that has since been replaced says nothing about the current one, so it causes no reconnect.
       const wasReplaced = used && used !== this.connections?.[on]
       if (!wasReplaced) this.failed(error)
-      if (used && !wasReplaced && kindOf(error) === 'unreachable') this.connectionFailed(on)
+      // A failure of `main` closes both connections, so that no JoinGroup keeps waiting for a dead host. A failure of
+      // `join` leaves `main` open, or a commit in flight would be abandoned and could later overwrite a newer one.
+      if (used && !wasReplaced && kindOf(error) === 'unreachable') {
+        if (on === 'main') this.disconnect()
+        else this.needsLookup = true
+      }
       // FENCED_INSTANCE_ID normally means that another process uses this instance id, which is fatal. But if `memberId` has
       // changed meanwhile, the request merely carried this member's own previous id, and can be retried.
       if (this.instanceId && isFenced(error)) throw memberId === this.memberId ? this.fenced() : disconnected()
@@ -216,15 +221,6 @@ export class Coordinator {
     this.lastFailure = error
     this.mayHaveReloaded ||= isTransient(error)
     if (String(typeOf(error)).includes('COORDINATOR')) this.needsLookup = true
-  }
-
-  /**
-   * A failure of `main` closes both connections, so that no JoinGroup keeps waiting for a dead host. A failure of `join` leaves
-   * `main` open. Closing it would abandon a commit in flight, which the broker could later store over a newer commit.
-   */
-  private connectionFailed(which: 'main' | 'join'): void {
-    if (which === 'main') this.disconnect()
-    else this.needsLookup = true
   }
 
   /** Sends FindCoordinator, and replaces the connections if the coordinator has moved. Concurrent calls share one request. */

@@ -7,23 +7,16 @@ import { planBy, planInSlices } from '../planner'
 import { roundRobin } from '../planner/roundrobin'
 import type { Plan, PlanMember, Strategy, TopicSpec } from '../planner/types'
 import { runInSlices, type Work } from '../planner/work'
-import {
-  type AssignmentExtension,
-  claimsOf,
-  decodeSubscription,
-  describeProblem,
-  encodeAssignment,
-  NameTable,
-  type PartitionList,
-} from '../protocol'
+import { claimsOf, decodeSubscription, describeProblem, encodeAssignment, NameTable } from '../protocol'
 import { list } from '../report/log-lines'
 import type { GroupPlanReport, UnreadableMember } from '../report/rebalance-report'
+import { partitionsWhere } from '../report/topics'
 import { timers, yieldToEventLoop } from '../timing'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
 import type { Coordinator } from './coordinator'
 import type { Reporter } from './reporter'
 import { toBuffer } from './subscription'
-import { type TopicRacks, type Topics, withoutRacks } from './topics'
+import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 import { UnitWarnings } from './units'
 
 /** Publishes the start and end of each plan, from which a tracer can build a span. */
@@ -47,7 +40,7 @@ export interface GroupPlan {
 }
 
 export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
-  assignments: members.map(({ memberId }) => entryOf(memberId, [])),
+  assignments: members.map(({ memberId }) => entryOf(memberId, { partitions: [] })),
   report: null,
   topics: new Map(),
   accepted() {},
@@ -72,7 +65,7 @@ export class Leader {
   private readonly remembered = new Map<string, Pick<PlanMember, 'released' | 'generation'>>()
 
   constructor(
-    private readonly topics: Pick<Topics, 'read'>,
+    private readonly topics: { read(topics: Iterable<string>): Promise<TopicStates> },
     private readonly coordinator: Pick<Coordinator, 'groupId' | 'generation'>,
     private readonly reporter: Pick<Reporter, 'warn' | 'warnOnce' | 'forget' | 'error'>,
     private readonly cluster: Pick<Cluster, 'wasAdded'>,
@@ -182,14 +175,11 @@ export class Leader {
       const assigned = plan.assignment(memberId)
       // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from the start.
       // Under `sticky` the list stays empty, because some clients would mistake it for the partitions that they own.
-      const added = (strategy === 'sticky' ? [] : assigned)
-        .map(({ topic, partitions }) => ({
-          topic,
-          partitions: partitions.filter(id => this.cluster.wasAdded(topic, id)),
-        }))
-        .filter(({ partitions }) => partitions.length > 0)
+      const added = partitionsWhere(strategy === 'sticky' ? [] : assigned, (topic, id) =>
+        this.cluster.wasAdded(topic, id),
+      )
       const roles = { waiting: waiting.has(memberId), leaving: leaving.has(memberId) }
-      entries.push(entryOf(memberId, assigned, { added, ...roles, incoming: plan.incoming(memberId) }))
+      entries.push(entryOf(memberId, { partitions: assigned, added, ...roles, incoming: plan.incoming(memberId) }))
       yield
     }
     return entries
@@ -224,10 +214,6 @@ export class Leader {
 const isSticky = (protocol: string) => protocol === 'sticky' || protocol === 'cooperative-sticky'
 
 /** Encodes one member's assignment. An empty one is encoded too, because Java consumers throw on zero bytes. */
-function entryOf(
-  memberId: string,
-  partitions: readonly PartitionList[],
-  extension: Partial<AssignmentExtension> = {},
-): MemberAssignment {
-  return { memberId, memberAssignment: toBuffer(encodeAssignment({ partitions, ...extension })) }
+function entryOf(memberId: string, assignment: Parameters<typeof encodeAssignment>[0]): MemberAssignment {
+  return { memberId, memberAssignment: toBuffer(encodeAssignment(assignment)) }
 }

@@ -10,7 +10,6 @@ import {
 import { describeError } from '../errors'
 import { now } from '../timing'
 import { HandOver } from './hand-over'
-import { sendHeartbeats } from './heartbeats'
 import { leave, sendLeaveGroup } from './leave'
 import type { MemberListener, Membership, PartitionConsumer } from './membership'
 import { Ownership } from './ownership'
@@ -28,10 +27,11 @@ const secondRoundMs = 2000
 const betweenRoundsMs = 25
 /** A failed join is logged after this many consecutive failures, and again each time the count doubles: at 4, 8, 16, ... */
 const failuresToLog = 4
+const minHeartbeatMs = 20
 
 const groupIsRebalancing = 'the group is rebalancing'
 
-/** Keeps a consumer in its group during one `consumer.run()`: joins, rejoins for rebalances, and recovers from errors. */
+/** Keeps a consumer in its group during one `consumer.run()`: joins, rejoins, heartbeats, and recovers from errors. */
 export class Member {
   readonly handOver: HandOver
   private readonly ownership: Ownership
@@ -60,17 +60,7 @@ export class Member {
     const { group, options } = membership
     group.coordinator.open(options.instanceId())
     membership.enter('joining')
-    const joins = this.joinWhenNeeded()
-    const heartbeats = sendHeartbeats(membership, {
-      due: () => this.leaveIfStuck(),
-      acknowledged: () => this.listener.heartbeat(),
-      stable: async () => {
-        void this.topicWatch.checkForDeleted()
-        if (membership.isLeader) await this.probe.checkAfterReload()
-      },
-      refused: error => this.refused(error),
-    })
-    this.loops = Promise.all([joins, heartbeats])
+    this.loops = Promise.all([this.joinWhenNeeded(), this.sendHeartbeats()])
     await this.waitWhile(() => !membership.lastRound)
     await this.waitWhile(() => this.expectsPartitions, now() + secondRoundMs)
     await group.reporter.callbacksDone()
@@ -198,6 +188,60 @@ export class Member {
       )
   }
 
+  /**
+   * Sends heartbeats from a background loop, which goes on while handlers run and during rebalances. Resolves when the member has
+   * stopped or has had a fatal error.
+   */
+  private async sendHeartbeats(): Promise<void> {
+    const { membership } = this
+    const { coordinator } = membership.group
+    const backoff = new Backoff()
+    let due = membership.heartbeatDue.wait(intervalOf(membership))
+    while (membership.isAlive) {
+      await due
+      await this.leaveIfStuck()
+      const { lastContact, generation } = coordinator
+      const isMember = membership.isAlive && membership.state !== 'stuck' && generation >= 0
+      const retryMs = isMember ? await this.heartbeat(backoff).catch(error => void this.refused(error)) : undefined
+      if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? intervalOf(membership))
+      // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another heartbeat at
+      // once. This loop would miss the request if `due` were not set already.
+      if (coordinator.lastContact > lastContact) membership.changed.notify()
+    }
+  }
+
+  /** Sends one heartbeat. Returns a back-off in ms if the heartbeat should be retried. Throws the errors that are not retried. */
+  private async heartbeat(backoff: Backoff): Promise<number | undefined> {
+    const { membership, listener } = this
+    const { coordinator } = membership.group
+    const { generation } = coordinator
+    const sentAt = now()
+    try {
+      await coordinator.heartbeat()
+      membership.stableAt = Math.max(membership.stableAt, sentAt)
+      listener.heartbeat()
+      if (!membership.isInRound) {
+        void this.topicWatch.checkForDeleted()
+        if (membership.isLeader) await this.probe.checkAfterReload()
+      }
+      backoff.succeeded()
+    } catch (error) {
+      if (isRebalancing(error)) listener.heartbeat()
+      if (generation !== coordinator.generation) return undefined
+      if (membership.isInRound) {
+        if (!isUnknownMember(error)) return undefined
+        // The coordinator has removed this member, so abort its JoinGroup or SyncGroup. The response to that request may
+        // have been lost, and the member would then wait until the long request timeout.
+        coordinator.abortJoin()
+      }
+      // ILLEGAL_GENERATION is no loss if the response to a JoinGroup went missing: the member is about to repeat the request.
+      if (coordinator.hasUnansweredJoin && isMembershipLost(error) && !isUnknownMember(error)) return undefined
+      if (isRebalancing(error) || isMembershipLost(error)) throw error
+      return backoff.failed(error)
+    }
+    return undefined
+  }
+
   /** Leaves the group if a handler is stuck, as Java does after `max.poll.interval.ms`. Rejoins when none is stuck. */
   private async leaveIfStuck(): Promise<void> {
     const { membership } = this
@@ -219,4 +263,13 @@ export class Member {
     if (handOver || group.partitions.assigned.length > 0 || group.subscription.topics.length === 0) return false
     return isInRound || !isLeader || withheld > 0
   }
+}
+
+/**
+ * The time until the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A cooperative
+ * rebalance is often followed by a second one at once, and the member learns of that only from a heartbeat response.
+ */
+function intervalOf({ syncedAt, options, config }: Membership): number {
+  const afterRound = minHeartbeatMs + (now() - syncedAt) / 4
+  return Math.max(minHeartbeatMs, Math.min(afterRound, options.heartbeatIntervalMs, config.sessionTimeout / 3))
 }

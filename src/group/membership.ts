@@ -62,7 +62,7 @@ export interface MemberListener {
   joined(round: Round, assignedTopics: readonly string[]): void
   /** Called just before revoked partitions are given up. If the listener starts a commit here, the member waits for it. */
   releasing(partitions: readonly Partition[]): Promise<void>
-  /** Called when the coordinator has acknowledged a heartbeat. */
+  /** Called when the coordinator has acknowledged a heartbeat, even with the response REBALANCE_IN_PROGRESS. */
   heartbeat(): void
   failed(error: unknown): void
 }

@@ -1,12 +1,11 @@
-import { type JoinGroupResponse, nameOf } from '../cluster/requests'
-import { decodeAssignment, describeProblem, noAssignmentExtension, type PartitionList } from '../protocol'
+import { decodeAssignment, describeProblem, noAssignmentExtension } from '../protocol'
 import { stockName } from '../report/rebalance-report'
+import { namesOf } from '../report/topics'
 import { now } from '../timing'
 import type { HandOver } from './hand-over'
 import { type GroupPlan, noPlan } from './leader'
 import type { MemberListener, Membership } from './membership'
 import type { Ownership } from './ownership'
-import type { Partition } from './partitions'
 import type { Round } from './reporter'
 import { cooperativeName, holdsPartitions, strategyOf } from './subscription'
 import type { TopicWatch } from './topic-watch'
@@ -15,11 +14,7 @@ import { reportSplitUnit } from './units'
 /** The reason for the JoinGroup with which a cooperative member hands its revoked partitions over. */
 const secondRound = 'revoked partitions were released'
 
-interface Joined extends JoinGroupResponse {
-  readonly reason: string
-  readonly startedAt: number
-  readonly joinMs: number
-}
+type Joined = Awaited<ReturnType<Rounds['join']>>
 
 /** Runs each round of a rebalance: JoinGroup, planning (on the leader only), SyncGroup, and applying the assignment. */
 export class Rounds {
@@ -46,7 +41,7 @@ export class Rounds {
     }
   }
 
-  private async join(): Promise<Joined> {
+  private async join() {
     const { membership } = this
     const { coordinator, subscription } = membership.group
     const reason = membership.rejoinReason ?? secondRound
@@ -74,12 +69,15 @@ export class Rounds {
 
   private apply(bytes: Buffer, joined: Joined, plan: GroupPlan | null): void {
     const { membership } = this
-    const { subscription, partitions, reporter } = membership.group
+    const { subscription, partitions, reporter, cluster } = membership.group
     const { generationId: generation, memberId, leaderId, groupProtocol: protocol } = joined
     const { partitions: received, extension = noAssignmentExtension } = this.decode(bytes)
     const assigned = subscription.subscribed(received)
     const gained = partitions.assign(assigned, generation)
-    this.markAdded(gained, extension.added)
+    // Partitions that were recently added to their topic are read from their first record. A new member cannot tell
+    // that from its own metadata, so the leader lists these partitions in the assignment's userData.
+    const added = new Set(namesOf(extension.added))
+    for (const each of gained) each.wasAdded = added.has(each.name) || cluster.wasAdded(each.topic, each.id)
     membership.splitUnit = reportSplitUnit(subscription.coPartitioned, assigned, membership.group)
     // Remember the assignment, to claim its partitions in the next round. Exception: an empty assignment under stock kafkajs'
     // protocol may only mean "release everything and rejoin" (see `plan`). The member then claims its previous partitions again.
@@ -122,17 +120,6 @@ export class Rounds {
         'The leader of the group sent an assignment that cannot be read in full; the rest of it is used',
       )
     return assignment
-  }
-
-  /**
-   * Marks the gained partitions that were recently added to their topic, so that they are read from their first record. A new
-   * member cannot tell that from its own metadata, so the leader lists these partitions in the assignment's userData.
-   */
-  private markAdded(gained: readonly Partition[], lists: readonly PartitionList[]): void {
-    const added = new Set(lists.flatMap(({ topic, partitions }) => partitions.map(id => nameOf(topic, id))))
-    for (const partition of gained)
-      partition.wasAdded =
-        added.has(partition.name) || this.membership.group.cluster.wasAdded(partition.topic, partition.id)
   }
 
   private takeRole({ leaderId, memberId }: Joined, plan: GroupPlan | null): void {

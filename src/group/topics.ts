@@ -1,4 +1,4 @@
-import { legalName, type PartitionMetadata, topicErrors } from '../cluster/requests'
+import { legalName, type MetadataResponse, type PartitionMetadata, topicErrors } from '../cluster/requests'
 import type { Coordinator } from './coordinator'
 
 /** For each partition of a topic, the distinct racks of its replicas. Null stands for an unknown rack. */
@@ -27,7 +27,7 @@ export class Topics {
    * Requests the metadata of `topics` from the coordinator, and retries transient failures. Illegal topic names are
    * reported in `failed` without being sent, so that one member's bad subscription cannot make the whole request fail.
    */
-  async read(topics: Iterable<string>): Promise<TopicStates> {
+  async read(topics: Iterable<string>): Promise<TopicStates & { response?: MetadataResponse }> {
     const found = new Map<string, TopicRacks>()
     const failed = new Map<string, number>()
     const legal: string[] = []
@@ -42,7 +42,7 @@ export class Topics {
       if (partitionMetadata.length > 0) found.set(topic, this.racksOf(partitionMetadata))
       else failed.set(topic, topicErrorCode || topicErrors.leaderNotAvailable)
     for (const topic of legal) if (!found.has(topic) && !failed.has(topic)) failed.set(topic, topicErrors.unknown)
-    return { found, failed }
+    return { found, failed, response }
   }
 
   private racksOf(partitions: readonly PartitionMetadata[]): TopicRacks {

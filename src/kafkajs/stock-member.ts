@@ -14,7 +14,7 @@ import { holdsPartitions, strategyOf, toBuffer } from '../group/subscription'
 import { checkSubscription, reportSplitUnit } from '../group/units'
 import { decodeAssignment, encodeAssignment, type PartitionList } from '../protocol'
 import { stockName } from '../report/rebalance-report'
-import { countPartitions } from '../report/topics'
+import { sizeOf } from '../report/topics'
 import { dateOf, now } from '../timing'
 import type { KafkaJSCluster } from './internals'
 
@@ -67,7 +67,7 @@ export class StockMember {
       state,
       reason: state,
       since: dateOf(this.since),
-      partitions: countPartitions(this.assigned),
+      partitions: sizeOf(this.assigned),
       ready: this.hasJoined,
       ...(this.splitUnit && { healthy: false, reason: this.splitUnit }),
     }
@@ -94,7 +94,7 @@ export class StockMember {
       syncGroup: request => this.sync(coordinator, request).catch(this.noteLoss),
       heartbeat: request => coordinator.heartbeat(request).catch(this.noteLoss),
       leaveGroup: async request => {
-        const gaveUp = countPartitions(this.assigned)
+        const gaveUp = sizeOf(this.assigned)
         await this.end()
         this.group.reporter.left(gaveUp)
         return coordinator.leaveGroup(request)

@@ -1,6 +1,6 @@
 import { now } from '../timing'
 import { type FinishedRebalance, type GroupPlanReport, type RebalanceReport, stockName } from './rebalance-report'
-import { counted, describePartitions, type PartitionsByTopic, partitionLists, sizeOf } from './topics'
+import { counted, describePartitions, sizeOf } from './topics'
 
 /** The fields of a log line. Values are only strings and numbers, because some loggers, such as NestJS', throw on a BigInt. */
 export type LogFields = Record<string, string | number>
@@ -32,13 +32,21 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
     const message = `${cause}: all partitions were paused and reassigned, because a member runs stock kafkajs`
     return { ...group, ...unlessEmpty({ joined, left }), message }
   }
+  const byReason = new Map<string, number>()
+  for (const { reason, count } of finished.rejectedClaims) byReason.set(reason, (byReason.get(reason) ?? 0) + count)
+  const problems = {
+    rejectedClaims: [...byReason].map(([reason, count]) => `${reason} ${count}`).join(', '),
+    missingTopics: list(plan.missingTopics),
+    unreadableMembers: list(plan.unreadableMembers.map(({ memberId }) => memberId)),
+    fallback: finished.fallback ? 'round robin' : '',
+  }
   return {
     ...group,
     moved,
     kept,
     minimumMoves,
     ...(noReaderMs !== null && { noReaderMs: Math.round(noReaderMs) }),
-    ...unlessEmpty({ joined, left, handedOver, ...problemFields(plan, finished) }),
+    ...unlessEmpty({ joined, left, handedOver, ...problems }),
     message:
       partitions > 0 && moved + kept === 0
         ? `First assignment: ${counted(partitions, 'partition')} to ${counted(members, 'member')}`
@@ -47,10 +55,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
 }
 
 /** Builds the log line `round`. The leader writes it when partitions cannot move until they are revoked, or a member is ready. */
-export function roundLine(
-  { generation }: RebalanceReport,
-  { moved, kept, withheld, handOver }: GroupPlanReport,
-): LogLine {
+export function roundLine(generation: number, { moved, kept, withheld, handOver }: GroupPlanReport): LogLine {
   const { waiting = [], warming = [], leaving = [] } = handOver ?? {}
   const roles = unlessEmpty({ waiting: clients(waiting), warming: clients(warming), leaving: clients(leaving) })
   const message =
@@ -97,14 +102,14 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
   const gaveUp = lostMembership ? {} : report.gaveUp
   const [got, gave] = [sizeOf(gained), sizeOf(gaveUp)]
   if (got + gave === 0) return null
-  const parts = [got > 0 && `got ${describe(gained)}`, gave > 0 && `gives up ${describe(gaveUp)}`].filter(Boolean)
+  const parts = [got && `got ${describePartitions(gained, 60)}`, gave && `gives up ${describePartitions(gaveUp, 60)}`]
   return {
     event: 'assignment',
     generation,
     assigned: sizeOf(assigned),
     ...unlessEmpty({ gained: got, gaveUp: gave }),
     message:
-      `Has ${counted(sizeOf(assigned), 'partition')}: ${parts.join(', ')}` +
+      `Has ${counted(sizeOf(assigned), 'partition')}: ${parts.filter(Boolean).join(', ')}` +
       (role === 'broker-assigned' ? '; the broker assigns this group (KIP-848), strategies do not apply' : '') +
       (strategy === stockName ? '; a member runs stock kafkajs, so each rebalance pauses the whole group' : ''),
   }
@@ -138,23 +143,8 @@ function describePause({ noReaderMs, noReaderMsIfKilled }: FinishedRebalance): s
   return `, which paused for at most ${seconds(noReaderMs)}${ifKilled}`
 }
 
-function problemFields(
-  { missingTopics, unreadableMembers }: GroupPlanReport,
-  { rejectedClaims, fallback }: FinishedRebalance,
-): LogFields {
-  const byReason = new Map<string, number>()
-  for (const { reason, count } of rejectedClaims) byReason.set(reason, (byReason.get(reason) ?? 0) + count)
-  return {
-    rejectedClaims: [...byReason].map(([reason, count]) => `${reason} ${count}`).join(', '),
-    missingTopics: list(missingTopics),
-    unreadableMembers: list(unreadableMembers.map(({ memberId }) => memberId)),
-    fallback: fallback ? 'round robin' : '',
-  }
-}
-
 /** Leaves out the fields that are 0 or an empty string. */
 const unlessEmpty = (fields: LogFields): LogFields =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value))
 
-const describe = (byTopic: PartitionsByTopic) => describePartitions(partitionLists(byTopic), 60)
 const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`

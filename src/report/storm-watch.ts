@@ -1,6 +1,6 @@
 import type { LogLine } from './log-lines'
 import type { RebalanceReport } from './rebalance-report'
-import { partitionLists } from './topics'
+import { namesOf } from './topics'
 
 /** The thresholds for the warning `rebalance-storm`, which says that the group rebalances, or a partition moves, too often. */
 export interface StormLimits {
@@ -87,9 +87,7 @@ const summarize = (
   at,
   /** Whether this round counts as a rebalance: the member is the leader and the round was the last, or it lost its membership. */
   isCounted: (finished !== null && !isHandOver) || lostMembership,
-  changed: [gained, gaveUp]
-    .flatMap(partitionLists)
-    .flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`)),
+  changed: [gained, gaveUp].flatMap(namesOf),
   lostMembership,
   joined: plan?.joined.length ?? 0,
   left: plan?.left.length ?? 0,

@@ -1,4 +1,5 @@
-import type { PartitionList } from '../planner/types'
+import { listsOf } from '../planner/claims'
+import type { ClaimedPartitions, PartitionList } from '../planner/types'
 
 /** Ascending partition ids by topic. The object has no prototype, so that a topic may be named `constructor` or `__proto__`. */
 export type PartitionsByTopic = Record<string, number[]>
@@ -6,34 +7,35 @@ export type PartitionsByTopic = Record<string, number[]>
 /** Copies a list into a new `PartitionsByTopic`, with topics and partition ids sorted. Leaves out topics without partitions. */
 export function partitionsByTopic(list: readonly PartitionList[]): PartitionsByTopic {
   const byTopic = Object.create(null) as PartitionsByTopic
-  for (const { topic, partitions } of [...list].sort((a, b) => compare(a.topic, b.topic)))
+  for (const { topic, partitions } of list.toSorted((a, b) => (a.topic < b.topic ? -1 : 1)))
     if (partitions.length > 0) byTopic[topic] = [...(byTopic[topic] ?? []), ...partitions].sort((a, b) => a - b)
   return byTopic
 }
 
-export const partitionLists = (byTopic: PartitionsByTopic): PartitionList[] =>
-  Object.entries(byTopic).map(([topic, partitions]) => ({ topic, partitions }))
+/** The partitions' names, such as `orders-3`. */
+export const namesOf = (all: ClaimedPartitions): string[] =>
+  listsOf(all).flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`))
 
-export function sizeOf(byTopic: Readonly<Record<string, readonly number[]>>): number {
-  return Object.values(byTopic).reduce((sum, { length }) => sum + length, 0)
-}
+export const sizeOf = (all: ClaimedPartitions): number =>
+  listsOf(all).reduce((sum, { partitions }) => sum + partitions.length, 0)
 
 /** Formats a count with its noun: `1 partition`, `2 partitions`. */
 export const counted = (n: number, thing: string): string => `${n} ${thing}${n === 1 ? '' : 's'}`
 
-export function countPartitions(list: readonly PartitionList[]): number {
-  return list.reduce((sum, { partitions }) => sum + partitions.length, 0)
-}
+/** The partitions that pass `test`. Leaves out topics without any. */
+export const partitionsWhere = (list: readonly PartitionList[], test: (topic: string, id: number) => boolean) =>
+  list
+    .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(id => test(topic, id)) }))
+    .filter(({ partitions }) => partitions.length > 0)
 
 export function subtract(from: readonly PartitionList[], without: readonly PartitionList[]): PartitionList[] {
   const removed = new Map(without.map(({ topic, partitions }) => [topic, new Set(partitions)]))
-  return from
-    .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(p => !removed.get(topic)?.has(p)) }))
-    .filter(({ partitions }) => partitions.length > 0)
+  return partitionsWhere(from, (topic, id) => !removed.get(topic)?.has(id))
 }
 
 /** Formats partitions as `orders 0-3,7 · audit 1`, truncated after `limit` characters. */
-export function describePartitions(list: readonly PartitionList[], limit = 300): string {
+export function describePartitions(all: ClaimedPartitions, limit = 300): string {
+  const list = listsOf(all)
   const text = list.map(({ topic, partitions }) => `${topic} ${ranges(partitions)}`).join(' · ')
   return text.length > limit ? `${text.slice(0, limit)}…` : text
 }
@@ -48,6 +50,3 @@ function ranges(partitions: readonly number[]): string {
   }
   return parts.join(',')
 }
-
-/** Compares two strings by UTF-16 code unit, which is the order that Kafka uses. */
-const compare = (a: string, b: string) => (a < b ? -1 : a > b ? 1 : 0)

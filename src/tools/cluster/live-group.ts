@@ -1,6 +1,7 @@
 import { backoffMs } from '../../cluster/failures'
 import type { GroupDescription, MetadataResponse, OffsetsResponse } from '../../cluster/requests'
-import { byName, byTopic, groupBy, legalName, nameOf, topicErrors } from '../../cluster/requests'
+import { byName, byTopic, groupBy, nameOf, topicErrors } from '../../cluster/requests'
+import { Topics } from '../../group/topics'
 import type { TopicSpec } from '../../planner/types'
 import { claimsOf, decodeAssignment, decodeSubscription, NameTable } from '../../protocol'
 import { CommandError } from '../command'
@@ -69,36 +70,26 @@ async function readDetails(connection: GroupConnection, description: GroupDescri
   const own = new Set([...subscribed, ...assigned.map(list => list.topic)])
   if (members.length === 0) for (const key of committed?.keys() ?? []) own.add(key.slice(0, key.lastIndexOf('-')))
   const names = [...new Set([...own, ...extraTopics])].sort()
-  // An illegal topic name would fail the whole Metadata request, and an empty list would return all topics of the cluster.
-  const legal = names.filter(name => legalName.test(name))
-  const { brokers, topicMetadata } =
-    legal.length === 0
-      ? { brokers: [], topicMetadata: [] }
-      : await coordinator.sendWithRetries(broker => broker.metadata(legal))
-  const described = new Map(topicMetadata.map(each => [each.topic, each]))
-  const ends = await readEndOffsets(connection, { brokers, topicMetadata: committed ? topicMetadata : [] })
+  const { found, failed, response } = await new Topics(coordinator).read(names)
+  const ends = await readEndOffsets(connection, committed && response)
   for (const [topic, why] of ends.failures)
     notes.push(`offsets of topic ${JSON.stringify(topic)} cannot be read: ${why}`)
   const hasRacks = members.some(({ subscription }) => subscription.rackId)
-  const rackOf = new Map(brokers.map(({ nodeId, rack }) => [nodeId, rack]))
   const lags = new Map<string, (number | null)[]>()
   const topics = names.map((topic): { topic: string; count: number; racks?: TopicSpec | false } => {
-    const { topicErrorCode, partitionMetadata = [] } = described.get(topic) ?? {}
-    if (topicErrorCode === topicErrors.unauthorized) {
+    if (failed.get(topic) === topicErrors.unauthorized) {
       notes.push(`topic ${topic}: TOPIC_AUTHORIZATION_FAILED; its partition count is taken from the assignments`)
       const lists = assigned.filter(each => each.topic === topic)
       const highestId = lists.reduce((highest, { partitions }) => Math.max(highest, partitions.at(-1)!), -1)
       return { topic, count: Math.min(highestId + 1, maxInferredCount) }
     }
-    if (partitionMetadata.length === 0 && own.has(topic)) notes.push(`topic ${topic} does not exist`)
-    const lag = partitionMetadata.map((_, partition) => {
+    const racks = found.get(topic) ?? []
+    if (racks.length === 0 && own.has(topic)) notes.push(`topic ${topic} does not exist`)
+    const lag = racks.map((_, partition) => {
       const next = committed?.get(nameOf(topic, partition))
       return next === undefined ? null : Math.max(0, (ends.offsets.get(nameOf(topic, partition)) ?? 0) - next)
     })
     if (committed && lag.length > 0 && !ends.failures.has(topic)) lags.set(topic, lag)
-    const racks = partitionMetadata
-      .toSorted((a, b) => a.partitionId - b.partitionId)
-      .map(({ replicas }) => replicas.map(id => rackOf.get(id) ?? null))
     return { topic, count: lag.length, racks: hasRacks && racks }
   })
   return {
@@ -143,7 +134,8 @@ const byPartition = (response: OffsetsResponse): [string, number][] =>
   })
 
 /** Asks the partition leaders for the end offsets, keyed like `orders-3`. `failures` has the reason for each failed topic. */
-async function readEndOffsets({ cluster }: GroupConnection, { brokers, topicMetadata }: MetadataResponse) {
+async function readEndOffsets({ cluster }: GroupConnection, metadata: MetadataResponse | undefined) {
+  const { brokers = [], topicMetadata = [] } = metadata ?? {}
   const failures = new Map<string, string>()
   const all = topicMetadata.flatMap(({ topic, partitionMetadata }) =>
     partitionMetadata.map(each => ({ topic, ...each })),

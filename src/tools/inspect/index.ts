@@ -9,10 +9,9 @@ import { isObject, parseJson } from '../fields'
 import { readRequest } from '../plan/read-request'
 import { printableJson } from '../printable'
 import { strategies } from '../strategies'
-import { currentMembers, joinedMembers } from './leader-request'
 import { type Report, reportOn } from './report'
 import { renderText } from './text'
-import { changesOf, whatIf } from './what-if'
+import { changesOf, currentMembers, joinedMembers, whatIf } from './what-if'
 
 const help = `Usage: kafkajs-sticky-assignor inspect --brokers host:port,… --group ID [options]
        kafkajs-sticky-assignor inspect --replay FILE [options]

@@ -1,8 +1,6 @@
-import { listsOf } from '../../planner/claims'
 import { counted, describePartitions, type PartitionsByTopic, sizeOf } from '../../report/topics'
 import { printable } from '../printable'
-import type { GroupReport, MemberReport, Report } from './report'
-import type { Verdict } from './verdict'
+import type { GroupReport, MemberReport, Report, Verdict } from './report'
 import type { WhatIf } from './what-if'
 
 /** Renders the report for a terminal, with control characters in names escaped. */
@@ -121,8 +119,8 @@ function whatIfLines({ changes, answer, members }: WhatIf): string[] {
 
 function moveText({ before, after, gains, givesUp }: WhatIf['members'][number]): string {
   const change = `${sizeOf(before)} → ${sizeOf(after)}`.padEnd(9)
-  const parts = [sizeOf(givesUp) > 0 && `gives up ${list(givesUp)}`, sizeOf(gains) > 0 && `gets ${list(gains)}`]
-  return `${change}  ${parts.filter(Boolean).join('; ') || 'stays as it is'}`
+  const parts = Object.entries({ 'gives up': givesUp, gets: gains }).filter(([, all]) => sizeOf(all) > 0)
+  return `${change}  ${parts.map(([verb, all]) => `${verb} ${describePartitions(all)}`).join('; ') || 'stays as it is'}`
 }
 
 const range = ({ min, max }: { min: number; max: number }) =>
@@ -134,7 +132,5 @@ function lagText(lag: GroupReport['lag']): string {
   return `${counted(records, 'record')}${without === 0 ? '' : `; ${counted(without, 'partition')} without a committed offset`}`
 }
 
-const list = (byTopic: PartitionsByTopic) => describePartitions(listsOf(byTopic))
-
 const countAndList = (partitions: PartitionsByTopic) =>
-  sizeOf(partitions) === 0 ? 'none' : `${sizeOf(partitions)}: ${list(partitions)}`
+  sizeOf(partitions) === 0 ? 'none' : `${sizeOf(partitions)}: ${describePartitions(partitions)}`

@@ -25,6 +25,13 @@ Options:
 
 ${connectionHelp}`
 
+const options = {
+  ...connectionFlags,
+  host: { type: 'string', default: '127.0.0.1' },
+  port: { type: 'string', default: '0' },
+  interval: { type: 'string' },
+} as const
+
 /** The folder of HTML files that `npm run build` writes. The path works from both src/tools/lab and dist/tools/lab. */
 const builtPages = join(__dirname, '../../../lab/dist')
 
@@ -32,7 +39,14 @@ export const labCommand: Command = {
   summary: 'serve a page that compares strategies or shows a live group',
   help,
   async run(args, io) {
-    const { host, port, poller } = readOptions(args)
+    const { values } = parseArgs({ args, options })
+    const { host, group, brokers, interval } = values
+    if (host === '') throw invalidFlag('--host', 'an address or a host name', host)
+    const port = integerFlag('--port', 'a number', values.port, 0, 65_535)
+    const intervalMs = integerFlag('--interval', 'milliseconds', interval ?? '1000', 100, 9_999_999)
+    if (!group && (group ?? brokers ?? interval) !== undefined)
+      throw new UsageError('--group is missing: name the group to watch')
+    const poller = group ? new GroupPoller(connectionSettings(values), intervalMs) : undefined
     const pages = { '/': await readPage(poller ? 'live.html' : 'index.html'), '/lab': await readPage('index.html') }
     try {
       // Read the group once before serving, so that a wrong broker address or group id ends the command with an error.
@@ -53,22 +67,3 @@ const readPage = (name: string): Promise<Buffer> =>
   readFile(join(builtPages, name)).catch(() => {
     throw new CommandError('STICKY_ERR_FILE', `${name} is missing in ${builtPages}: run npm run build`)
   })
-
-function readOptions(args: string[]) {
-  const { values } = parseArgs({
-    args,
-    options: {
-      ...connectionFlags,
-      host: { type: 'string', default: '127.0.0.1' },
-      port: { type: 'string', default: '0' },
-      interval: { type: 'string' },
-    },
-  })
-  const { host, group, brokers, interval } = values
-  if (host === '') throw invalidFlag('--host', 'an address or a host name', host)
-  const port = integerFlag('--port', 'a number', values.port, 0, 65_535)
-  const intervalMs = integerFlag('--interval', 'milliseconds', interval ?? '1000', 100, 9_999_999)
-  if (group) return { host, port, poller: new GroupPoller(connectionSettings(values), intervalMs) }
-  if ((group ?? brokers ?? interval) !== undefined) throw new UsageError('--group is missing: name the group to watch')
-  return { host, port }
-}
