@@ -40,17 +40,14 @@ const { values } = parseArgs({
  */
 const countingScripts = 'many partitions do not slow down'
 
-/** The fixed part of `--suite`: the scripted differential tests and the saved scenarios. */
-function* fixedPart(): Generator<Task> {
-  yield* matchingScripts(`^(?!${countingScripts})`)
-  yield* savedFiles().flatMap(loadScenarios)
-}
-
 /**
- * The other part: random scenarios and random differential tests. The first ten of both kinds are marked to run `twice`,
- * which checks that a seed always gives the same run.
+ * The fixed part of `--suite` is the scripts and the saved scenarios. In the random part, the first ten scenarios and
+ * differential tests are marked to run `twice`, which checks that a seed always gives the same run.
  */
-function* randomPart(first: number, runs: number): Generator<Task> {
+function* suite(first: number, runs: number): Generator<Task> {
+  if (values.part !== 'random')
+    yield* [...matchingScripts(`^(?!${countingScripts})`), ...savedFiles().flatMap(loadScenarios)]
+  if (values.part === 'fixed') return
   yield* matchingScripts(countingScripts)
   const usual = ['cooperative', 'cooperative', 'sticky', 'cooperative', 'cooperative', 'range', 'roundrobin'] as const
   for (const [i, seed] of seeds(first, runs).entries()) {
@@ -66,11 +63,6 @@ function* randomPart(first: number, runs: number): Generator<Task> {
   }
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
   yield* seeds(first, 0.1 * runs).map(randomCalls)
-}
-
-function* suite(first: number, runs: number): Generator<Task> {
-  if (values.part !== 'random') yield* fixedPart()
-  if (values.part !== 'fixed') yield* randomPart(first, runs)
 }
 
 function* selection(first: number, runs: number): Generator<Task> {

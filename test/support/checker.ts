@@ -6,19 +6,7 @@
  * reader had no chance or no duty to commit.
  */
 import { countWhile } from './count-while'
-import {
-  groupBy,
-  type Handling,
-  type History,
-  type LogEntry,
-  type Ownership,
-  ownershipsOf,
-  partitionKey,
-  type RecordAt,
-  recordKey,
-} from './history'
-
-export type { History } from './history'
+import { groupBy, type History, type LogEntry, type Ownership, ownershipsOf, partitionKey, recordKey } from './history'
 
 export const rules = {
   lost: 'acknowledged records never handled',
@@ -44,8 +32,7 @@ export interface Violation {
 }
 
 type Entry<Type extends LogEntry['type']> = Extract<LogEntry, { type: Type }>
-type OffsetEntry = Entry<'commit' | 'reset' | 'seek'>
-type Call = Handling & { calledAt: number; ownership: Ownership | undefined }
+type Call = History['handlings'][number] & { calledAt: number; ownership: Ownership | undefined }
 
 /** The history of one partition, from the creation of its topic to the deletion. Lists are sorted by time. */
 interface Partition {
@@ -54,7 +41,7 @@ interface Partition {
   /** The offsets that are known to have a record, in order. */
   offsets: number[]
   calls: Call[]
-  entries: OffsetEntry[]
+  entries: Entry<'commit' | 'reset' | 'seek'>[]
   ownerships: Ownership[]
   deletedAt: number
   toleranceMs: number
@@ -238,7 +225,7 @@ function* checkOrder(
   mayLeaveUncommitted: History['mayLeaveUncommitted'],
 ): Iterable<Violation> {
   const { calls, entries, deletedAt, toleranceMs } = partition
-  const rank = ({ offset }: Pick<RecordAt, 'offset'>) => rankIn(partition, offset)
+  const rank = ({ offset }: Pick<Call, 'offset'>) => rankIn(partition, offset)
   const stored = entries.filter(({ type }) => type !== 'seek')
   const seeks = entries.filter(entry => entry.type === 'seek')
   const jumps = entries.filter(({ type }) => type !== 'commit')

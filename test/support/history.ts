@@ -52,14 +52,8 @@ export interface History {
   mayLeaveUncommitted?: (member: string) => boolean
   /** Lists of topics whose equal partition numbers must be on one member. */
   coPartitioned?: readonly (readonly string[])[]
-  /** The error allowed when times of different clocks are compared. Without it, take the times from `uniqueTimes()`. */
+  /** The error allowed when times of different clocks are compared. Without it, no two events may have the same time. */
   toleranceMs?: number
-}
-
-/** Makes a virtual clock strictly increasing, so that events of the same instant keep their order. */
-export function uniqueTimes(now: () => number): () => number {
-  let last = -Infinity
-  return () => (last = Math.max(now(), last + 1e-6))
 }
 
 export const partitionKey = ({ topic, partition }: { topic: string; partition: number }): string =>

@@ -4,21 +4,12 @@ import { rules } from '../../support/checker'
 import { partitionKey, recordKey } from '../../support/history'
 import type { Event, Payloads } from '../driver/events'
 import type { Service } from '../driver/service'
-import {
-  type Allowance,
-  allowanceFor,
-  delays,
-  type Measured,
-  otherBatchCounts,
-  otherCommits,
-  otherRebalanceEvents,
-  withNoise,
-} from './allowed'
+import * as allowed from './allowed'
 import { sum } from './helpers'
 import type { Observed } from './phases'
 import type { Finding } from './script'
 
-type Runs = Measured<Observed>
+type Runs = allowed.Measured<Observed>
 
 export function compare(runs: Runs): Finding[] {
   const checks = [records, contents, batchCount, batchEvents]
@@ -30,16 +21,16 @@ const both = (what: string, stock: unknown, ours: unknown) =>
   `${what}: stock ${JSON.stringify(stock)}, ours ${JSON.stringify(ours)}`
 
 /** Reports a difference, which is allowed if one of `allowances` covers it. */
-function differs<Difference extends Measured<Record<string, number>>>(
+function differs<Difference extends allowed.Measured<Record<string, number>>>(
   kind: string,
   what: string,
   difference: Difference,
-  allowances: Allowance<Difference>[],
+  allowances: allowed.Allowance<Difference>[],
 ): Finding {
   return {
     kind,
     text: both(what, difference.stock, difference.ours),
-    allowedAs: allowanceFor(difference, allowances)?.name,
+    allowedAs: allowed.allowanceFor(difference, allowances)?.name,
   }
 }
 
@@ -89,7 +80,7 @@ function* commits({ spec, stock, ours }: Runs): Iterable<Finding> {
         ours: figures(ours.commits?.[when][i]),
       }
       if (difference.stock.offset !== difference.ours.offset)
-        yield differs('commits', `${log.key} ${when} the stop`, difference, otherCommits)
+        yield differs('commits', `${log.key} ${when} the stop`, difference, allowed.otherCommits)
     }
   }
 }
@@ -107,7 +98,9 @@ function* lifecycle({ spec, stock, ours }: Runs): Iterable<Finding> {
     if (same(...all)) continue
     const [theirs, mine] = order(ofRebalance)
     const difference = { spec, stock: { events: theirs.length }, ours: { events: mine.length } }
-    const allowance = same(...order(always)) ? allowanceFor(difference, otherRebalanceEvents) : undefined
+    const allowance = same(...order(always))
+      ? allowed.allowanceFor(difference, allowed.otherRebalanceEvents)
+      : undefined
     yield { kind: 'order of events', text: both(name, ...all), allowedAs: allowance?.name }
   }
 }
@@ -118,12 +111,12 @@ function* durations({ spec, stock, ours }: Runs): Iterable<Finding> {
   const hasOtherAssignment = !same(assignments(stock), assignments(ours))
   for (const [phase, mine] of ours.phases) {
     const theirs = stock.phases.get(phase)!
-    if (mine.ms <= withNoise(spec, theirs.ms)) continue
+    if (mine.ms <= allowed.withNoise(spec, theirs.ms)) continue
     // A 'bulk' handler takes the same time for a batch of any size, so smaller batches slow it down. If the package needed more
     // calls for the backlog than stock (one more is tolerated), nothing excuses the delay.
     const hasSmallerBatches = phase === 'backlog' && spec.handler === 'bulk' && mine.calls > theirs.calls + 1
     const delay = { spec, phase, hasOtherAssignment, stock: theirs, ours: mine }
-    yield differs(`slower: ${phase}`, phase, delay, hasSmallerBatches ? [] : delays)
+    yield differs(`slower: ${phase}`, phase, delay, hasSmallerBatches ? [] : allowed.delays)
   }
 }
 
@@ -171,7 +164,7 @@ function* batchCount({ spec, stock, ours }: Runs): Iterable<Finding> {
   })
   const difference = { spec, stock: figures(stock), ours: figures(ours) }
   if (mistakes(stock).length === 0 && difference.stock.batches !== difference.ours.batches)
-    yield differs('number of batches', 'in all', difference, otherBatchCounts)
+    yield differs('number of batches', 'in all', difference, allowed.otherBatchCounts)
 }
 
 /**

@@ -1,4 +1,5 @@
 // Generates the `spec` of a differential test from a seed: plain data that describes a consumer service and its topics' records.
+import type { BatchOptions } from '../kafka/log'
 import { createRandom, mix, type Random } from '../runtime/random'
 
 export type Spec = ReturnType<typeof generate>
@@ -6,33 +7,21 @@ export type PartitionSpec = Spec['partitions'][number]
 
 const eager = ['sticky', 'range', 'roundrobin'] as const
 
-interface Batch {
-  count: number
-  producer: number
-  size?: number
-  marker?: 'commit' | 'abort'
-}
+type Batch = BatchOptions & { count: number }
 
 /**
- * Returns the spec of a random service. Its field `handler` is one of:
+ * The handlers, each as often as it is to be drawn:
  * - 'message': an eachMessage handler.
  * - 'bulk': an eachBatch handler that processes the whole batch at once.
  * - 'resolving': an eachBatch handler that processes and resolves one record at a time.
  * - 'partial': like 'resolving', but the handler returns after four records.
- * The field `commits` says how the service commits: see `commit` in handler.ts.
  */
+const handlers = ['message', 'message', 'message', 'bulk', 'bulk', 'resolving', 'resolving', 'partial'] as const
+
+/** Returns the spec of a random service. The field `commits` says how it commits: see `commit` in handler.ts. */
 export function generate(seed: number) {
   const random = createRandom(mix(seed, 20))
-  const handler = random.pick([
-    'message',
-    'message',
-    'message',
-    'bulk',
-    'bulk',
-    'resolving',
-    'resolving',
-    'partial',
-  ] as const)
+  const handler = random.pick(handlers)
   const byPayload = handler === 'message' ? [] : (['uncommitted'] as const)
   const commits = random.chance(0.55)
     ? ('auto' as const)

@@ -1,39 +1,26 @@
 // The eachMessage or eachBatch handler of a randomly generated application. It must process the same records wherever a batch
 // ends, because the test compares runs with stock kafkajs and with the package, which form different batches.
-import type { EachBatchPayload, EachMessagePayload, KafkaMessage } from 'kafkajs'
+import type { EachBatchPayload, EachMessagePayload, KafkaMessage, TopicPartition } from 'kafkajs'
 import { partitionKey } from '../../support/history'
 import type { RunOptions, Service } from '../driver/service'
 import type { Spec } from './generate'
 import { sleep } from './helpers'
 import type { Workload } from './workload'
 
-type Partition = { topic: string; partition: number }
+/**
+ * `spec` describes the application (generate.ts), and `workload` is told of the handler's progress. Each entry of
+ * `spec.incidents` makes the handler throw, pause, seek or be slow at one record, and is then removed.
+ */
+export function runOptions(service: Service, spec: Spec, workload: Workload): RunOptions {
+  if (spec.handler === 'message') return { ...spec.run, eachMessage: each => call(each, () => eachMessage(each)) }
+  return { ...spec.run, eachBatch: each => call(each.batch, () => eachBatch(each)) }
 
-export class Handler {
-  /**
-   * `spec` describes the application (generate.ts), and `workload` is told of the handler's progress. Each entry of
-   * `spec.incidents` makes the handler throw, pause, seek or be slow at one record, and is then removed.
-   */
-  constructor(
-    private readonly service: Service,
-    private readonly spec: Spec,
-    private readonly workload: Workload,
-  ) {}
-
-  get options(): RunOptions {
-    const { handler, run } = this.spec
-    if (handler === 'message')
-      return { ...run, eachMessage: payload => this.call(payload, () => this.eachMessage(payload)) }
-    return { ...run, eachBatch: payload => this.call(payload.batch, () => this.eachBatch(payload)) }
-  }
-
-  private async call({ topic, partition }: Partition, handle: () => Promise<void>) {
-    const { service, workload } = this
+  async function call({ topic, partition }: TopicPartition, run: () => Promise<void>) {
     const key = partitionKey({ topic, partition })
     workload.calls++
     workload.update(() => workload.working.add(key))
     try {
-      await handle()
+      await run()
     } catch (error) {
       service.record('throw', { topic, partition })
       throw error
@@ -42,25 +29,25 @@ export class Handler {
     }
   }
 
-  private async eachMessage(payload: EachMessagePayload) {
-    this.service.record('eachMessage', payload)
-    await this.work()
-    await this.handle(payload, payload.message, payload)
-    await this.commit(payload, payload.message)
+  async function eachMessage(payload: EachMessagePayload) {
+    service.record('eachMessage', payload)
+    await work()
+    await handle(payload, payload.message, payload.pause)
+    await commit(payload, payload.message)
   }
 
-  private async eachBatch(payload: EachBatchPayload) {
-    this.service.record('eachBatch', payload)
+  async function eachBatch(payload: EachBatchPayload) {
+    service.record('eachBatch', payload)
     const { batch, resolveOffset, heartbeat, isRunning, isStale, commitOffsetsIfNecessary } = payload
-    const { handler, commits } = this.spec
+    const { handler, commits } = spec
     const isBulk = handler === 'bulk'
     let last: KafkaMessage | undefined
     try {
-      if (isBulk) await this.work()
+      if (isBulk) await work()
       for (const message of handler === 'partial' ? batch.messages.slice(0, 4) : batch.messages) {
         if (isStale() || !(isBulk || isRunning())) break
-        if (!isBulk) await this.work()
-        await this.handle(batch, message, payload)
+        if (!isBulk) await work()
+        await handle(batch, message, payload.pause)
         last = message
         if (isBulk) continue
         resolveOffset(message.offset)
@@ -71,20 +58,15 @@ export class Handler {
       if (isBulk && last) resolveOffset(last.offset)
       throw error
     } finally {
-      if (last) await this.commit(batch, last, payload)
+      if (last) await commit(batch, last, payload)
     }
   }
 
-  private async work() {
-    if (this.spec.handlerMs > 0) await sleep(this.spec.handlerMs)
+  async function work() {
+    if (spec.handlerMs > 0) await sleep(spec.handlerMs)
   }
 
-  private async handle(
-    { topic, partition }: Partition,
-    message: KafkaMessage,
-    { pause }: Pick<EachBatchPayload, 'pause'>,
-  ) {
-    const { service, workload, spec } = this
+  async function handle({ topic, partition }: TopicPartition, message: KafkaMessage, pause: () => () => void) {
     const [key, offset] = [partitionKey({ topic, partition }), Number(message.offset)]
     const index = spec.incidents.findIndex(incident => incident.key === key && incident.offset <= offset)
     const [{ action, ms, back } = { action: '', ms: 0, back: 0 }] = index < 0 ? [] : spec.incidents.splice(index, 1)
@@ -94,7 +76,7 @@ export class Handler {
     const content = JSON.stringify([more, value?.length, typeof timestamp, batchContext?.producerId])
     service.record('record', { topic, partition, offset, action, content })
     if (action === 'slow') await sleep(ms)
-    if (action.includes('pause')) this.pause({ topic, partition }, pause(), ms)
+    if (action.includes('pause')) pauseFor({ topic, partition }, pause(), ms)
     // Some real services overwrite `message.value` with its parsed form. This handler overwrites it too, to check that a record
     // which is delivered again after an error has its original value.
     message.value = null
@@ -104,9 +86,8 @@ export class Handler {
     if (action === 'seek') workload.seek(service.consumer, key, offset - back)
   }
 
-  private async pause(partition: Partition, resume: () => void, ms: number) {
+  async function pauseFor(partition: TopicPartition, resume: () => void, ms: number) {
     const key = partitionKey(partition)
-    const { service, workload } = this
     service.record('pause', partition)
     workload.update(() => workload.paused.add(key))
     await sleep(ms)
@@ -115,11 +96,10 @@ export class Handler {
     resume()
   }
 
-  private async commit({ topic, partition }: Partition, message: KafkaMessage, payload?: EachBatchPayload) {
-    const { service } = this
+  async function commit({ topic, partition }: TopicPartition, message: KafkaMessage, payload?: EachBatchPayload) {
     const offset = String(Number(message.offset) + 1)
     const topics = [{ topic, partitions: [{ partition, offset }] }]
-    switch (this.spec.commits) {
+    switch (spec.commits) {
       case 'manual':
         return service.consumer.commitOffsets([{ topic, partition, offset }])
       case 'transaction':

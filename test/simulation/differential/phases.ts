@@ -5,7 +5,7 @@ import type { Service } from '../driver/service'
 import type { BatchOptions } from '../kafka/log'
 import type { Duration, Phase } from './allowed'
 import type { PartitionSpec, Spec } from './generate'
-import { Handler } from './handler'
+import { runOptions } from './handler'
 import { sleep } from './helpers'
 import type { Testbed } from './testbed'
 import { Workload } from './workload'
@@ -26,7 +26,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   const workload = new Workload(sim, spec)
   const start = () => {
     const service = sim.service(spec.consumer)
-    return service.start(new Handler(service, spec, workload).options)
+    return service.start(runOptions(service, spec, workload))
   }
   const send = ({ topic, id }: PartitionSpec, batch: BatchOptions & { count: number }) =>
     workload.update(() => sim.cluster.produce(topic, id, batch.count, batch))

@@ -3,7 +3,6 @@
 
 import type { Violation } from '../../support/checker'
 import type { Payloads } from '../driver/events'
-import { outsider } from '../driver/recorder'
 import { type Assigner, type RunOptions, Service, type ServiceOptions } from '../driver/service'
 import { Simulation, type SimulationOptions } from '../driver/simulation'
 import type { BatchOptions } from '../kafka/log'
@@ -32,18 +31,10 @@ export interface Setup {
 }
 type Options = Pick<SimulationOptions, 'seed' | 'modules' | 'trace'> & { assigner: Assigner }
 
-/** The properties of the testbed that `expect()` knows. Of `handled` it takes the length. */
-type Figure =
-  | 'committed'
-  | 'offsets'
-  | 'handled'
-  | 'duplicates'
-  | 'unhandled'
-  | 'crashes'
-  | 'joins'
-  | 'members'
-  | 'openSockets'
-export type Expectations = { [Name in Figure]?: Expected }
+/** What `expect()` takes: the testbed's properties that are numbers or lists of numbers, and the length of `handled`. */
+export type Expectations = {
+  [Name in keyof Testbed as Testbed[Name] extends number | number[] ? Name : never]?: Expected
+} & { handled?: Expected }
 
 export class Testbed extends Simulation {
   /** What the services that are created from now on use: stock kafkajs, or one of the package's factories. */
@@ -121,7 +112,7 @@ export class Testbed extends Simulation {
   }
   /** Stores a committed offset directly at the coordinator, as if an earlier consumer of the group had committed it. */
   commit(partition: number, offset: number, name = topic) {
-    this.group.offsets.commit(outsider, [{ topic: name, partitions: [{ partition, offset }] }])
+    this.group.offsets.commit([{ topic: name, partitions: [{ partition, offset }] }])
   }
   send(partition = 0, count = 1, batch?: BatchOptions) {
     this.cluster.produce(topic, partition, count, batch)

@@ -21,19 +21,14 @@ export type ConsumerEvent = keyof ConsumerPayloads
 /** Whether a key of `consumer.events` is recorded. The events about single requests are too many. */
 export const isRecorded = (type: string): type is ConsumerEvent => !type.startsWith('REQUEST')
 
-interface Partition {
-  topic: string
-  partition: number
-}
-
 export interface Payloads extends ConsumerPayloads {
   eachMessage: kafkajs.EachMessagePayload
   eachBatch: kafkajs.EachBatchPayload
   /** The handler has come to a record. `content` describes the record's fields. */
-  record: Partition & { offset: number; action: string; content: string }
-  throw: Partition
-  pause: Partition
-  resume: Partition
+  record: kafkajs.TopicPartition & { offset: number; action: string; content: string }
+  throw: kafkajs.TopicPartition
+  pause: kafkajs.TopicPartition
+  resume: kafkajs.TopicPartition
 }
 
 export type Event<T extends keyof Payloads = keyof Payloads> = {

@@ -1,19 +1,8 @@
 // Writes down the `History` of a run for test/support/checker.ts. A `key` is a name such as `orders-3`.
-import {
-  type Handling,
-  type History,
-  type LogEntry,
-  partitionKey,
-  type RecordAt,
-  uniqueTimes,
-} from '../../support/history'
+import { type Handling, type History, type LogEntry, partitionKey, type RecordAt } from '../../support/history'
 import type { Cluster, Partition } from '../kafka/cluster'
 import type { Observer } from '../kafka/membership'
-import type { Commit } from '../kafka/offsets'
 import { partitionsOf } from '../kafka/protocol'
-
-/** The member id under which a test itself commits. */
-export const outsider = 'outsider'
 
 type Untimed<Entry> = Entry extends unknown ? Omit<Entry, 'at'> : never
 type Named = { name: string }
@@ -25,7 +14,6 @@ export class Recorder implements Observer {
   /** How many records were finished, and how many different ones. */
   count = 0
   distinct = 0
-  readonly now: () => number
   /** The members that may hand over a partition without a commit. */
   readonly mayLeaveUncommitted = new Set<string>()
   readonly log: LogEntry[] = []
@@ -33,10 +21,19 @@ export class Recorder implements Observer {
   private readonly finishers = new Map<string, string[]>()
   private readonly handlings: Handling[] = []
   private readonly deleted: Partition[] = []
+  private lastTime = -Infinity
 
   constructor(private readonly cluster: Cluster) {
-    this.now = uniqueTimes(() => cluster.clock.now)
     cluster.group.observer = this
+    cluster.group.offsets.onChange = (record, id) =>
+      this.add(
+        id === undefined ? { type: 'reset', ...record } : { type: 'commit', member: this.memberOf(id), ...record },
+      )
+  }
+
+  /** The virtual time, made strictly increasing, so that events of the same instant keep their order. */
+  now() {
+    return (this.lastTime = Math.max(this.cluster.clock.now, this.lastTime + 1e-6))
   }
 
   finishedBy(key: string): readonly (string | undefined)[] {
@@ -98,14 +95,6 @@ export class Recorder implements Observer {
   generationLost() {
     for (const id of this.cluster.group.clientIds.keys()) this.expelled(id)
   }
-  committed({ key, offset, memberId }: Commit) {
-    const record = recordAt(key, offset)
-    if (memberId === outsider) this.add({ type: 'reset', ...record })
-    else this.add({ type: 'commit', member: this.memberOf(memberId), ...record })
-  }
-  commitLost(key: string) {
-    this.add({ type: 'reset', ...recordAt(key, Math.max(0, this.cluster.group.offsets.get(key))) })
-  }
   /** A transaction commits under its transactional id, which begins with the member's name. */
   private memberOf(memberId: string) {
     return this.cluster.group.clientIds.get(memberId) ?? memberId.split('-')[0]!
@@ -143,9 +132,4 @@ export class Recorder implements Observer {
     }
     return { acknowledged, aborted, handlings, log, mayLeaveUncommitted: name => this.mayLeaveUncommitted.has(name) }
   }
-}
-
-function recordAt(key: string, offset: number): RecordAt {
-  const hyphen = key.lastIndexOf('-')
-  return { topic: key.slice(0, hyphen), partition: Number(key.slice(hyphen + 1)), offset }
 }

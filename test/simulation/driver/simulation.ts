@@ -1,7 +1,7 @@
 import type * as kafkajs from 'kafkajs'
 import type * as plugin from '../../../src'
 import { Cluster } from '../kafka/cluster'
-import { Connection } from '../kafka/connection'
+import { connect } from '../kafka/connection'
 import { Coordinator } from '../kafka/coordinator'
 import { Clock } from '../runtime/clock'
 import { Network } from '../runtime/network'
@@ -45,7 +45,7 @@ export class Simulation {
   /** One entry for each eachMessage of `Service.run()` that has completed. */
   readonly handled: Handled[] = []
 
-  constructor({ seed, modules, trace, latency, brokers, racks, initialDelay = 0 }: SimulationOptions) {
+  constructor({ seed, modules, trace, latency, initialDelay = 0, ...size }: SimulationOptions) {
     const clock = new Clock(seed)
     const log = (text: string) => this.log(text)
     this.seed = seed
@@ -54,11 +54,8 @@ export class Simulation {
     this.clock = clock
     this.network = new Network(clock, createRandom(mix(seed, 4)), latency)
     this.group = new Coordinator({ clock, random: createRandom(mix(seed, 5)), log, initialDelay })
-    this.cluster = new Cluster(clock, createRandom(mix(seed, 6)), this.network, this.group, log, {
-      brokers,
-      racks,
-      accept: (broker, link) => new Connection(this.cluster, broker, link),
-    })
+    this.cluster = new Cluster(clock, createRandom(mix(seed, 6)), this.network, this.group, log, size)
+    for (const broker of this.cluster.brokers) broker.accept = link => connect(this.cluster, broker, link)
     this.recorder = new Recorder(this.cluster)
   }
 

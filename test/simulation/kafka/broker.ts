@@ -25,12 +25,12 @@ export class Broker implements Server {
   shutdownTimer?: ClockEvent
   /** This broker's copy of the cluster metadata, which can be out of date. `Cluster.publish` updates it. */
   image: MetadataImage = { version: 0, alive: [], coordinator: -1, topics: new Map() }
+  accept?: NonNullable<Server['accept']>
   readonly host: string
   readonly port = 9092
   constructor(
     readonly id: number,
     readonly rack: string | null,
-    readonly accept: Server['accept'],
   ) {
     this.host = `broker${id}`
   }

@@ -1,7 +1,7 @@
 // The simulated Kafka cluster: topics, partition leaders and replicas, and brokers that stop and start. Replication is not
 // simulated: all replicas of a partition read from one `Log` object.
 import type { Clock } from '../runtime/clock'
-import type { Link, Network, Peer } from '../runtime/network'
+import type { Network } from '../runtime/network'
 import type { Random } from '../runtime/random'
 import { Broker } from './broker'
 import type { Coordinator } from './coordinator'
@@ -36,12 +36,6 @@ export interface PendingFetch {
 
 export type StopOptions = { clean?: boolean; silent?: boolean; frozen?: boolean; failOverMs?: number; loseMs?: number }
 
-interface ClusterOptions {
-  brokers: number
-  racks: number | undefined
-  accept(broker: Broker, link: Link): Peer
-}
-
 export class Cluster {
   /** For each topic name, the array of its partitions. */
   readonly topics = new Map<string, Partition[]>()
@@ -75,12 +69,9 @@ export class Cluster {
     readonly network: Network,
     readonly group: Coordinator,
     readonly log: (text: string) => void,
-    { brokers, racks, accept }: ClusterOptions,
+    { brokers, racks }: { brokers: number; racks?: number | undefined },
   ) {
-    this.brokers = Array.from({ length: brokers }, (_, i) => {
-      const broker: Broker = new Broker(i + 1, racks ? `rack${i % racks}` : null, link => accept(broker, link))
-      return broker
-    })
+    this.brokers = Array.from({ length: brokers }, (_, i) => new Broker(i + 1, racks ? `rack${i % racks}` : null))
     this.replication = racks ? Math.min(2, brokers) : brokers
     for (const broker of this.brokers) network.servers.set(`${broker.host}:${broker.port}`, broker)
     this.publish(0)

@@ -49,38 +49,22 @@ export const raw = new Primitive<Buffer>(
   (cursor, value) => value && cursor.buffer.set(value, advance(cursor, value.length)),
 )
 
-function lengthPrefixed<T>(
-  size: Primitive<number>,
-  parse: (bytes: Buffer | null) => T,
-  toBytes: (value: NonNullable<T>) => Buffer,
-) {
+function lengthPrefixed<T extends string | Buffer | null>(size: Primitive<number>, parse: (bytes: Buffer | null) => T) {
   return new Primitive<T>(
     cursor => {
       const length = size.read(cursor)
       return parse(length < 0 ? null : cursor.buffer.subarray(advance(cursor, length), cursor.at))
     },
-    (cursor, value) => {
-      const buffer = value == null ? undefined : toBytes(value)
+    (cursor, value: string | Buffer | null | undefined) => {
+      const buffer = typeof value === 'string' ? Buffer.from(value) : (value ?? undefined)
       size.write(cursor, buffer?.length ?? -1)
       raw.write(cursor, buffer)
     },
   )
 }
-export const string = lengthPrefixed(
-  int16,
-  buffer => buffer?.toString() ?? '',
-  text => Buffer.from(text),
-)
-export const nullableString = lengthPrefixed(
-  int16,
-  buffer => buffer?.toString() ?? null,
-  text => Buffer.from(text),
-)
-export const bytes = lengthPrefixed<Buffer>(
-  int32,
-  buffer => Buffer.from(buffer ?? []),
-  buffer => buffer,
-)
+export const string = lengthPrefixed(int16, buffer => buffer?.toString() ?? '')
+export const nullableString = lengthPrefixed(int16, buffer => buffer?.toString() ?? null)
+export const bytes = lengthPrefixed<Buffer>(int32, buffer => Buffer.from(buffer ?? []))
 
 /** Returns null for a null array, although `Decoded` does not say so: only Metadata requests have one. */
 function read(schema: Schema, cursor: Cursor): unknown {

@@ -1,41 +1,36 @@
 import type { Link, Peer } from '../runtime/network'
 import type { Broker } from './broker'
 import type { Cluster } from './cluster'
-import { decode, encode, int32 } from './codec'
-import { apis, errorName, requestHeader } from './protocol'
+import { decode, encode, int16, int32, raw, string } from './codec'
+import { type ApiName, errorName, requests, responses } from './protocol'
 import { handlers } from './requests'
 
+const requestHeader = { key: int16, version: int16, correlationId: int32, clientId: string, body: raw }
+const apis = Object.entries(requests).map(([name, api]) => ({ ...api, name: name as ApiName }))
+
 /** The broker's end of a connection. As in Kafka, a request is read only after the previous one has got its response. */
-export class Connection implements Peer {
-  closed = false
-  /** kafkajs writes each request at once, and the network does not split it. */
-  private readonly requests: Buffer[] = []
-  private busy = false
-  private ended = false
-  constructor(
-    private readonly cluster: Cluster,
-    private readonly broker: Broker,
-    private readonly link: Link,
-  ) {}
-  receive(bytes: Buffer) {
-    this.requests.push(bytes)
-    this.next()
-  }
-  finish() {
-    this.ended = true
-    this.next()
-  }
-  private next() {
-    if (this.busy || this.closed) return
-    const request = this.requests.shift()
-    if (request) this.handle(request.subarray(4))
-    else if (this.ended) this.link.reset(false)
+export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
+  // kafkajs writes each request at once, and the network does not split it. null stands for the end of the stream.
+  const queue: (Buffer | null)[] = []
+  let busy = false
+  const peer = { closed: false, receive }
+  return peer
+
+  function receive(bytes: Buffer | null) {
+    queue.push(bytes)
+    next()
   }
 
-  private handle(bytes: Buffer) {
-    const { cluster, broker, link } = this
-    this.busy = true
-    const { key, version, correlationId, clientId, body } = decode(requestHeader, bytes)
+  function next() {
+    if (busy || peer.closed) return
+    const request = queue.shift()
+    if (request) handle(request.subarray(4))
+    else if (request === null) link.reset(false)
+  }
+
+  function handle(bytes: Buffer) {
+    busy = true
+    const { key, version, correlationId: id, clientId, body } = decode(requestHeader, bytes)
     const api = apis.find(api => api.key === key && api.version === version)
     if (!api) throw new Error(`the simulated broker has no API ${key} in version ${version}`)
     const log = (text: string, error?: number) => {
@@ -43,16 +38,16 @@ export class Connection implements Peer {
       cluster.log(`b${broker.id} < ${link.process.name} ${api.name} ${text}${result}`)
     }
     const respond = (response: object) => {
-      this.busy = false
-      if (this.closed) return
-      const frame = encode({ size: int32, correlationId: int32, response: api.response }, { correlationId, response })
+      busy = false
+      if (peer.closed) return
+      const frame = encode({ size: int32, id: int32, response: responses[api.name] }, { id, response })
       frame.writeInt32BE(frame.length - 4)
       link.respond(frame)
-      this.next()
+      next()
     }
     link.lastRequest = api.name
     link.process.onRequest?.(api.name, link)
     // The compiler cannot see that the handler and the schema belong to the same API.
-    handlers[api.name](decode(api.request, body) as never, { broker, cluster, clientId, link, log, respond })
+    handlers[api.name](decode(api.schema, body) as never, { broker, cluster, clientId, link, log, respond })
   }
 }

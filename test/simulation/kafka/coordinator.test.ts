@@ -5,8 +5,8 @@ import { beforeEach, test } from 'node:test'
 import { Clock } from '../runtime/clock'
 import { createRandom } from '../runtime/random'
 import { Coordinator } from './coordinator'
-import { errors } from './protocol'
-import { type JoinRequest, joinError, type Offer } from './roster'
+import { errors, type JoinRequest } from './protocol'
+import { joinError, type Offer } from './roster'
 
 let clock: Clock
 let group: Coordinator

@@ -10,7 +10,7 @@ type Saved = Pick<Membership, 'generation' | 'protocol' | 'leader'> & { members:
 export class Coordinator extends Membership {
   /** True until a new coordinator has loaded the group. Meanwhile most requests get COORDINATOR_LOAD_IN_PROGRESS. */
   loading = false
-  readonly offsets = new Offsets(this.options.clock, commit => this.observer?.committed(commit))
+  readonly offsets = new Offsets(this.options.clock)
   private saved: Saved = { generation: 0, protocol: null, leader: null, members: [] }
 
   /** As in Kafka, a coordinator that is still loading the group reports success for every heartbeat. */
@@ -25,7 +25,7 @@ export class Coordinator extends Membership {
       if (error) return error
     }
     this.renewSession(request.memberId)
-    this.offsets.commit(request.memberId, request.topics)
+    this.offsets.commit(request.topics, request.memberId)
     return 0
   }
 
@@ -41,7 +41,7 @@ export class Coordinator extends Membership {
    */
   failOver(ms: number, loseMs = 0) {
     this.end()
-    for (const key of this.offsets.lose(loseMs)) this.observer?.commitLost(key)
+    this.offsets.lose(loseMs)
     this.deadlines.set('phase', ms, () => {
       const { members, ...group } = this.saved
       if (group.generation < this.generation) this.observer?.generationLost()

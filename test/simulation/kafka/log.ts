@@ -1,7 +1,21 @@
 import { countWhile } from '../../support/count-while'
-import { encode } from './codec'
-import { recordBatch } from './protocol'
+import { encode, int8, int16, int32, int64, raw } from './codec'
 
+const recordBatch = {
+  base: int64,
+  length: int32,
+  leaderEpoch: int32,
+  magic: int8,
+  crc: int32,
+  attributes: int16,
+  lastOffsetDelta: int32,
+  timestamp: int64,
+  maxTimestamp: int64,
+  producer: int64,
+  producerEpoch: int16,
+  sequence: int32,
+  records: [raw],
+}
 const [transactional, control] = [0x10, 0x20]
 const noHeaders = Buffer.of(0)
 
@@ -11,22 +25,13 @@ export interface BatchOptions {
   marker?: 'commit' | 'abort' | undefined
 }
 
-export interface Batch {
+export interface Batch extends BatchOptions {
   base: number
   count: number
   offsets: number[]
   at: number
   timestamp: number
-  size: number
-  producer: number
-  marker: BatchOptions['marker']
   bytes?: Buffer | null
-}
-
-export interface AbortedTransaction {
-  producer: number
-  first: number
-  last: number
 }
 
 export class Log {
@@ -36,13 +41,13 @@ export class Log {
   end = 0
   /** The first offset of each open transaction, by producer id. */
   readonly open = new Map<number, number>()
-  readonly aborted: AbortedTransaction[] = []
+  readonly aborted: { producer: number; first: number; last: number }[] = []
 
   /**
    * Appends a batch of `count` records of `size` bytes at the virtual time `at`. With a `producer` id, the batch belongs to that
    * producer's transaction. With `marker` ('commit' or 'abort'), it is the control batch that ends the transaction.
    */
-  append({ count, at, size = 1, producer = -1, marker }: BatchOptions & { count: number; at: number }) {
+  append({ count, at, size, producer = -1, marker }: BatchOptions & { count: number; at: number }) {
     const base = this.end
     const offsets = Array.from({ length: count }, (_, i) => base + i)
     this.batches.push({ base, count, offsets, at, timestamp: Date.now(), size, producer, marker })
@@ -121,7 +126,7 @@ function varint(value: number) {
 }
 
 /** Encodes a batch in Kafka's record batch format (magic 2). The CRC field is left at 0, because kafkajs does not check it. */
-function encodeBatch({ base, count, offsets, timestamp, size, producer, marker }: Batch) {
+function encodeBatch({ base, count, offsets, timestamp, size = 1, producer = -1, marker }: Batch) {
   const attributes = (producer >= 0 ? transactional : 0) | (marker ? control : 0)
   const key = marker ? [...varint(4), 0, 0, 0, marker === 'commit' ? 1 : 0] : varint(-1)
   const value = marker ? Buffer.alloc(6) : Buffer.alloc(size, 'x')

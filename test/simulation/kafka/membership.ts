@@ -5,19 +5,8 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../runtime/clock'
 import { Deadlines } from '../runtime/deadlines'
 import { mix, type Random } from '../runtime/random'
-import type { Commit } from './offsets'
-import { errors, noBytes } from './protocol'
-import {
-  firstShared,
-  type GroupMember,
-  identityError,
-  type JoinRequest,
-  type JoinResponse,
-  joinError,
-  type MemberIds,
-  preferredProtocol,
-  type SyncResponse,
-} from './roster'
+import { errors, type JoinRequest, type JoinResponse, type MemberIds, noBytes } from './protocol'
+import { firstShared, type GroupMember, identityError, joinError, preferredProtocol, type SyncResponse } from './roster'
 
 export interface MembershipOptions {
   clock: Clock
@@ -32,8 +21,6 @@ export interface Observer {
   saved(): void
   /** A member is removed that has not asked to leave. */
   expelled(memberId: string): void
-  committed(commit: Commit): void
-  commitLost(key: string): void
   /** A new coordinator has loaded an older generation than the members know. */
   generationLost(): void
 }
@@ -290,7 +277,7 @@ export abstract class Membership {
     const members = (memberId === leader ? this.all : []).map(({ id, instanceId, protocols }) => ({
       id,
       instanceId,
-      metadata: protocols.find(p => p.name === protocol)?.metadata,
+      metadata: protocols.find(p => p.name === protocol)?.metadata ?? noBytes,
     }))
     return { error: 0, generation, protocol, leader, memberId, members }
   }

@@ -1,45 +1,41 @@
+import { partitionKey, type RecordAt } from '../../support/history'
 import type { Clock } from '../runtime/clock'
 
 export type TopicOffsets = { topic: string; partitions: { partition: number; offset: number }[] }
-/** One partition's new committed `offset`. `key` is `topic-partition`. */
-export type Commit = { key: string; offset: number; memberId: string }
-type Entry = { offset: number; at: number; before: Entry | undefined }
 
 export class Offsets {
-  /** By `topic-partition`: the committed `offset`, the time `at` of its commit, and the previous such entry (`before`). */
-  readonly values = new Map<string, Entry>()
   /** Until this virtual time, OffsetFetch responses omit a random half of the requested partitions. Scenarios inject this fault. */
   incompleteUntil = -1
-  constructor(
-    private readonly clock: Clock,
-    private readonly onCommit: (commit: Commit) => void,
-  ) {}
+  /** Is told where a new reader would start now. Without `memberId`, no member has committed that offset. */
+  onChange?: (record: RecordAt, memberId?: string) => void
+  /** By `topic-partition`: its commits, oldest first. */
+  private readonly commits = new Map<string, (RecordAt & { at: number })[]>()
+  constructor(private readonly clock: Clock) {}
 
   get(key: string) {
-    return this.values.get(key)?.offset ?? -1
+    return this.commits.get(key)?.at(-1)?.offset ?? -1
   }
 
-  commit(memberId: string, topics: TopicOffsets[]) {
+  commit(topics: TopicOffsets[], memberId?: string) {
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
-        const key = `${topic}-${partition}`
-        const before = this.values.get(key)
-        this.onCommit({ key, offset, memberId })
-        this.values.set(key, { offset, at: this.clock.now, before: before && { ...before, before: undefined } })
+        const key = partitionKey({ topic, partition })
+        if (!this.commits.has(key)) this.commits.set(key, [])
+        this.commits.get(key)!.push({ topic, partition, offset, at: this.clock.now })
+        this.onChange?.({ topic, partition, offset }, memberId)
       }
   }
 
   /** Undoes each partition's last commit if it is less than `ms` old, as if the coordinator died before replicating it. */
-  lose(ms: number): string[] {
-    const lost = [...this.values].filter(([, { at }]) => at > this.clock.now - ms)
-    for (const [key, { before }] of lost) {
-      if (before) this.values.set(key, before)
-      else this.values.delete(key)
+  lose(ms: number) {
+    for (const [key, commits] of this.commits) {
+      if ((commits.at(-1)?.at ?? -Infinity) <= this.clock.now - ms) continue
+      const { topic, partition } = commits.pop()!
+      this.onChange?.({ topic, partition, offset: Math.max(0, this.get(key)) })
     }
-    return lost.map(([key]) => key)
   }
 
   deleteTopic(topic: string) {
-    for (const key of [...this.values.keys()]) if (key.startsWith(`${topic}-`)) this.values.delete(key)
+    for (const key of this.commits.keys()) if (key.startsWith(`${topic}-`)) this.commits.delete(key)
   }
 }

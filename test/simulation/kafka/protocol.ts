@@ -1,25 +1,7 @@
 // The Kafka APIs that the simulated brokers support, as schemas for codec.ts. Source: https://kafka.apache.org/protocol
-import {
-  bytes,
-  type Decoded,
-  decode,
-  type Encodable,
-  int8,
-  int16,
-  int32,
-  int64,
-  nullableString,
-  raw,
-  string,
-} from './codec'
+import { bytes, type Decoded, decode, type Encodable, int8, int16, int32, int64, nullableString, string } from './codec'
 
-const api = <Name extends string, In, Out>(name: Name, key: number, version: number, request: In, response: Out) => ({
-  name,
-  key,
-  version,
-  request,
-  response,
-})
+const api = <Schema>(key: number, version: number, schema: Schema) => ({ key, version, schema })
 const byTopic = <Fields>(fields: Fields) => [{ topic: string, partitions: [{ partition: int32, ...fields }] }]
 const partitionIds = [{ topic: string, partitions: [int32] }]
 const status = { throttleMs: int32, error: int16 }
@@ -27,159 +9,108 @@ const address = { id: int32, host: string, port: int32 }
 const memberIds = { memberId: string, instanceId: nullableString }
 const groupMember = { groupId: string, generation: int32, ...memberIds }
 const producer = { producerId: int64, producerEpoch: int16 }
+const committed = { offset: int64, metadata: string }
 const commitResponse = { throttleMs: int32, topics: byTopic({ error: int16 }) }
 const partitionMetadata = { error: int16, id: int32, leader: int32, replicas: [int32], isr: [int32], offline: [int32] }
 const describedMember = { id: string, clientId: string, host: string, metadata: bytes, assignment: bytes }
 
-export const requestHeader = { key: int16, version: int16, correlationId: int32, clientId: string, body: raw }
+/** The key, version and request of each API. A schema omits the trailing fields that the simulated brokers do not read. */
+export const requests = {
+  ApiVersions: api(18, 2, {}),
+  SaslHandshake: api(17, 1, { mechanism: string }),
+  SaslAuthenticate: api(36, 1, {}),
+  Metadata: api(3, 5, { topics: [string] }),
+  ListOffsets: api(2, 2, { replica: int32, readCommitted: int8, topics: byTopic({ timestamp: int64 }) }),
+  Fetch: api(1, 11, {
+    replica: int32,
+    maxWait: int32,
+    minBytes: int32,
+    maxBytes: int32,
+    readCommitted: int8,
+    sessionId: int32,
+    sessionEpoch: int32,
+    topics: byTopic({ leaderEpoch: int32, offset: int64, start: int64, maxBytes: int32 }),
+    forgotten: partitionIds,
+    rack: string,
+  }),
+  FindCoordinator: api(10, 1, {}),
+  JoinGroup: api(11, 5, {
+    groupId: string,
+    sessionTimeout: int32,
+    rebalanceTimeout: int32,
+    ...memberIds,
+    protocolType: string,
+    protocols: [{ name: string, metadata: bytes }],
+  }),
+  SyncGroup: api(14, 3, { ...groupMember, assignments: [{ id: string, bytes }] }),
+  Heartbeat: api(12, 3, groupMember),
+  LeaveGroup: api(13, 3, { groupId: string, members: [memberIds] }),
+  DescribeGroups: api(15, 2, {}),
+  OffsetCommit: api(8, 5, { groupId: string, generation: int32, memberId: string, topics: byTopic(committed) }),
+  OffsetFetch: api(9, 4, { groupId: string, topics: partitionIds }),
+  InitProducerId: api(22, 1, {}),
+  AddOffsetsToTxn: api(25, 1, {}),
+  TxnOffsetCommit: api(28, 1, { id: string, groupId: string, ...producer, topics: byTopic(committed) }),
+  EndTxn: api(26, 1, { id: string, ...producer, commits: int8 }),
+}
 
-/**
- * The supported Kafka APIs, as `api(name, key, version, request schema, response schema)`. A request schema omits trailing fields
- * that the simulated brokers do not read, so `{}` means that they read none.
- */
-export const apis = [
-  api('ApiVersions', 18, 2, {}, { error: int16, apis: [{ key: int16, min: int16, max: int16 }], throttleMs: int32 }),
-  api('SaslHandshake', 17, 1, { mechanism: string }, { error: int16, mechanisms: [string] }),
-  api('SaslAuthenticate', 36, 1, {}, { error: int16, message: string, authBytes: bytes, lifetimeMs: int64 }),
-  api(
-    'Metadata',
-    3,
-    5,
-    { topics: [string] },
-    {
-      throttleMs: int32,
-      brokers: [{ ...address, rack: string }],
-      clusterId: string,
-      controller: int32,
-      topics: [{ error: int16, topic: string, isInternal: int8, partitions: [partitionMetadata] }],
-    },
-  ),
-  api(
-    'ListOffsets',
-    2,
-    2,
-    { replica: int32, readCommitted: int8, topics: byTopic({ timestamp: int64 }) },
-    { throttleMs: int32, topics: byTopic({ error: int16, timestamp: int64, offset: int64 }) },
-  ),
-  api(
-    'Fetch',
-    1,
-    11,
-    {
-      replica: int32,
-      maxWait: int32,
-      minBytes: int32,
-      maxBytes: int32,
-      readCommitted: int8,
-      sessionId: int32,
-      sessionEpoch: int32,
-      topics: byTopic({ leaderEpoch: int32, offset: int64, start: int64, maxBytes: int32 }),
-      forgotten: partitionIds,
-      rack: string,
-    },
-    {
-      ...status,
-      sessionId: int32,
-      topics: byTopic({
-        error: int16,
-        end: int64,
-        stable: int64,
-        start: int64,
-        aborted: [{ producer: int64, first: int64 }],
-        readReplica: int32,
-        records: bytes,
-      }),
-    },
-  ),
-  api('FindCoordinator', 10, 1, {}, { ...status, message: string, coordinator: address }),
-  api(
-    'JoinGroup',
-    11,
-    5,
-    {
-      groupId: string,
-      sessionTimeout: int32,
-      rebalanceTimeout: int32,
-      ...memberIds,
-      protocolType: string,
-      protocols: [{ name: string, metadata: bytes }],
-    },
-    {
-      ...status,
-      generation: int32,
-      protocol: string,
-      leader: string,
-      memberId: string,
-      members: [{ id: string, instanceId: string, metadata: bytes }],
-    },
-  ),
-  api('SyncGroup', 14, 3, { ...groupMember, assignments: [{ id: string, bytes }] }, { ...status, assignment: bytes }),
-  api('Heartbeat', 12, 3, groupMember, status),
-  api(
-    'LeaveGroup',
-    13,
-    3,
-    { groupId: string, members: [memberIds] },
-    { ...status, members: [{ ...memberIds, error: int16 }] },
-  ),
-  api(
-    'DescribeGroups',
-    15,
-    2,
-    {},
-    {
-      throttleMs: int32,
-      groups: [{ error: int16, id: string, state: string, type: string, protocol: string, members: [describedMember] }],
-    },
-  ),
-  api(
-    'OffsetCommit',
-    8,
-    5,
-    { groupId: string, generation: int32, memberId: string, topics: byTopic({ offset: int64, metadata: string }) },
-    commitResponse,
-  ),
-  api(
-    'OffsetFetch',
-    9,
-    4,
-    { groupId: string, topics: partitionIds },
-    { throttleMs: int32, topics: byTopic({ offset: int64, metadata: string, error: int16 }), error: int16 },
-  ),
-  api('InitProducerId', 22, 1, {}, { ...status, ...producer }),
-  api('AddOffsetsToTxn', 25, 1, {}, status),
-  api(
-    'TxnOffsetCommit',
-    28,
-    1,
-    { id: string, groupId: string, ...producer, topics: byTopic({ offset: int64, metadata: nullableString }) },
-    commitResponse,
-  ),
-  api('EndTxn', 26, 1, { id: string, ...producer, commits: int8 }, status),
-]
+export const responses = {
+  ApiVersions: { error: int16, apis: [{ key: int16, min: int16, max: int16 }], throttleMs: int32 },
+  SaslHandshake: { error: int16, mechanisms: [string] },
+  SaslAuthenticate: { error: int16, message: string, authBytes: bytes, lifetimeMs: int64 },
+  Metadata: {
+    throttleMs: int32,
+    brokers: [{ ...address, rack: string }],
+    clusterId: string,
+    controller: int32,
+    topics: [{ error: int16, topic: string, isInternal: int8, partitions: [partitionMetadata] }],
+  },
+  ListOffsets: { throttleMs: int32, topics: byTopic({ error: int16, timestamp: int64, offset: int64 }) },
+  Fetch: {
+    ...status,
+    sessionId: int32,
+    topics: byTopic({
+      error: int16,
+      end: int64,
+      stable: int64,
+      start: int64,
+      aborted: [{ producer: int64, first: int64 }],
+      readReplica: int32,
+      records: bytes,
+    }),
+  },
+  FindCoordinator: { ...status, message: string, coordinator: address },
+  JoinGroup: {
+    ...status,
+    generation: int32,
+    protocol: nullableString,
+    leader: nullableString,
+    memberId: string,
+    members: [{ id: string, instanceId: nullableString, metadata: bytes }],
+  },
+  SyncGroup: { ...status, assignment: bytes },
+  Heartbeat: status,
+  LeaveGroup: { ...status, members: [{ ...memberIds, error: int16 }] },
+  DescribeGroups: {
+    throttleMs: int32,
+    groups: [{ error: int16, id: string, state: string, type: string, protocol: string, members: [describedMember] }],
+  },
+  OffsetCommit: commitResponse,
+  OffsetFetch: { throttleMs: int32, topics: byTopic({ ...committed, error: int16 }), error: int16 },
+  InitProducerId: { ...status, ...producer },
+  AddOffsetsToTxn: status,
+  TxnOffsetCommit: commitResponse,
+  EndTxn: status,
+}
 
-type Api = (typeof apis)[number]
-export type ApiName = Api['name']
-export type Request<Name extends ApiName> = Decoded<Extract<Api, { name: Name }>['request']>
-export type Response<Name extends ApiName> = Encodable<Extract<Api, { name: Name }>['response']>
+export type ApiName = keyof typeof requests
+export type Request<Name extends ApiName> = Decoded<(typeof requests)[Name]['schema']>
+export type Response<Name extends ApiName> = Encodable<(typeof responses)[Name]>
+export type MemberIds = { memberId: string; instanceId?: string | null }
+export type JoinRequest = Omit<Request<'JoinGroup'>, 'groupId' | 'protocolType'> & { clientId: string }
+export type JoinResponse = Omit<Decoded<typeof responses.JoinGroup>, 'throttleMs'>
 
 export const noBytes: Buffer = Buffer.alloc(0)
-
-export const recordBatch = {
-  base: int64,
-  length: int32,
-  leaderEpoch: int32,
-  magic: int8,
-  crc: int32,
-  attributes: int16,
-  lastOffsetDelta: int32,
-  timestamp: int64,
-  maxTimestamp: int64,
-  producer: int64,
-  producerEpoch: int16,
-  sequence: int32,
-  records: [raw],
-}
 
 export const errors = {
   offsetOutOfRange: 1,

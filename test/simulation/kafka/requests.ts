@@ -1,9 +1,9 @@
 // The request handlers of the simulated brokers, one for each Kafka API. protocol.ts defines the fields of requests and responses.
 import type { Broker } from './broker'
 import type { Cluster } from './cluster'
-import { type Context, Fetch } from './fetch'
-import { type ApiName, apis, errors, noBytes, partitionsOf, type Request } from './protocol'
-import { type GroupMember, type JoinResponse, joinError, type SyncResponse } from './roster'
+import { type Context, fetch } from './fetch'
+import { type ApiName, errors, type JoinResponse, noBytes, partitionsOf, type Request, requests } from './protocol'
+import { type GroupMember, joinError, type SyncResponse } from './roster'
 
 const stateNames = {
   empty: 'Empty',
@@ -11,7 +11,7 @@ const stateNames = {
   completing: 'CompletingRebalance',
   stable: 'Stable',
 }
-const versionRanges = apis.map(({ key, version }) => ({ key, min: version, max: version }))
+const versionRanges = Object.values(requests).map(({ key, version }) => ({ key, min: version, max: version }))
 
 const mapPartitions = <In, Out>(
   topics: { topic: string; partitions: In[] }[],
@@ -60,7 +60,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     respond({ topics })
   },
 
-  Fetch: (request, context) => new Fetch(request, context).tryComplete(),
+  Fetch: fetch,
 
   FindCoordinator(_, { broker: { image }, cluster, respond }) {
     if (image.alive.includes(image.coordinator)) respond({ coordinator: cluster.broker(image.coordinator) })
@@ -167,7 +167,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
   EndTxn({ id, commits }, { cluster: { transactions, group }, log, respond }) {
     const topics = transactions.get(id) ?? []
     log(`${commits ? 'commits' : 'aborts'} ${JSON.stringify(topics)}`)
-    if (commits) group.offsets.commit(id, topics)
+    if (commits) group.offsets.commit(topics, id)
     transactions.delete(id)
     respond({})
   },

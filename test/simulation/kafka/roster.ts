@@ -1,19 +1,8 @@
 // What the coordinator knows of each member, and the questions that the list of members alone can answer.
-import { errors, type Request } from './protocol'
+import { errors, type JoinRequest, type JoinResponse, type MemberIds } from './protocol'
 
 export type Offer = { name: string; metadata: Buffer }
-export type MemberIds = { memberId: string; instanceId?: string | null }
-export type JoinRequest = Omit<Request<'JoinGroup'>, 'groupId' | 'protocolType'> & { clientId: string }
 export type SyncResponse = { error: number; assignment: Buffer }
-
-export interface JoinResponse {
-  error: number
-  generation: number
-  protocol: string | null
-  leader: string | null
-  memberId: string
-  members: { id: string; instanceId: string | null; metadata: Buffer | undefined }[]
-}
 
 export interface GroupMember extends Pick<JoinRequest, 'instanceId' | 'sessionTimeout' | 'rebalanceTimeout'> {
   id: string

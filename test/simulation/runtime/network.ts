@@ -10,19 +10,15 @@ let ids = 0
 export type Client = Process & { onRequest?(api: string, link: Link): void }
 
 /** What the network needs to know of a broker. */
-export interface Server {
+export interface Server extends Readonly<Record<'up' | 'isSilent' | 'isFrozen', boolean>> {
   readonly id: number
-  readonly up: boolean
-  readonly isSilent: boolean
-  readonly isFrozen: boolean
-  accept(link: Link): Peer
+  accept?(link: Link): Peer
 }
 
-/** The server's end of a connection. `finish` is called when the client has closed its end. */
+/** The server's end of a connection. It receives null when the client has closed its end. */
 export interface Peer {
   closed: boolean
-  receive(bytes: Buffer): void
-  finish(): void
+  receive(bytes: Buffer | null): void
 }
 
 export class Network {
@@ -45,10 +41,8 @@ export class Network {
 
   /** Returns the `socketFactory` option for `new Kafka()`, with which the simulated `process` connects to the simulated brokers. */
   factory(process: Client) {
-    return ({ host, port, onConnect }: { host: string; port: number; onConnect?: () => void }) => {
-      const server = this.servers.get(`${host}:${port}`)
-      return new Link(this, process, server, onConnect).socket
-    }
+    return ({ host, port, onConnect }: { host: string; port: number; onConnect?: () => void }) =>
+      new Link(this, process, this.servers.get(`${host}:${port}`), onConnect).socket
   }
 
   delay(link: Link) {
@@ -63,7 +57,7 @@ export class Network {
 
   /** Tells the brokers that the connections of a killed process are closed, as the kernel of its host would. */
   processDied(process: Process) {
-    for (const link of this.links) if (link.process === process) link.toServer(() => link.peer?.finish())
+    for (const link of this.links) if (link.process === process) link.toServer(() => link.peer?.receive(null))
   }
 
   /** Closes the connections of a dead broker. One that `isSilent` sends no FIN or RST, so the clients' sockets stay open. */
@@ -104,7 +98,7 @@ export class Link {
       // A broker whose host is down never completes the TCP handshake. For a frozen broker the kernel still completes it, so the
       // client connects, but gets no responses.
       if (server?.isSilent) return server.isFrozen ? this.toClient(() => this.socket.connected()) : undefined
-      if (!server?.up) return this.toClient(() => this.socket.fail('ECONNREFUSED'))
+      if (!server?.up || !server.accept) return this.toClient(() => this.socket.fail('ECONNREFUSED'))
       this.peer = server.accept(this)
       this.toClient(() => this.socket.connected())
     })
@@ -192,13 +186,13 @@ class Socket extends EventEmitter {
     return true
   }
   end() {
-    if (!this.destroyed && !this.ended) this.whenOpen(() => this.link.toServer(() => this.link.peer?.finish()))
+    if (!this.destroyed && !this.ended) this.whenOpen(() => this.link.toServer(() => this.link.peer?.receive(null)))
     this.ended = true
     return this
   }
   destroy(error?: NodeJS.ErrnoException) {
     if (this.destroyed) return this
-    this.link.toServer(() => this.link.peer?.finish())
+    this.link.toServer(() => this.link.peer?.receive(null))
     if (error) this.fail(error.code)
     else this.close()
     return this

@@ -184,13 +184,7 @@ function mixed(random: Random): Assigner[] {
 }
 
 /** Draws a step's parameters. `nextMember` returns the number for a new member. */
-function draw(
-  kind: Exclude<Drawn, 'start'>,
-  at: number,
-  random: Random,
-  config: Config,
-  nextMember: () => number,
-): Step[] {
+function draw(kind: Drawn, at: number, random: Random, config: Config, nextMember: () => number): Step[] {
   const { sessionTimeout, brokers } = config
   const { logUniform, int, chance } = random
   const [who, part, topic, broker] = [int(0, 99), int(0, 99), int(0, 99), int(1, brokers)]

@@ -21,14 +21,6 @@ interface Progress {
   turns: Map<string, number>
 }
 
-interface Snapshot {
-  at: number
-  members: string[]
-  partitions: number
-  owners: Map<string, string>
-  leader: string | null
-}
-
 export class GroupInvariants {
   private readonly progress = new Map<string, Progress>()
   private stableAt = 0
@@ -36,7 +28,7 @@ export class GroupInvariants {
   /** The generation at the end of the time for recovery from the latest fault. */
   private generation = 0
   /** The latest complete and balanced assignment, with which `checkStickiness` compares the next one. */
-  private lastAssignment: Snapshot | null = null
+  private lastAssignment: ReturnType<GroupInvariants['snapshot']> | null = null
   /** How long the group may take to become stable after a fault. Dead members can cost up to three session timeouts. */
   private readonly convergenceMs: number
 
@@ -190,12 +182,18 @@ export class GroupInvariants {
       this.sim.fail('kept partition pauses', `${key} of ${by.name} for ${ms} ms`, by)
   }
 
+  private snapshot() {
+    const { clock, cluster, group } = this.sim
+    const [members, partitions] = [group.all.map(nameOf), cluster.partitions.length]
+    return { at: clock.now, members, partitions, owners: this.owners(), leader: group.leader }
+  }
+
   /**
    * Compares the current assignment with the previous one. With a sticky assignor, a member that is in both must not have lost a
    * partition, unless the group has grown. The early returns skip the cases in which moves are legitimate.
    */
   private checkStickiness() {
-    const { cluster, config, group, clock } = this.sim
+    const { cluster, config, group } = this.sim
     if (group.state !== 'stable' && group.state !== 'empty') return
     if (!['cooperative-sticky', 'sticky'].includes(group.protocol ?? '') || group.state === 'empty') {
       this.lastAssignment = null
@@ -206,13 +204,7 @@ export class GroupInvariants {
     // Wait until every member has sent its SyncGroup. A member that has not received its assignment cannot report it to the
     // leader in the next rebalance, so its partitions could legitimately move.
     if (group.pendingSync.size > 0) return
-    const now = {
-      at: clock.now,
-      members: group.all.map(nameOf),
-      partitions: cluster.partitions.length,
-      owners: this.owners(),
-      leader: group.leader,
-    }
+    const now = this.snapshot()
     const before = this.lastAssignment
     this.lastAssignment = now
     if (!before || before.partitions !== now.partitions) return

@@ -111,7 +111,7 @@ export class Handlers {
     if (!entry) return sim.recorder.note('cannotCommit', this.member)
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
-        sim.group.offsets.commit(entry.id, [{ topic, partitions: [{ partition, offset: Number(offset) }] }])
+        sim.group.offsets.commit([{ topic, partitions: [{ partition, offset: Number(offset) }] }], entry.id)
         if (sim.config.transactions !== 'elsewhere')
           sharedOffsets[topic] = { ...sharedOffsets[topic], [partition]: offset }
       }

@@ -41,8 +41,6 @@ class GroupSimulation extends World<Pod> {
       generationLost: () => {
         for (const member of this.members) this.silence(member, this.config.sessionTimeout)
       },
-      committed: commit => recorder.committed(commit),
-      commitLost: key => recorder.commitLost(key),
     }
   }
 
@@ -110,10 +108,8 @@ class GroupSimulation extends World<Pod> {
     await clock.runUntil(clock.now + 60_000, () => members.every(({ gone }) => gone))
     await clock.runUntil(clock.now + 11_000)
     groupInvariants.checkStopped()
-    const history = {
-      ...recorder.history(topic => topics.has(topic)),
-      coPartitioned: config.options.coPartitioned ?? [],
-    }
+    const { coPartitioned = [] } = config.options
+    const history = { ...recorder.history(topic => topics.has(topic)), coPartitioned }
     for (const { rule, at, detail, members: involved } of check(history)) {
       const isStock = members.some(member => member.isStock && involved.includes(member.name))
       this.failAt(at, isStock ? `stock kafkajs: ${rule}` : rule, `${detail}, at ${Math.round(at)}`)

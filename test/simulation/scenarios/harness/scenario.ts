@@ -17,7 +17,8 @@ interface ScenarioFile {
   about: string
   seed?: number
   variations?: number
-  config: Partial<Config>
+  /** `members` start at the beginning, 10 ms apart. */
+  config: Partial<Config> & { members?: number }
   steps: SavedStep[]
   reaches: Milestone[]
 }
@@ -30,14 +31,16 @@ export const savedFiles = () =>
 /** Loads `variations` versions of a scenario, each with its own seed. A step is delayed at random by up to its `within` ms. */
 export function loadScenarios(file: string): Scenario[] {
   const { seed = 1, variations = 1, config, steps, reaches }: ScenarioFile = JSON.parse(readFileSync(file, 'utf8'))
+  const { members = 0, ...settings } = config
+  const opening: SavedStep = { at: 0, do: 'start', who: 0, times: members }
   const name = basename(file, '.json')
   return Array.from({ length: variations }, (_, i) => {
     const { between } = createRandom(mix(seed + i, 8))
-    const timed = steps
+    const timed = [opening, ...steps]
       .flatMap(repeat)
       .map(step => ({ ...step, at: step.at + Math.round(between(0, step.within ?? 0)) }))
       .sort((a, b) => a.at - b.at)
-    return { name, seed: seed + i, config: { ...new Config(), ...config }, steps: timed, reaches }
+    return { name, seed: seed + i, config: { ...new Config(), ...settings }, steps: timed, reaches }
   })
 }
 
