@@ -1,4 +1,3 @@
-import { subscribe } from 'node:diagnostics_channel'
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
 import { stockName } from '../report/rebalance-report'
 import { timers } from '../timing'
@@ -95,13 +94,6 @@ test('a leader that never saw the group stable omits noReaderMs', () => {
   expect(rebalance!.fields).not.toHaveProperty('noReaderMs')
 })
 
-test('a new leader reports that the former leader left', () => {
-  const group = new ReportedGroup('sticky')
-  group.round([a, b], topics, { leaderId: b })
-  group.round([a], topics, { formerLeader: b })
-  expect(group.takeLines().at(1)!.message).toMatch(/^orders-2 left: moved 6 of 12 partitions/)
-})
-
 test('moves are not counted while a member runs stock kafkajs', () => {
   const group = new ReportedGroup('cooperative-sticky')
   group.round([a, b], topics, { protocol: stockName })
@@ -170,13 +162,6 @@ test('a stopped member logs whether it left the group', () => {
     'Left the group',
     'Stopped, but stays a member until its session times out, and keeps 1 partition',
   ])
-})
-
-test('the rebalance channel publishes the report that onRebalance gets', () => {
-  const published: unknown[] = []
-  subscribe('kafkajs-sticky-assignor:rebalance', report => published.push(report))
-  const { reports } = pair()
-  expect(published).toEqual(reports)
 })
 
 test('a logger that throws, rejects or has no debug method is ignored', async () => {

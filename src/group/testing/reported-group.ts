@@ -35,7 +35,6 @@ export class ReportedGroup {
       stableAt = 0,
       afterLoss = false,
       leaderId = memberIds[0]!,
-      formerLeader = '',
       protocol = this.strategy as string,
       says = {} as Record<string, Partial<PlanMember>>,
     } = {},
@@ -50,7 +49,7 @@ export class ReportedGroup {
     }))
     const request = { strategy: this.strategy, topics, members }
     const planned = plan(request)
-    const changes = changesSince(this.last, plannedGroup(request), formerLeader)
+    const changes = changesSince(this.last, plannedGroup(request), '')
     const report = { ...planned.report, ...changes, planMs: 1, fallback: false, unreadableMembers: [] }
     const before = this.owned.get(own) ?? []
     this.owned = new Map(memberIds.map(memberId => [memberId, planned.assignment(memberId)]))

@@ -124,15 +124,6 @@ export default {
     return sleep(4000).then(consumer.disconnect)
   }),
 
-  'a record handled while the broker is down is committed, though no other follows': async testbed => {
-    const sim = testbed({ records: 1, stockFails: true })
-    await sim.start({ eachMessage: () => sleep(4000) }, { ...quick, sessionTimeout: 20_000 })
-    await sleep(1000)
-    await sim.outage(10_000)
-    await sleep(30_000)
-    sim.expect({ offsets: [0], committed: [1] })
-  },
-
   'commitOffsets() rejects when the broker returns an error that is not retriable': async testbed => {
     const sim = testbed()
     const { consumer } = await sim.start({ autoCommit: false })

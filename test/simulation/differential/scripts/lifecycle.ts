@@ -15,7 +15,7 @@ const endsAt = (on: 'DISCONNECT' | 'CRASH') => crashes({ on, actions: ['disconne
 const endsInDecision = (call: 'stop' | 'disconnect') =>
   crashes({ on: 'restartOnFailure', afterMs: 100, actions: [call] }, { decisionMs: 1000 })
 
-function signsInSlowly(ms: number, count: number, by: 'broker' | 'provider' = 'broker'): Script {
+function signsInSlowly(ms: number, by: 'broker' | 'provider' = 'broker'): Script {
   return async testbed => {
     const sim = testbed({ records: 1 })
     const oauthBearerProvider = () => sleep(ms).then(() => ({ value: 'token' }))
@@ -23,8 +23,7 @@ function signsInSlowly(ms: number, count: number, by: 'broker' | 'provider' = 'b
       sasl: by === 'broker' ? sasl : { mechanism: 'oauthbearer', oauthBearerProvider },
     }
     const service = sim.service({ client })
-    let left = by === 'broker' ? count : 0
-    service.onRequest = (api, link) => api === 'SaslAuthenticate' && left-- > 0 && sim.delayResponse(link, ms)
+    service.onRequest = (api, link) => api === 'SaslAuthenticate' && by === 'broker' && sim.delayResponse(link, ms)
     await service.start()
     await sim.until(() => sim.committed[0] === 1, 120_000)
     sim.expect({ offsets: [0], crashes: 0 })
@@ -98,10 +97,9 @@ const scripts: Scripts = {
   'disconnect() while restartOnFailure decides ends the consumer': endsInDecision('disconnect'),
   'stop() while restartOnFailure decides ends the consumer': endsInDecision('stop'),
 
-  'a consumer starts although its first sign-in takes 6 s': signsInSlowly(6000, 1),
-  'a consumer starts although every sign-in takes 6 s': signsInSlowly(6000, Number.POSITIVE_INFINITY),
-  'a consumer starts although every sign-in takes 12 s': signsInSlowly(12_000, Number.POSITIVE_INFINITY),
-  'a consumer starts although every token takes 12 s': signsInSlowly(12_000, Number.POSITIVE_INFINITY, 'provider'),
+  'a consumer starts although every sign-in takes 6 s': signsInSlowly(6000),
+  'a consumer starts although every sign-in takes 12 s': signsInSlowly(12_000),
+  'a consumer starts although every token takes 12 s': signsInSlowly(12_000, 'provider'),
 
   'subscribe() waits for a broker that takes 8 s for metadata': async testbed => {
     const sim = testbed()

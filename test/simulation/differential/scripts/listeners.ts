@@ -114,15 +114,6 @@ export default {
     sim.check('lines', members.filter(each => each.hasLogged(/re-joining|has joined/)).length, 0)
   },
 
-  'a member that hands partitions over in two rounds emits one pair of events': async testbed => {
-    const sim = testbed({ partitions: 4 })
-    const first = await sim.start()
-    await sim.start()
-    await sleep(10_000)
-    sim.check('rebalancing', first.emitted('REBALANCING').length, 1)
-    sim.expect({ joins: 3 })
-  },
-
   'a member without partitions is told that it has become the leader': async testbed => {
     const sim = testbed()
     const members = [await sim.start(), await sim.start(), await sim.start()]

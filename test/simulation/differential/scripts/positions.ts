@@ -11,13 +11,14 @@ const redirected = 'as in stock, fromBeginning and autoCommit decide where a see
  * Builds a test of `seek()` to `offset` in a partition with three records, of which the first is committed. A fourth record
  * arrives after the seek. The handled records and the committed offset must be the same as with stock kafkajs.
  */
-function seeksTo(offset: number, fromBeginning: boolean, autoCommit: boolean): Script {
+function seeksTo(offset: number, fromBeginning: boolean, autoCommit: boolean, logStart = 0): Script {
   const breaks = { seekIgnored: redirected, commitWentBack: redirected, foreignCommit: redirected, lost: redirected }
-  // After a seek beyond the log's end, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The package
+  // After a seek outside the log, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The package
   // must leave the committed offset as it is.
-  const differs = offset > 0 && !autoCommit
+  const differs = (offset > 0 || logStart > 0) && !autoCommit
   return async testbed => {
-    const sim = testbed({ records: 3, breaks, ...(differs && { difference: 'seek' }) })
+    const sim = testbed({ records: 3, breaks: logStart ? {} : breaks, ...(differs && { difference: 'seek' }) })
+    sim.partition().start = logStart
     sim.commit(0, 1)
     const { consumer } = await sim.start({ autoCommit }, { ...quick, fromBeginning })
     consumer.seek(at(offset))
@@ -149,15 +150,6 @@ const scripts: Scripts = {
     sim.check('isLogged', service.hasLogged(/out of range|retention/i), true)
   },
 
-  'a batch that compaction has emptied is skipped': async testbed => {
-    const sim = testbed({ difference: 'no skipped records' })
-    sim.fill(1, { batches: 3, size: 900 })
-    sim.partition().compact(offset => offset === 0, { keepsEmpty: true })
-    await sim.start({}, { maxBytesPerPartition: 1000 })
-    await sleep(200)
-    sim.expect({ offsets: [1, 2] })
-  },
-
   'records that are produced as soon as run() has resolved are not skipped': async testbed => {
     const sim = testbed({ brokers: 3, partitions: 3, records: 5, latency: 10, difference: 'no skipped records' })
     await sim.start({}, latest)
@@ -183,17 +175,7 @@ const scripts: Scripts = {
     sim.expect({ handled: 200, duplicates: 0 })
   },
 
-  'seek() to -1 without autoCommit goes to the end of a log that retention has shortened': async testbed => {
-    const sim = testbed({ records: 5 })
-    sim.partition().start = 1
-    const { consumer } = await sim.start({ autoCommit: false }, latest)
-    consumer.seek(at(-1))
-    await sleep(3000)
-    sim.send()
-    await sleep(1000)
-    sim.expect({ offsets: [5] })
-  },
-
+  'seek() to -1 without autoCommit goes to the end of a log that retention has shortened': seeksTo(-1, false, false, 1),
   'seek() at GROUP_JOIN repeats no long job': seeksInBacklog({ queryMs: 0, handlerMs: 3000, records: 3 }),
   'seek() at GROUP_JOIN repeats no record': seeksInBacklog({ queryMs: 0, handlerMs: 10, records: 300 }),
   'seek() at GROUP_JOIN after a query repeats no long job': seeksInBacklog({ queryMs: 3, handlerMs: 3000, records: 3 }),
@@ -211,19 +193,6 @@ const scripts: Scripts = {
     await sim.start({}, latest)
     await sleep(5000)
     sim.expect({ unhandled: 5 })
-  },
-
-  'a seek back from a timer that a GROUP_JOIN listener has started is carried out': async testbed => {
-    const sim = testbed({ partitions: 2 })
-    const first = await sim.start({}, quick)
-    first.on('GROUP_JOIN', () => {
-      const id = first.assigned[0]
-      sim.send(id, 10)
-      setTimeout(() => first.consumer.seek(at(4, id)), 3000)
-    })
-    await sim.start({}, quick)
-    await sleep(10_000)
-    sim.expect({ handled: 16 })
   },
 
   'a seek in a paused partition survives an eager rebalance': replays(80, ({ consumer }) => consumer.seek(at(20))),

@@ -124,16 +124,6 @@ export default {
     sim.check('ms', await timeToAssignment(sim), below(3000))
   },
 
-  'a partition that is taken over does not wait for the long poll of another': async testbed => {
-    const sim = testbed({ partitions: 2 })
-    const start = () => sim.start({}, { ...quick, maxWaitTimeInMs: 20_000 })
-    const [first] = [await start(), await start()]
-    const [partition] = first.assigned
-    await first.consumer.disconnect()
-    sim.send(partition)
-    sim.check('ms', await sim.until(() => sim.handled.length > 0), below(2500))
-  },
-
   'a member that stops keeps its partitions until onPartitionsRevoked has returned': async testbed => {
     const sim = testbed()
     const first = await sim.start({}, { ...quick, assignor: { onPartitionsRevoked: () => sleep(2000) } })

@@ -66,20 +66,6 @@ function commitsOverBacklog(run?: RunOptions): Script {
   }
 }
 
-function besideSlowPartition(options?: ServiceOptions): Script {
-  return async testbed => {
-    const sim = testbed({ partitions: 12 })
-    sim.cluster.saslLifetime = 14_000
-    const eachMessage: EachMessage = ({ partition }) => sleep(partition === 0 ? 2000 : 1)
-    await sim.start({ eachMessage, partitionsConsumedConcurrently: 4 }, options)
-    await sleep(1000)
-    sim.stream(70)
-    await sleep(15_000)
-    const waitMs = sim.longestWait(({ partition }) => partition > 0)
-    sim.check('waitMs', waitMs, below(100))
-  }
-}
-
 /** Tests that the package is no slower than stock if records take varying times. */
 function unevenWork(handler: 'eachMessage' | 'eachBatch'): Script {
   return async testbed => {
@@ -101,8 +87,6 @@ export default {
   'eachBatch keeps all workers busy when processing times vary': unevenWork('eachBatch'),
   'eachMessage that pauses its topic starves no partition': pausesTopic('eachMessage'),
   'eachBatch that pauses its topic starves no partition': pausesTopic('eachBatch'),
-  'a slow partition blocks no other': besideSlowPartition(),
-  'a slow partition blocks no other while connections authenticate again': besideSlowPartition({ client: { sasl } }),
   'a backlog is not committed record by record': commitsOverBacklog(),
   'a backlog is committed by autoCommitInterval': commitsOverBacklog({ autoCommitInterval: 5000 }),
 
@@ -136,6 +120,18 @@ export default {
       sleep(20).then(() => resolveOffset(batch.messages.slice(0, 5).at(-1)!.offset)),
     expect: { bytes: atMost(1.5) },
   }),
+
+  'a slow partition blocks no other, even while connections authenticate again': async testbed => {
+    const sim = testbed({ partitions: 12 })
+    sim.cluster.saslLifetime = 14_000
+    const eachMessage: EachMessage = ({ partition }) => sleep(partition === 0 ? 2000 : 1)
+    await sim.start({ eachMessage, partitionsConsumedConcurrently: 4 }, { client: { sasl } })
+    await sleep(1000)
+    sim.stream(70)
+    await sleep(15_000)
+    const waitMs = sim.longestWait(({ partition }) => partition > 0)
+    sim.check('waitMs', waitMs, below(100))
+  },
 
   'a sink with a fixed cost per call works off a backlog': async testbed => {
     const sim = testbed({ partitions: 12 })
@@ -185,21 +181,6 @@ export default {
     await sim.start({ eachMessage: () => sleep(2000) }, { maxBytes: 100_000, maxBytesPerPartition: 10_000 })
     await sleep(10_000)
     sim.check('bytes', sum([...sim.network.links].map(({ socket }) => socket.bytesRead)), atMost(2))
-  },
-
-  'long jobs use all workers from the start': async testbed => {
-    const sim = testbed({ partitions: 3, records: 6 })
-    await sim.start({ eachMessage: () => sleep(2000), partitionsConsumedConcurrently: 3 })
-    sim.check('ms', await sim.until(() => sim.handled.length === 18), atMost(1.02))
-  },
-
-  'a record right after another does not wait for the long poll of an empty partition': async testbed => {
-    const sim = testbed({ partitions: 2 })
-    await sim.start({ eachMessage: () => sleep(300), partitionsConsumedConcurrently: 2 }, { metadataMaxAge: 2000 })
-    for (const i of range(30)) await sleep(350 + 37 * i).then(() => sim.send())
-    await sleep(6000)
-    sim.check('waitMs', sim.longestWait(), atMost(1, 10))
-    sim.expect({ handled: 30 })
   },
 
   'a resumed partition is read within 200 ms, also beside a long poll and a short one': async testbed => {

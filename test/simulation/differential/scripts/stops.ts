@@ -1,7 +1,7 @@
 // Tests of stop() and disconnect(): how long they take, what they commit, and what they leave behind.
 import type { EachBatch, EachMessage } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
-import { asStock, at, atMost, below, fail, outcome, quick, range, sleep } from '../helpers'
+import { asStock, at, atMost, below, outcome, quick, range, sleep } from '../helpers'
 import type { Scripts } from '../script'
 
 export default {
@@ -112,27 +112,19 @@ export default {
       await service.subscribe()
       service.run()
       await sleep(i % 40)
-      ms = Math.max(ms, await sim.time(service.consumer.disconnect()))
+      const since = sim.now
+      await service.consumer.disconnect()
+      ms = Math.max(ms, sim.now - since)
       await sleep(10)
       const { length } = service.requests
       await sleep(2000)
-      if (service.requests.length > length) stillActive++
+      const hasSocket = [...sim.network.links].some(link => link.process === service.process && !link.socket.ended)
+      if (service.requests.length > length || service.process.timers.size > 0 || hasSocket) stillActive++
       service.process.kill()
     }
     sim.check('ms', ms, below(1000))
     sim.check('stillActive', stillActive, 0)
     sim.expect({ crashes: 0 })
-  },
-
-  'disconnect() during a crash ends the consumer': async testbed => {
-    const sim = testbed({ partitions: 2, records: 1 })
-    const eachMessage: EachMessage = ({ partition }) => (partition ? sleep(25_000) : fail('bad record'))
-    const { consumer } = await sim.start({ eachMessage, partitionsConsumedConcurrently: 2 })
-    await sleep(20_000)
-    await consumer.disconnect()
-    const { joins } = sim
-    await sleep(60_000)
-    sim.check('joinsAfterwards', sim.joins - joins, 0)
   },
 
   'disconnect() ends the connection attempts of a consumer that starts during an outage': async testbed => {

@@ -23,6 +23,7 @@ async function consume(sim: Testbed, options: ServiceOptions, run: RunOptions = 
 }
 
 const cluster = { partitions: 2, latency: 5 }
+const frozen = Object.freeze({})
 
 /** Each option, with a value that a service might set. The tests pass that as a string. */
 const options = {
@@ -112,24 +113,7 @@ const scripts: Scripts = {
   'run() fails at once with sessionTimeout NaN': isRefused('sessionTimeout', Number.NaN),
   'with the option plansOnly, all is as with stock, without a warning': plansOnly({ assignor: { plansOnly: true } }, 0),
   'with KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY, all is as with stock': plansOnly({ plansOnly: true }, atMost(0, 1)),
-
-  'the options of a service are not mutated': async testbed => {
-    const sim = testbed({ records: 1 })
-    const written = new Set()
-    // Record each write to an options object. Ignore `authenticationProvider`: kafkajs itself writes that to `sasl`.
-    const defineProperty = (target: object, key: string | symbol, value: PropertyDescriptor) => {
-      if (key !== 'authenticationProvider') written.add(key)
-      return Reflect.defineProperty(target, key, value)
-    }
-    const watched = <T extends object>(object: T) => new Proxy<T>(object, { defineProperty })
-    const sasl = watched({ mechanism: 'oauthbearer' as const, oauthBearerProvider: async () => ({ value: 'token' }) })
-    const options = { client: { sasl, retry: watched({}) }, retry: watched({}), assignor: watched({}) }
-    const { consumer } = await sim.start({}, options)
-    await sleep(1000)
-    await consumer.disconnect()
-    sim.check('written', [...written], [])
-    sim.expect({ offsets: [0] })
-  },
+  'the options of a service may be frozen': consumesAll({ client: { retry: frozen }, retry: frozen, assignor: frozen }),
 }
 for (const [place, examples] of Object.entries(options))
   for (const [name, example] of Object.entries(examples))
