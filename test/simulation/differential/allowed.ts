@@ -34,18 +34,6 @@ export interface Allowance<Difference extends Measured<object>> {
   ceiling(difference: Difference): { [Figure in keyof Difference['ours']]?: number }
 }
 
-/** Returns the first of `allowances` that applies to `difference` and whose ceiling holds. */
-export function allowanceFor<Figure extends string, Difference extends Measured<Record<Figure, number>>>(
-  difference: Difference,
-  allowances: Allowance<Difference>[],
-): Allowance<Difference> | undefined {
-  return allowances.find(({ when, ceiling }) => {
-    if (!when(difference)) return false
-    const limits = new Map<string, number | undefined>(Object.entries(ceiling(difference)))
-    return Object.entries<number>(difference.ours).every(([figure, value]) => value <= (limits.get(figure) ?? value))
-  })
-}
-
 /**
  * The longest duration that still counts as equal to `ms`. It allows 10% more, four network round trips (`latency` is
  * one-way), and 30 ms for three commits, each of which the simulated broker delays by up to 10 ms.

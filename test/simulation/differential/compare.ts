@@ -20,18 +20,19 @@ export function compare(runs: Runs): Finding[] {
 const both = (what: string, stock: unknown, ours: unknown) =>
   `${what}: stock ${JSON.stringify(stock)}, ours ${JSON.stringify(ours)}`
 
-/** Reports a difference, which is allowed if one of `allowances` covers it. */
+/** Reports a difference, which is allowed if one of `allowances` applies and its ceiling holds. */
 function differs<Difference extends allowed.Measured<Record<string, number>>>(
   kind: string,
   what: string,
   difference: Difference,
   allowances: allowed.Allowance<Difference>[],
 ): Finding {
-  return {
-    kind,
-    text: both(what, difference.stock, difference.ours),
-    allowedAs: allowed.allowanceFor(difference, allowances)?.name,
-  }
+  const allowance = allowances.find(({ when, ceiling }) => {
+    if (!when(difference)) return false
+    const limits = new Map<string, number | undefined>(Object.entries(ceiling(difference)))
+    return Object.entries<number>(difference.ours).every(([figure, value]) => value <= (limits.get(figure) ?? value))
+  })
+  return { kind, text: both(what, difference.stock, difference.ours), allowedAs: allowance?.name }
 }
 
 /** The records that a run has skipped or repeated. If stock has any, the two runs have not done the same work. */
@@ -98,10 +99,8 @@ function* lifecycle({ spec, stock, ours }: Runs): Iterable<Finding> {
     if (same(...all)) continue
     const [theirs, mine] = order(ofRebalance)
     const difference = { spec, stock: { events: theirs.length }, ours: { events: mine.length } }
-    const allowance = same(...order(always))
-      ? allowed.allowanceFor(difference, allowed.otherRebalanceEvents)
-      : undefined
-    yield { kind: 'order of events', text: both(name, ...all), allowedAs: allowance?.name }
+    const allowances = same(...order(always)) ? allowed.otherRebalanceEvents : []
+    yield { ...differs('order of events', name, difference, allowances), text: both(name, ...all) }
   }
 }
 

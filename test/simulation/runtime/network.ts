@@ -10,9 +10,14 @@ let ids = 0
 export type Client = Process & { onRequest?(api: string, link: Link): void }
 
 /** What the network needs to know of a broker. */
-export interface Server extends Readonly<Record<'up' | 'isSilent' | 'isFrozen', boolean>> {
-  readonly id: number
-  accept?(link: Link): Peer
+export abstract class Server {
+  abstract readonly id: number
+  up = true
+  /** If true, packets to this broker are dropped without an error, as when its host is down. */
+  isSilent = false
+  /** If true, the broker responds to no request, but its host still accepts TCP connections. */
+  isFrozen = false
+  accept?: (link: Link) => Peer
 }
 
 /** The server's end of a connection. It receives null when the client has closed its end. */

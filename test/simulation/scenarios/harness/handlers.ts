@@ -95,11 +95,8 @@ export class Handlers {
         const key = partitionKey({ topic, partition })
         // The consumer may skip a commit if nothing was read, it is stopping, or the partition is no longer its own.
         if (offset === '0' || member.stopping || !sim.exists(key) || !sim.owns(member, key)) continue
-        if (
-          sim.group.offsets.get(key) >= Number(offset) ||
-          sim.recorder.hasCommitted(member, key, ({ at }) => at > began)
-        )
-          continue
+        if (sim.group.offsets.get(key) >= Number(offset)) continue
+        if (sim.recorder.hasCommitted(member, key, ({ at }) => at > began)) continue
         sim.fail('commit resolved too early', `${member.name} is told that ${key}@${offset} is committed`, member)
       }
   }

@@ -219,9 +219,7 @@ export class Pod extends PodFacts {
 
   seek({ topic, id, key }: Partition, offset: number) {
     if (!this.ran || this.stopping) return
-    this.callConsumer(`seeks ${key}@${offset}`, () => {
-      this.consumer.seek({ topic, partition: id, offset: String(offset) })
-    })
+    this.callConsumer(`seeks ${key}@${offset}`, () => this.consumer.seek({ topic, partition: id, offset: `${offset}` }))
   }
 
   private seekBack(key: string) {
