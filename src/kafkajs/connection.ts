@@ -1,13 +1,5 @@
 import { connectionClosed, kindOf } from '../cluster/failures'
-import type {
-  Address,
-  Broker,
-  ByTopic,
-  Connect,
-  Connection,
-  ConnectionOptions,
-  PartitionResults,
-} from '../cluster/requests'
+import type { Address, Broker, Connect, ConnectionOptions, PartitionResults } from '../cluster/requests'
 import { now, timers } from '../timing'
 import { failedAssumptions } from './assumptions'
 import { readFetchResponse } from './fetch-response'
@@ -21,39 +13,35 @@ const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'Of
 
 /**
  * Makes connections with the kafkajs consumer's own TLS, SASL, timeouts, socket factory and instrumentation events.
+ * A connection opens a new `Socket` for the next request when the current one is no longer usable.
  *
  * @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown
  */
 export function connectionsOf(cluster: KafkaJSCluster, sessionMs: () => number): Connect {
   const closeIfSilent = closeSilentConnections(sessionMs)
-  return (address, options = {}) => new Reconnecting(() => new Socket(cluster, address, options, closeIfSilent))
+  return (address, options = {}) => {
+    let socket: Socket | undefined
+    let isClosed = false
+    return {
+      send(request) {
+        if (isClosed) return Promise.reject(closed())
+        if (!socket?.isUsable) {
+          socket?.close()
+          socket = new Socket(cluster, address, options, closeIfSilent)
+        }
+        return socket.send(request)
+      },
+      close() {
+        isClosed = true
+        socket?.close()
+      },
+    }
+  }
 }
 
 /** Returns the consumer's client id. kafkajs exposes it only on connection pools, so a pool is built that never connects. */
 export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Promise<string> {
   return (await connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 }))?.clientId ?? ''
-}
-
-/** A connection that opens a new `Socket` for the next request when the current one is no longer usable. */
-class Reconnecting implements Connection {
-  private socket: Socket | undefined
-  private isClosed = false
-
-  constructor(private readonly open: () => Socket) {}
-
-  send<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
-    if (this.isClosed) return Promise.reject(closed())
-    if (!this.socket?.isUsable) {
-      this.socket?.close()
-      this.socket = this.open()
-    }
-    return this.socket.send(request)
-  }
-
-  close(): void {
-    this.isClosed = true
-    this.socket?.close()
-  }
 }
 
 /** A kafkajs `Broker` on a single socket. It never reconnects, so that no half-read response can survive a failure. */
@@ -119,10 +107,9 @@ class Socket {
 
   private readonly noteDenial = (response: unknown): unknown => {
     const { responses = [] } = response as Partial<PartitionResults<unknown>>
-    const isDenied = responses.some(({ partitions }) =>
-      partitions.some(({ error }) => error && kindOf(error) === 'denied'),
-    )
-    if (isDenied && this.state === 'open') this.state = 'denied'
+    for (const { partitions } of responses)
+      if (this.state === 'open' && partitions.some(({ error }) => error && kindOf(error) === 'denied'))
+        this.state = 'denied'
     return response
   }
 
@@ -166,7 +153,7 @@ function adapt(protocol: ProtocolRequest): ProtocolRequest {
  * calls kafkajs' `parse` on a response with only that partition, and catches what that throws.
  */
 async function addPartitionErrors(data: unknown, { parse }: ProtocolRequest['response']): Promise<unknown> {
-  const response = data as { responses: ByTopic<{ errorCode: number; error?: unknown }> }
+  const response = data as PartitionResults<{ errorCode: number }>
   await parse({ ...response, responses: [] })
   for (const { topic, partitions } of response.responses)
     for (const partition of partitions)

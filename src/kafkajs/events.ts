@@ -1,4 +1,3 @@
-import type { MemberIdentity, Offsets } from '../cluster/requests'
 import { describeError } from '../errors'
 import type { Group } from '../group/membership'
 import { listOf, type Partition } from '../group/partitions'
@@ -46,15 +45,8 @@ export class Events implements RecordEvents {
     const { memberId, leaderId, protocol: groupProtocol, durationMs: duration } = round
     const { groupId, logger } = this.runner.consumerGroup
     const memberAssignment = Object.fromEntries(listOf(assigned).map(({ topic, partitions }) => [topic, partitions]))
-    const payload = {
-      groupId,
-      memberId,
-      leaderId,
-      isLeader: leaderId === memberId,
-      memberAssignment,
-      groupProtocol,
-      duration,
-    }
+    const isLeader = leaderId === memberId
+    const payload = { groupId, memberId, leaderId, isLeader, memberAssignment, groupProtocol, duration }
     this.emit('group_join', payload)
     logger.info('Consumer has joined the group', payload)
   }
@@ -69,29 +61,12 @@ export class Events implements RecordEvents {
     logger.warn('Consumer group received unsubscribed topics', payload)
   }
 
-  heartbeat(): void {
-    this.emit('heartbeat', this.group.coordinator.identity)
-  }
-
-  fetchStarted(nodeId: number): void {
-    this.emit('fetch_start', { nodeId: String(nodeId) })
-  }
-
-  /** Emits FETCH. Its field `numberOfBatches` is always 0, because stock kafkajs 2.2 always reports 0 too. */
-  fetchEnded(nodeId: number, duration: number): void {
-    this.emit('fetch', { numberOfBatches: 0, duration, nodeId: String(nodeId) })
-  }
-
   batchStarted(batch: BatchSummary): void {
     if (this.hasListeners('start_batch_process')) this.emit('start_batch_process', payloadOf(batch))
   }
 
   batchEnded(batch: BatchSummary, duration: number): void {
     if (this.hasListeners('end_batch_process')) this.emit('end_batch_process', { ...payloadOf(batch), duration })
-  }
-
-  committed(request: MemberIdentity & Offsets): void {
-    this.emit('commit_offsets', request)
   }
 
   handlerFailed({ topic, id: partition }: Partition, offset: bigint, error: unknown): void {

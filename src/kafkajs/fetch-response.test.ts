@@ -34,20 +34,14 @@ const partitionOf = (...records: Buffer[]) =>
 test.each([...Array(12).keys()])('version %i is read as kafkajs reads it', async version => {
   const bytes = response(version, legacyMessage())
   const stock = await require(`kafkajs/src/protocol/requests/fetch/v${version}/response`).decode(bytes)
-  const {
-    messages,
-    highWatermark,
-    lastStableOffset = -1,
-    abortedTransactions = [],
-    preferredReadReplica = -1,
-  } = stock.responses[0].partitions[0]
+  const [expected] = stock.responses[0].partitions
   const partition = {
     partition: 3,
-    highWatermark: BigInt(highWatermark),
-    lastStableOffset: BigInt(lastStableOffset),
-    abortedTransactions,
-    preferredReadReplica,
-    nextOffset: BigInt(messages[0].offset) + 1n,
+    highWatermark: BigInt(expected.highWatermark),
+    lastStableOffset: BigInt(expected.lastStableOffset ?? -1),
+    abortedTransactions: expected.abortedTransactions ?? [],
+    preferredReadReplica: expected.preferredReadReplica ?? -1,
+    nextOffset: BigInt(expected.messages[0].offset) + 1n,
   }
   expect(readFetchResponse(bytes, version)).toMatchObject({
     clientSideThrottleTime: stock.clientSideThrottleTime ?? 0,

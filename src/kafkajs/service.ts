@@ -1,4 +1,4 @@
-import type { Batch, RecordEvents, Service } from '../records/service'
+import type { RecordEvents, Service } from '../records/service'
 import { withoutAborted } from './aborted'
 import type { KafkaJSBatch, Modules, Runner } from './internals'
 import { decodeRecords } from './record-batches'
@@ -50,17 +50,15 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
       batch.messages = withinOffset(committed).filter(({ isControlRecord }) => !isControlRecord)
       return batch
     },
-    join: batches => join(batches as KafkaJSBatch[]),
+    // Raw bytes cannot be joined, as each Fetch response has its own list of aborted transactions.
+    join(batches: readonly KafkaJSBatch[]) {
+      const first = batches[0]!
+      if (batches.length === 1) return first
+      first.highWatermark = batches.at(-1)!.highWatermark
+      for (const list of ['messages', 'messagesWithinOffset', 'rawMessages'] as const)
+        first[list] = batches.flatMap(batch => batch[list])
+      return first
+    },
     rebalanceError: () => modules.protocolErrors.createErrorFromCode(rebalanceInProgress),
   }
-}
-
-/** Concatenates decoded batches. Raw bytes cannot be joined, as each Fetch response has its own list of aborted transactions. */
-function join(batches: readonly KafkaJSBatch[]): Batch {
-  const first = batches[0]!
-  if (batches.length === 1) return first
-  first.highWatermark = batches.at(-1)!.highWatermark
-  for (const list of ['messages', 'messagesWithinOffset', 'rawMessages'] as const)
-    first[list] = batches.flatMap(batch => batch[list])
-  return first
 }

@@ -1,17 +1,12 @@
 import { expect, test } from '@jest/globals'
 import { Cluster } from '../cluster/cluster'
 import type { Broker, JoinGroupRequest, JoinGroupResponse, SyncGroupRequest } from '../cluster/requests'
-import { Coordinator } from '../group/coordinator'
-import { Leader } from '../group/leader'
-import { Partitions } from '../group/partitions'
-import { Subscription, toBuffer } from '../group/subscription'
+import { createGroup } from '../group/membership'
+import { toBuffer } from '../group/subscription'
 import { ReportedGroup } from '../group/testing/reported-group'
-import type { Topics } from '../group/topics'
 import { encodeAssignment, encodeSubscription } from '../protocol'
 import { StockMember } from './stock-member'
 
-const found = new Map([['orders', [[], []]]])
-const topics = { read: async () => ({ found, failed: new Map() }) } as unknown as Topics
 const memberMetadata = toBuffer(encodeSubscription({ topics: ['orders'] }))
 const memberAssignment = toBuffer(encodeAssignment({ partitions: [{ topic: 'orders', partitions: [0] }] }))
 
@@ -20,14 +15,9 @@ test('a plan whose SyncGroup failed is not reported with the next round', async 
   const { reporter, reports } = new ReportedGroup('sticky', {
     onPartitionsAssigned: ({ memberId }) => void assigned.push(memberId),
   })
-  const cluster = new Cluster(null as never, 1000)
-  const partitions = new Partitions()
-  const group = { cluster, partitions, topics, reporter, coordinator: new Coordinator(cluster, 'g') }
-  const leader = new Leader(topics, group.coordinator, reporter, cluster)
-  const stockMember = new StockMember(
-    { ...group, leader, subscription: new Subscription(partitions, cluster) },
-    () => {},
-  )
+  const group = createGroup(new Cluster(null as never, 1000), reporter)
+  group.topics.read = async () => ({ found: new Map([['orders', [[], []]]]), failed: new Map() })
+  const stockMember = new StockMember(group, () => {})
   let leaderId = 'a'
   const rebalancing = Object.assign(new Error(), { type: 'REBALANCE_IN_PROGRESS' })
   const coordinator = stockMember.observe({

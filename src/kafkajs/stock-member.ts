@@ -1,12 +1,5 @@
 import { isMembershipLost } from '../cluster/failures'
-import type {
-  Broker,
-  GroupMember,
-  JoinGroupRequest,
-  JoinGroupResponse,
-  MemberAssignment,
-  SyncGroupRequest,
-} from '../cluster/requests'
+import type { Broker, GroupMember, JoinGroupRequest, JoinGroupResponse, SyncGroupRequest } from '../cluster/requests'
 import type { GroupPlan } from '../group/leader'
 import type { Group } from '../group/membership'
 import type { PartitionsCallbackName } from '../group/reporter'
@@ -74,7 +67,7 @@ export class StockMember {
   }
 
   /** Computes the assignments. kafkajs calls this on the group leader if one of this package's assigners is chosen. */
-  async assign(members: readonly GroupMember[]): Promise<MemberAssignment[]> {
+  async assign(members: readonly GroupMember[]) {
     const { cluster, coordinator, leader } = this.group
     const { groupProtocol } = this.joined
     // Even under stock kafkajs' protocol, members that use this package may keep consuming during a rebalance. The plan must then

@@ -1,7 +1,6 @@
 import { retriableError, typeOf } from '../cluster/failures'
 import { type Address, byName, byTopic, type Connection, type FetchedPartition } from '../cluster/requests'
 import { now, whileOverdue } from '../timing'
-import { fetchBudget } from './fetch-budget'
 import { FetchEvents } from './fetch-events'
 import type { Retries } from './retries'
 import type { PartitionState, RunState } from './state'
@@ -18,6 +17,8 @@ const lingerMs = 100
 const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
 const overdueMs = 500
+/** A partition is prefetched until this share of `maxBytesPerPartition`, nearly a full batch, is waiting in its buffer. */
+const fullShare = 0.8
 
 /** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if it has one. */
 interface FetchConnection {
@@ -28,16 +29,8 @@ interface FetchConnection {
 const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
   inFlight?.get(state) === state.buffer.fetchOffset
 
-/** Which partitions of one broker can be fetched at this moment, and with which size limits. */
-interface Demand {
-  /** The partitions to read: those with a known fetch offset that are not paused, revoked or backing off after an error. */
-  readonly wanted: readonly PartitionState[]
-  /** The partitions in `wanted` that the memory limit (`fetchBudget`) allows to be fetched now. */
-  readonly fetchable: readonly PartitionState[]
-  /** Whether the start offsets of further partitions are being looked up, so that they will be added to `wanted` shortly. */
-  readonly isStarting: boolean
-  readonly size: { minBytes: number; maxBytes: number }
-}
+/** The partitions of one broker that are to be read (`wanted`), and those of them for which there is room (`fetchable`). */
+type Demand = NonNullable<ReturnType<BrokerFetcher['demandOf']>>
 
 /**
  * Fetches from one broker, over two connections. The main connection sends long polls: Fetch requests that wait at the
@@ -67,7 +60,7 @@ export class BrokerFetcher {
   ) {
     this.main = { connection: run.cluster.connect(address), inFlight: null }
     this.second = { connection: run.cluster.connect(address), inFlight: null }
-    this.events = new FetchEvents(address.nodeId, run)
+    this.events = new FetchEvents(String(address.nodeId), run)
   }
 
   close(): void {
@@ -97,12 +90,13 @@ export class BrokerFetcher {
   }
 
   /** Determines which of this broker's partitions can be fetched now. Returns null if no Fetch should be sent yet. */
-  private demandOf(states: readonly PartitionState[]): Demand | null {
+  private demandOf(states: readonly PartitionState[]) {
     const { minBytes } = this.run.service.fetch
     const running = states.filter(state => !this.isSuspended(state))
     const wanted = running.filter(({ lookup, retryAt }) => !lookup && this.run.isDueOrWake(retryAt))
+    // The start offsets of these partitions are being looked up, so they will be added to `wanted` shortly.
     const starting = running.filter(({ lookup, retryAt }) => lookup && retryAt === 0)
-    const { fetchable, maxBytes, isFull } = fetchBudget(this.run, states, wanted, this.expectedBytes)
+    const { fetchable, maxBytes, isFull } = this.budget(states, wanted)
     if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
     // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is still
     // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So wait for the lookup.
@@ -112,12 +106,8 @@ export class BrokerFetcher {
     // fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch may leave out the
     // partition with the backlog, and the other partitions would then wait longer than with stock kafkajs.
     const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
-    return {
-      wanted,
-      fetchable,
-      isStarting,
-      size: { maxBytes, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes },
-    }
+    const size = { maxBytes, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes }
+    return { wanted, fetchable, isStarting, size }
   }
 
   /** Sends a Fetch on the main connection. It normally waits at the broker for up to the consumer's `maxWaitTimeInMs`. */
@@ -135,7 +125,7 @@ export class BrokerFetcher {
     if (second.inFlight && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
-    void this.fetch(main, due, { ...size, maxWaitTime: waitMs })
+    void this.fetch(main, due, size, waitMs)
   }
 
   /** Sends a Fetch with a short wait on the second connection, for partitions that the main connection is not fetching. */
@@ -152,8 +142,7 @@ export class BrokerFetcher {
       !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
       wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
     if (wouldDelayBacklog && !this.run.isDueOrWake(this.respondedAt + shortWait.minMs)) return
-    if (this.isNeeded(due))
-      void this.fetch(this.second, due, { ...size, maxWaitTime: Math.min(this.shortWaitMs, maxWaitTime) })
+    if (this.isNeeded(due)) void this.fetch(this.second, due, size, Math.min(this.shortWaitMs, maxWaitTime))
   }
 
   /** Whether a Fetch is due: a partition may have a backlog, or its buffer is empty. `lingerMs` can delay the second case. */
@@ -167,6 +156,40 @@ export class BrokerFetcher {
     return !this.run.isWanted(state) || this.retries.isBackingOff(state)
   }
 
+  /**
+   * Limits the memory for prefetched records. Returns which of the `wanted` partitions may be fetched now, the `maxBytes`
+   * of that Fetch, and whether the buffers are full. Together, the buffers of a broker's partitions (`states`) hold at
+   * most twice the consumer's `maxBytes`, plus one batch for each handler that may run concurrently.
+   */
+  private budget(states: readonly PartitionState[], wanted: readonly PartitionState[]) {
+    const { fetch, maxBytesPerPartition, concurrency, eachMessage } = this.run.service
+    const buffered = states.reduce((sum, { buffer }) => sum + buffer.bytes, 0)
+    // The Fetch requests in flight are expected to return a full batch for each partition with a backlog.
+    const asked = [this.main, this.second].flatMap(({ inFlight }) => [...(inFlight?.keys() ?? [])])
+    const expectedBytes = asked.filter(({ buffer }) => buffer.hasBacklog).length * maxBytesPerPartition
+
+    // Case 1: the buffers hold less than `maxBytes`. Prefetch every partition whose own buffer has room.
+    if (buffered + expectedBytes < fetch.maxBytes) {
+      const hasRoom = ({ buffer, resolvesInPart }: PartitionState) =>
+        buffer.isEmpty || (!resolvesInPart && buffer.waitingBytes < fullShare * maxBytesPerPartition)
+      return { fetchable: wanted.filter(hasRoom), maxBytes: fetch.maxBytes, isFull: false }
+    }
+
+    // Case 2: the buffers are full, but the records are in so few partitions that some workers (`unfedWorkers`) have nothing to do.
+    // Fetch the partitions whose buffer is empty, but only one batch for each of these workers.
+    const empty = wanted.filter(({ buffer }) => buffer.isEmpty)
+    const withRecords = states.filter(({ buffer }) => !buffer.isEmpty)
+    const unfedWorkers = Math.min(this.run.idleWorkers, concurrency - withRecords.length)
+    const maxBytes = Math.min(fetch.maxBytes, Math.max(1, unfedWorkers) * maxBytesPerPartition)
+    if (unfedWorkers > 0) return { fetchable: empty, maxBytes, isFull: true }
+
+    // Case 3: the buffers are full, and no worker lacks records. With `eachMessage`, still fetch the partitions without a backlog.
+    // A worker can interrupt a long batch to handle their records, so they are not delayed by the backlog of other partitions.
+    const mayOvertake = eachMessage && buffered < 2 * fetch.maxBytes
+    const fetchable = mayOvertake ? empty.filter(({ buffer }) => !buffer.mayHaveBacklog) : []
+    return { fetchable, maxBytes, isFull: true }
+  }
+
   /** Frees memory for other partitions: discards the buffers of paused or backing-off partitions, to be fetched again later. */
   private makeRoom(states: readonly PartitionState[]): void {
     for (const state of states) {
@@ -176,17 +199,7 @@ export class BrokerFetcher {
     }
   }
 
-  /** An estimate of the bytes that the Fetch requests in flight will return: a full batch for each partition with a backlog. */
-  private get expectedBytes(): number {
-    const states = [this.main, this.second].flatMap(({ inFlight }) => [...(inFlight?.keys() ?? [])])
-    return states.filter(({ buffer }) => buffer.hasBacklog).length * this.run.service.maxBytesPerPartition
-  }
-
-  private async fetch(
-    via: FetchConnection,
-    states: readonly PartitionState[],
-    { maxWaitTime, minBytes, maxBytes }: Demand['size'] & { maxWaitTime: number },
-  ): Promise<void> {
+  private async fetch(via: FetchConnection, states: PartitionState[], size: Demand['size'], maxWaitTime: number) {
     const { service, cluster } = this.run
     const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
     // The partitions to which the response still applies. If a seek or the other connection's Fetch has changed a
@@ -202,9 +215,7 @@ export class BrokerFetcher {
     }))
     via.inFlight = offsets
     try {
-      const response = via.connection.send(broker =>
-        broker.fetch({ ...service.fetch, maxWaitTime, minBytes, maxBytes, topics }),
-      )
+      const response = via.connection.send(broker => broker.fetch({ ...service.fetch, ...size, maxWaitTime, topics }))
       const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
       const results = byName(await whileOverdue(response, timing, () => cluster.refresh(states)))
       const hasRecords = [...results.values()].some(({ records }) => records.length > 0)

@@ -27,7 +27,7 @@ function start() {
       })
     })
   const coordinator = { send: (request: (broker: object) => unknown) => request({ offsetCommit }), failed() {} }
-  const service = { events: { committed() {} }, rebalanceError: () => createErrorFromCode(27) }
+  const service = { events: { emit() {} }, rebalanceError: () => createErrorFromCode(27) }
   const queue = new CommitQueue({
     stoppedAt: Number.POSITIVE_INFINITY,
     service,

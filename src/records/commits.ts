@@ -80,11 +80,11 @@ export class Commits {
   }
 
   /**
-   * Commits the positions that have changed. Does nothing if the service has set `autoCommit: false`. To save requests, the
-   * offsets are sent only after the OffsetCommit in flight has returned, unless `isUrgent` is true.
+   * Commits the positions that have changed, for a service that has `autoCommit` on. To save requests, the offsets are
+   * sent only after the OffsetCommit in flight has returned, unless `isUrgent` is true.
    */
   autoCommit(isUrgent = false): void {
-    if (this.run.service.autoCommit) this.lastCommitAt = now()
+    this.lastCommitAt = now()
     this.commitResolved(() => true, isUrgent)
   }
 
@@ -127,14 +127,9 @@ export class Commits {
     this.autoCommitIdlePartitions()
     // With `fromBeginning: false`, the next owner of a partition without a committed offset would start at the end of the
     // log, and skip the records produced during the move. So the position is committed even if no record was handled.
+    const wouldSkip = ({ topic, committed }: PartitionState) => committed < 0n && !run.service.fromBeginning(topic)
     for (const state of states)
-      if (
-        run.service.autoCommit &&
-        !run.service.fromBeginning(state.topic) &&
-        state.committed < 0n &&
-        !this.isPending(state)
-      )
-        this.addPosition(state)
+      if (run.service.autoCommit && wouldSkip(state) && !this.isPending(state)) this.addPosition(state)
     queue.send()
     while (states.some(({ name, partition }) => partition.phase !== 'gone' && queue.latest(name)))
       await queue.changed.wait()
@@ -167,12 +162,8 @@ export class Commits {
     }
     // A listener may have discarded the records before the position of a partition that is about to be rewound.
     const settled = states.filter(state => !this.run.isRewindDue && state.lookup !== 'rewind')
-    return {
-      topics: byTopic(
-        settled.sort((a, b) => a.index - b.index),
-        entryOf,
-      ),
-    }
+    settled.sort((a, b) => a.index - b.index)
+    return { topics: byTopic(settled, entryOf) }
   }
 
   /**

@@ -12,8 +12,6 @@ interface Chunk {
 /** A decoded batch that has been taken from the buffer, and whose records are not all handled yet. */
 export interface OpenBatch {
   readonly batch: Batch
-  /** How many of the batch's messages `eachMessage` has handled so far. */
-  handled: number
   /** The size and offsets of the part of the batch that is not handled yet. */
   rest: BatchSummary
   /** The offset at which the unhandled part begins: the offset after the last handled message, or at first the fetch offset. */
@@ -103,7 +101,7 @@ export class FetchBuffer {
       nextOffset,
       highWatermark: chunks.at(-1)!.fetched.highWatermark,
     }
-    this.open = { batch, handled: 0, rest, startOffset }
+    this.open = { batch, rest, startOffset }
     return this.open
   }
 

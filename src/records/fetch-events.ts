@@ -15,7 +15,7 @@ export class FetchEvents {
   private batchesEnded = -1
 
   constructor(
-    private readonly nodeId: number,
+    private readonly nodeId: string,
     private readonly run: RunState,
   ) {}
 
@@ -35,13 +35,15 @@ export class FetchEvents {
     // batch has ended since the previous one, but records may remain.
     if (!hasProgress && unpaused().some(({ buffer }) => buffer.mayHaveRecords)) return
     this.startedAt = now()
-    run.service.events.fetchStarted(this.nodeId)
+    run.service.events.emit('fetch_start', { nodeId: this.nodeId })
     if (isIdle) run.wake()
   }
 
+  /** Emits FETCH. Its field `numberOfBatches` is always 0, because stock kafkajs 2.2 always reports 0 too. */
   ended(): void {
-    const { startedAt } = this
+    const { startedAt, nodeId } = this
     this.startedAt = null
-    if (startedAt !== null) this.run.service.events.fetchEnded(this.nodeId, now() - startedAt)
+    if (startedAt !== null)
+      this.run.service.events.emit('fetch', { numberOfBatches: 0, duration: now() - startedAt, nodeId })
   }
 }

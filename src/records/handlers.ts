@@ -59,15 +59,16 @@ export class HandlerTurn implements Turn {
     const { state, run, commits, heartbeat, pause } = this
     const { topic, id: partition } = state.partition
     const { messages } = open.batch
-    const { rest, handled: before } = open
+    const { rest } = open
+    let left = rest.size
     const endsAt = now() + turnMs
-    while (open.handled < messages.length && this.mayContinue) {
-      const message = messages[open.handled]!
+    while (left > 0 && this.mayContinue) {
+      const message = messages[messages.length - left]!
       // Parsing a string as a number first is faster, and exact for up to 15 digits.
       const next = BigInt(message.offset.length < 16 ? Number(message.offset) : message.offset) + 1n
       state.delivering(open.startOffset, next)
       await run.service.eachMessage!({ topic, partition, message, heartbeat, pause })
-      open.handled++
+      left--
       open.startOffset = next
       run.handledAt = this.progressAt = now()
       // If a seek is pending, the record is not resolved. A handler may seek to its own record to get it again, and an auto
@@ -78,13 +79,13 @@ export class HandlerTurn implements Turn {
       if (this.progressAt >= endsAt && othersWait()) break
       if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     }
-    if (open.handled === messages.length) {
+    if (left === 0) {
       if (!this.seeks.has(state)) commits.resolve(state, rest.nextOffset)
       state.buffer.closeBatch()
       return rest
     }
-    open.rest = { ...rest, size: messages.length - open.handled, firstOffset: BigInt(messages[open.handled]!.offset) }
-    return { ...rest, size: open.handled - before, lastOffset: open.startOffset - 1n, nextOffset: open.startOffset }
+    open.rest = { ...rest, size: left, firstOffset: BigInt(messages.at(-left)!.offset) }
+    return { ...rest, size: rest.size - left, lastOffset: open.startOffset - 1n, nextOffset: open.startOffset }
   }
 
   async eachBatch({ batch, rest }: OpenBatch): Promise<BatchSummary> {
@@ -174,12 +175,9 @@ export class HandlerTurn implements Turn {
     const { partition, position } = this.state
     if (partition.phase !== 'draining') return partition.phase === 'gone'
     if (!this.hasResolved) return now() - this.run.membership.revokedAllAt >= graceMs
+    if (this.run.service.autoCommit) return true
     this.revokedAt ??= now()
-    return (
-      this.run.service.autoCommit ||
-      position === this.commits.committedOffset(this.state) ||
-      now() - this.revokedAt >= graceMs
-    )
+    return position === this.commits.committedOffset(this.state) || now() - this.revokedAt >= graceMs
   }
 
   private readonly pause = () => this.run.service.pause(this.state.partition)

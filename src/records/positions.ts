@@ -1,5 +1,5 @@
 import { retriableError } from '../cluster/failures'
-import { type Address, byName, byTopic, errorOf, groupBy, type OffsetsResponse } from '../cluster/requests'
+import { type Address, byName, byTopic, errorOf, groupBy } from '../cluster/requests'
 import { now, whileOverdue } from '../timing'
 import type { Commits } from './commits'
 import type { Retries } from './retries'
@@ -15,8 +15,6 @@ const overdueMs = 1000
  * the end of the log, so no service relies on the rewind, and one that never commits would repeat all that it has read.
  */
 const firstCommitMs = 60_000
-
-type Results = ReturnType<typeof byName<{ offset: string }>>
 
 /** Finds where to start reading each partition: at its committed offset, or else at the start or the end of its log. */
 export class Positions {
@@ -102,12 +100,18 @@ export class Positions {
   }
 
   private async listOffsets(leader: Address, states: readonly PartitionState[]) {
-    const { isolationLevel } = this.run.service.fetch
-    const needing = (...lookups: PartitionState['lookup'][]) => states.filter(({ lookup }) => lookups.includes(lookup))
+    const { cluster, service } = this.run
+    const list = async (lookups: PartitionState['lookup'][], timestamp: number, isolationLevel: number) => {
+      const needing = states.filter(({ lookup }) => lookups.includes(lookup))
+      if (needing.length === 0) return new Map<string, never>()
+      const topics = byTopic(needing, ({ partition }) => ({ partition: partition.id, timestamp }))
+      const response = cluster.send(leader, broker => broker.listOffsets({ isolationLevel, topics }))
+      return byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh(needing)))
+    }
     const [starts, ends, highWatermarks] = await Promise.all([
-      this.list(leader, needing('earliest', 'zero', 'range'), earliest, isolationLevel),
-      this.list(leader, needing('latest', 'zero', 'range'), latest, isolationLevel),
-      this.list(leader, needing('range'), latest, 0),
+      list(['earliest', 'zero', 'range'], earliest, service.fetch.isolationLevel),
+      list(['latest', 'zero', 'range'], latest, service.fetch.isolationLevel),
+      list(['range'], latest, 0),
     ])
     return (state: PartitionState) => {
       if (state.lookup === 'zero') state.lookup = offsetOf(starts, state) === 0n ? 'earliest' : 'latest'
@@ -116,19 +120,6 @@ export class Positions {
       else this.begin(state, offsetOf(state.lookup === 'earliest' ? starts : ends, state))
       state.lookup = null
     }
-  }
-
-  private async list(
-    leader: Address,
-    states: readonly PartitionState[],
-    timestamp: number,
-    isolationLevel: number,
-  ): Promise<Results> {
-    if (states.length === 0) return new Map()
-    const { cluster } = this.run
-    const topics = byTopic(states, ({ partition }) => ({ partition: partition.id, timestamp }))
-    const response = cluster.send<OffsetsResponse>(leader, broker => broker.listOffsets({ isolationLevel, topics }))
-    return byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh(states)))
   }
 
   private begin(state: PartitionState, offset: bigint): void {
@@ -161,7 +152,7 @@ export class Positions {
 }
 
 /** Returns a partition's offset from an OffsetFetch or ListOffsets response. Throws if the response has an error for it. */
-function offsetOf(results: Results, { name }: PartitionState): bigint {
+function offsetOf(results: ReadonlyMap<string, { offset: string; error?: unknown }>, { name }: PartitionState): bigint {
   const result = results.get(name)
   const error = errorOf(result)
   if (error) throw error

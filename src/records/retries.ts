@@ -4,21 +4,22 @@ import { Condition, now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
 /** The consecutive errors of one partition's handler. kafkajs' retry helper, the retrier, counts them and sets the delays. */
-interface Streak {
-  readonly since: number
-  error: unknown
+class Streak {
+  readonly since = now()
   /** Reports the outcome of the current retry to the retrier. Null during a back-off, when the handler must not be called. */
-  attempt: { resolve(): void; reject(error: unknown): void } | null
+  attempt: { resolve(): void; reject(error: unknown): void } | null = null
   /**
    * When the back-off before the second or a later retry ended. Like stock kafkajs, such a retry also waits for the
    * pending Fetch requests: until all brokers without a failing partition have returned records, or for `maxWaitTimeInMs`.
    * Otherwise retries would run out sooner, and a database outage that stock kafkajs survives could crash the consumer.
    */
-  awaitsFetchesSince: number
+  awaitsFetchesSince = 0
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
-  isForgiven: boolean
+  isForgiven = false
   /** True once kafkajs' retrier has given up on this streak. The consumer is then about to crash. */
-  isOver: boolean
+  isOver = false
+
+  constructor(public error: unknown) {}
 }
 
 /** Decides when to retry a partition whose handler, Fetch or offset lookup has failed, and when to crash the consumer instead. */
@@ -82,14 +83,7 @@ export class Retries {
    * - Each later call lets a worker run the handler again. `failed()` or `endStreak()` then settles the call's promise.
    */
   private beginStreak(state: PartitionState, error: unknown): void {
-    const streak: Streak = {
-      since: now(),
-      error,
-      attempt: null,
-      awaitsFetchesSince: 0,
-      isForgiven: false,
-      isOver: false,
-    }
+    const streak = new Streak(error)
     this.streaks.set(state, streak)
     let attempts = 0
     const attempt = () =>

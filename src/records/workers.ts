@@ -29,7 +29,9 @@ export class Workers {
   update(changed: readonly PartitionState[]): PartitionState[] {
     const { run, waiting } = this
     for (const state of changed) {
-      this.skipResolved(state)
+      // A service may call `resolveOffset()` after its handler has returned, and so move the position past buffered records.
+      // Those records must not be delivered, so the buffer is discarded and fetching resumes at the position.
+      if (state.position > state.buffer.startOffset && !run.turns.has(state.name)) state.refetchFrom(state.position)
       if (this.isReady(state)) waiting.set(state, run.partitions.size)
       else waiting.delete(state)
     }
@@ -53,14 +55,6 @@ export class Workers {
     const { run } = this
     if (state.buffer.isEmpty || state.awaitsCommit || state.awaitsEvents || run.turns.has(state.name)) return false
     return run.isWanted(state) && !this.retries.isBackingOff(state)
-  }
-
-  /**
-   * A service may call `resolveOffset()` after its handler has returned, and so move the position past buffered records.
-   * Those records must not be delivered, so the buffer is discarded and fetching resumes at the position.
-   */
-  private skipResolved(state: PartitionState): void {
-    if (state.position > state.buffer.startOffset && !this.run.turns.has(state.name)) state.refetchFrom(state.position)
   }
 
   /** Runs the handler on the partition's next batch, then starts the auto commit. Never rejects. */
@@ -123,11 +117,8 @@ export class Workers {
       if (turn.wasInterrupted || state.partition.phase === 'gone') return
       // A handler that rejects with null or undefined crashes stock kafkajs with a TypeError. The same error type is used here.
       const error = thrown ?? new TypeError(`The handler rejected with ${thrown}`)
-      service.events.handlerFailed(
-        state.partition,
-        service.eachMessage ? state.deliveredTo - 1n : open.rest.firstOffset,
-        error,
-      )
+      const offset = service.eachMessage ? state.deliveredTo - 1n : open.rest.firstOffset
+      service.events.handlerFailed(state.partition, offset, error)
       // Reset the retry count if the handler made progress before it threw. For `eachBatch`, that needs `autoCommit` and a
       // failure in mid-batch. Otherwise the handler may have resolved records and then failed to commit its transaction. Only
       // a crash and restart of the consumer delivers those records again, so the retries must be allowed to run out.

@@ -12,18 +12,13 @@ import type { ServiceFunctions } from './service-functions'
  */
 export function repair(cluster: KafkaJSCluster, functions?: ServiceFunctions): void {
   closeLateConnections(cluster)
-  const repairs = [
-    ...(functions ? [functions.guard] : []),
-    resetOnReconnect,
-    stopIdlePolling,
-    tolerateGoneTopics(cluster),
-  ]
+  const repairs = [functions?.guard, resetOnReconnect, stopIdlePolling, tolerateGoneTopics(cluster)]
   const { connectionPoolBuilder: builder } = cluster
   const build = builder.build.bind(builder)
   builder.build = async options => {
     const built = await (options || !functions ? build(options) : functions.call('brokers', build))
     for (const connection of built.pool)
-      if (failedAssumptions({ connection }).length === 0) for (const apply of repairs) apply(connection)
+      if (failedAssumptions({ connection }).length === 0) for (const apply of repairs) apply?.(connection)
     return built
   }
 }
