@@ -38,10 +38,8 @@ function decodeGroup(size: number) {
   const samples = Array.from({ length: 50 }, validSamples).flat()
   return Array.from({ length: size }, (_, i) => {
     // kafkajs passes the bytes as a view into a larger buffer. The same is done here, to catch reads outside the view.
-    const bytes = Uint8Array.from([0xff, ...(i % 2 === 0 ? randomBytes() : damaged(pick(samples))), 0xff]).subarray(
-      1,
-      -1,
-    )
+    const content = i % 2 === 0 ? randomBytes() : damaged(pick(samples))
+    const bytes = Uint8Array.from([0xff, ...content, 0xff]).subarray(1, -1)
     try {
       return decodeInEveryWay(bytes, names)
     } catch (cause) {
@@ -91,13 +89,8 @@ function validSamples() {
   const sticky = stickyUserDataBytes(ownedPartitions, anyInt(), pick(['v0', 'v1', 'kafka-python'] as const))
   const cooperative = protocol.encodeCooperativeUserData(anyInt())
   const userData = pick([null, Uint8Array.from(upTo(12, () => int(0, 255))), cooperative, sticky])
-  const fields = {
-    topics: upTo(4, name),
-    userData,
-    ownedPartitions,
-    generationId: anyInt(),
-    rackId: pick([null, name()]),
-  }
-  const subscriptions = [0, 1, 2, 3].map(version => subscriptionBytes({ ...fields, version }))
+  const fields = { topics: upTo(4, name), userData, ownedPartitions, generationId: anyInt() }
+  const rackId = pick([null, name()])
+  const subscriptions = [0, 1, 2, 3].map(version => subscriptionBytes({ ...fields, rackId, version }))
   return [...subscriptions, assignmentBytes(ownedPartitions, userData), sticky, cooperative]
 }

@@ -76,9 +76,8 @@ export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Arra
     const addIfSwappable = (p: number) => {
       const m = plan[p]!
       if (owner[p] === m || former.get(p) === m) return
-      const lists = swappable.get(m) ?? new Map<number, number[]>()
-      append(lists, owner[p]!, p)
-      swappable.set(m, lists)
+      if (!swappable.has(m)) swappable.set(m, new Map())
+      append(swappable.get(m)!, owner[p]!, p)
     }
     for (const p of row) addIfSwappable(p)
     for (const p of row) {

@@ -6,10 +6,8 @@ import type { PlanRequest } from './types'
 const reasons = (request: PlanRequest) => plan(request).reasons()
 
 test('a direct move names the member above its target, or says that the partition had no owner', () => {
-  expect(reasons(oneLine('t=4 | a: *: t-0..2 | b: *:'))).toEqual([
-    't-2: a → b, a owned 3, target 2',
-    't-3: → b, nobody owned it',
-  ])
+  const request = oneLine('t=4 | a: *: t-0..2 | b: *:')
+  expect(reasons(request)).toEqual(['t-2: a → b, a owned 3, target 2', 't-3: → b, nobody owned it'])
 })
 
 test.each(['sticky', 'cooperative-sticky'] as const)('%s: a chain names the members at both of its ends', strategy => {

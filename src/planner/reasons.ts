@@ -16,8 +16,7 @@ export function reasonsFor({ group, claims, racks, owners: plan }: Outcome): str
   const { owner } = claims
   const moves = [...plan.keys()].filter(p => plan[p] !== owner[p] || isWithheld(claims, p, plan[p]!))
   moves.sort((a, b) => plan[a]! - plan[b]! || a - b)
-  const { next, previous } = pairUp(moves, owner, plan)
-  const chains = chainsOf(moves, next, previous)
+  const { next, previous, chains } = findChains(moves, owner, plan)
   const topicOf = topicsByPartition(group)
 
   const owned = countByMember(group, owner)
@@ -55,8 +54,11 @@ export function reasonsFor({ group, claims, racks, owners: plan }: Outcome): str
   )
 }
 
-/** Pairs each partition that a member gains with one that it loses. `next` maps gained to lost, and `previous` lost to gained. */
-function pairUp(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
+/**
+ * Pairs each partition that a member gains with one that it loses. `next` maps gained to lost, and `previous` lost to gained.
+ * `chains` maps each moved partition to the sequence of moves, linked by `next`, in which A gives to B, B to C, and so on.
+ */
+function findChains(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
   /** The partitions that each member gains. The lists are reversed, so that `pop` returns the lowest partition first. */
   const gains = new Map<number, number[]>()
   for (const p of [...moves].reverse()) if (plan[p] !== owner[p]) append(gains, plan[p]!, p)
@@ -68,11 +70,7 @@ function pairUp(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
     next.set(gained, lost)
     previous.set(lost, gained)
   }
-  return { next, previous }
-}
 
-/** Maps each moved partition to its chain: the sequence of moves, linked by `next`, in which A gives to B, B to C, and so on. */
-function chainsOf(moves: readonly number[], next: ReadonlyMap<number, number>, previous: ReadonlyMap<number, number>) {
   const chains = new Map<number, readonly number[]>()
   // A move that is not in `previous` is the first of its chain, so start with those. All moves left after that are in cycles.
   for (const first of [...moves.filter(p => !previous.has(p)), ...moves]) {
@@ -81,5 +79,5 @@ function chainsOf(moves: readonly number[], next: ReadonlyMap<number, number>, p
     for (let link = next.get(first); link !== undefined && link !== first; link = next.get(link)) chain.push(link)
     for (const link of chain) chains.set(link, chain)
   }
-  return chains
+  return { next, previous, chains }
 }

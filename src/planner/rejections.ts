@@ -2,12 +2,7 @@ import type { PlanMember, RejectedClaimReason, RejectedClaims } from './types'
 
 const exampleLimit = 5
 
-interface Found {
-  readonly member: number
-  readonly topic: string
-  readonly reason: RejectedClaimReason
-  readonly claims: Set<unknown>
-}
+type Found = Pick<RejectedClaims, 'topic' | 'reason'> & { readonly member: number; readonly claims: Set<unknown> }
 
 /** Collects the partitions that members claim to own but that the planner does not accept as theirs, for the plan's report. */
 export class Rejections {

@@ -50,11 +50,7 @@ export function extendUserData(standard: Uint8Array, extension: SubscriptionExte
   for (const topics of extension.coPartitioned) writer.strings(canonicalTopics(topics))
   writer.int32(writer.written.length)
   writer.int32(marker)
-  const { written } = writer
-  const bytes = new Uint8Array(standard.length + written.length)
-  bytes.set(standard)
-  bytes.set(written, standard.length)
-  return bytes
+  return Uint8Array.from([...standard, ...writer.written])
 }
 
 /** Splits a subscription's userData into its standard bytes and the extension. A malformed extension is null. Never throws. */

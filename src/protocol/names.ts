@@ -42,7 +42,7 @@ export class NameTable {
     const key = hash(bytes, start, end)
     const known = this.byHash.get(key)
     if (known && matches(known, bytes, start, end)) return known
-    const name = { bytes, start, end, text: decodeName(bytes, start, end), next: undefined }
+    const name = { bytes, start, end, text: utf8.decode(bytes.subarray(start, end)), next: undefined }
     this.byHash.set(key, name)
     return name
   }
@@ -89,15 +89,3 @@ function hash(bytes: Uint8Array, start: number, end: number): number {
 
 // By default TextDecoder strips a leading byte order mark. `ignoreBOM` keeps the mark in the name, as Java does.
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
-
-function decodeName(bytes: Uint8Array, start: number, end: number): string {
-  // For short ASCII names, which all valid topic names are, the loop below is faster than TextDecoder.
-  if (end - start > 256) return utf8.decode(bytes.subarray(start, end))
-  const units = new Array<number>(end - start)
-  for (let i = start; i < end; i++) {
-    const unit = bytes[i]!
-    if (unit >= 0x80) return utf8.decode(bytes.subarray(start, end))
-    units[i - start] = unit
-  }
-  return String.fromCharCode(...units)
-}

@@ -88,8 +88,7 @@ export class Reader {
       this.offset = repeated.end
       return repeated.topics
     }
-    const topics: string[] = []
-    for (let left = this.count('topics', 2); left > 0 && !this.problem; left--) topics.push(this.string('topics'))
+    const topics = this.array('topics', 2, () => this.string('topics'))
     if (this.problem) return []
     this.names.rememberTopics(this.bytes, start, this.offset, topics)
     return topics
@@ -97,7 +96,9 @@ export class Reader {
 
   /** Reads an array whose items take at least `itemSize` bytes each. */
   array<Item>(field: string, itemSize: number, item: () => Item): Item[] {
-    return Array.from({ length: this.count(field, itemSize) }, item)
+    const items: Item[] = []
+    for (let left = this.count(field, itemSize); left > 0 && !this.problem; left--) items.push(item())
+    return items
   }
 
   topicPartitions(field: string): PartitionList[] {

@@ -47,18 +47,14 @@ export function oneLine(text: string, strategy: PlanRequest['strategy'] = 'stick
   const [counts, ...members] = text.split('|').map(part => part.trim())
   const pairs = words(counts!).map(word => word.split('='))
   const topics = Object.fromEntries(pairs.map(([topic, count]) => [topic!, Number(count)]))
-  return { strategy, topics, members: members.map(member => readMember(member, Object.keys(topics))) }
+  return group(topics, Object.fromEntries(members.map(readMember)), strategy)
 }
 
-function readMember(text: string, all: readonly string[]): PlanMember {
+function readMember(text: string): [string, Partial<PlanMember>] {
   const [member = '', generation = '1'] = text.split('@')
   const [id = '', topics = '', claims = ''] = member.split(':')
-  return {
-    memberId: id.trim(),
-    topics: topics.trim() === '*' ? all : words(topics),
-    owned: words(claims).map(readClaim),
-    generation: generation === '-' ? null : Number(generation),
-  }
+  const fields = { owned: words(claims).map(readClaim), generation: generation === '-' ? null : Number(generation) }
+  return [id.trim(), topics.trim() === '*' ? fields : { ...fields, topics: words(topics) }]
 }
 
 /** Parses a claim: `t-3` is partition 3 of topic t, `t-3..5` is partitions 3 to 5, and `t--1` is the invalid partition -1. */
