@@ -53,8 +53,14 @@ export function extendUserData(standard: Uint8Array, extension: SubscriptionExte
   return Uint8Array.from([...standard, ...writer.written])
 }
 
+interface SplitUserData {
+  readonly standard: Uint8Array | null
+  readonly extension: SubscriptionExtension | null
+  readonly problem: Problem | null
+}
+
 /** Splits a subscription's userData into its standard bytes and the extension. A malformed extension is null. Never throws. */
-export function splitUserData(userData: Uint8Array | null, names: NameTable) {
+export function splitUserData(userData: Uint8Array | null, names: NameTable): SplitUserData {
   const end = (userData?.length ?? 0) - 8
   const tail = new Reader(end < 0 ? null : userData?.subarray(end), names)
   const length = tail.int32('extension')
