@@ -40,18 +40,15 @@ async function main(args: string[]): Promise<number> {
   // Make Kafka give a restarted broker the leadership of its partitions back within 5 s instead of 5 minutes. Otherwise most
   // faults would hit brokers that lead no partition, and would not affect the consumers.
   const options = clusterOptions({ 'leader.imbalance.check.interval.seconds': '5' })
+  // The brokers need no teardown: watchdog.ts removes them when this process exits.
   const kafka = await (values.secure ? startSecuredKafka : startKafka)(options)
-  try {
-    const withStock = !values.alone
-    const result = await runChaos(kafka, { seed, minutes, rate, only, recoveryMs, withStock, onEvent: console.log })
-    console.log(`\n${origin('chaos', args)}\nSeed ${seed}, ${result.faults.length} faults.\n\n${result.table}`)
-    console.log(`\nTimelines and broker logs: ${result.folder}`)
-    const found = problems(result, stableLimitMs)
-    console.log([`${found.length} violations`, ...found.slice(0, 20)].join('\n'))
-    return found.length > 0 ? 1 : 0
-  } finally {
-    await kafka.remove()
-  }
+  const withStock = !values.alone
+  const result = await runChaos(kafka, { seed, minutes, rate, only, recoveryMs, withStock, onEvent: console.log })
+  console.log(`\n${origin('chaos', args)}\nSeed ${seed}, ${result.faults.length} faults.\n\n${result.table}`)
+  console.log(`\nTimelines and broker logs: ${result.folder}`)
+  const found = problems(result, stableLimitMs)
+  console.log([`${found.length} violations`, ...found.slice(0, 20)].join('\n'))
+  return found.length > 0 ? 1 : 0
 }
 
 runMain(main)

@@ -9,7 +9,6 @@ import { type Ledger, partitionKey, type RecordAt } from '../test/support/ledger
 import { type LogRecord, parseRecord } from '../test/support/program'
 import { root } from '../test/support/root'
 import { sharedKafka, startGroup } from '../test/support/shared-kafka'
-import { until } from '../test/support/wait'
 import { removeOnExit } from '../test/support/watchdog'
 
 const { network } = sharedKafka
@@ -47,7 +46,7 @@ testWithEngine(
     let owners: Owners = new Map()
     async function movedAtSize(size: number): Promise<number> {
       const before = owners
-      owners = await until(`a stable group of ${size}`, () => stableOwners(group.admin, topic, size, [topic]))
+      owners = await stableOwners(group.admin, topic, size, [topic])
       return movedBetween(before, owners).length
     }
 
@@ -79,7 +78,7 @@ testWithEngine(
     }))
     expect(countMoves(reads, deployedAt)).toBe(12)
     expect([...owners.values()].sort().join('')).toBe('eeeeffffgggg')
-    expect(ledger.duplicates().filter(calls => calls.at(-1)!.start > deployedAt)).toEqual([])
+    expect(ledger.duplicates().filter(calls => calls.some(({ start }) => start > deployedAt))).toEqual([])
     for (const old of [b!, c!, d]) expect((await old.inspect()).State.ExitCode).toBe(0)
     await Promise.all([a!, b!, c!, d, e, f, g].map(consumer => consumer.remove({ force: true, v: true })))
   },

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals'
 import { stableOwners } from '../test/support/broker-view'
 import { compile } from '../test/support/compile'
 import { freePort } from '../test/support/kafka/ports'
-import { createExampleTopic, type Program, parseRecord, startProgram } from '../test/support/program'
+import { type Program, parseRecord, startExampleTraffic, startProgram } from '../test/support/program'
 import { root } from '../test/support/root'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
 import { until } from '../test/support/wait'
@@ -18,10 +18,8 @@ const producers: Program[] = []
 
 beforeAll(async () => {
   const NODE_OPTIONS = `--require "${compile('test/support/no-idle-polling.ts')}"`
-  for (const TOPIC of ['orders', 'payments']) {
-    await createExampleTopic({ BROKERS, TOPIC })
-    producers.push(startProgram('orders/producer.js', { BROKERS, TOPIC, NODE_OPTIONS, PER_SECOND: '12' }))
-  }
+  for (const TOPIC of ['orders', 'payments'])
+    producers.push(await startExampleTraffic({ BROKERS, TOPIC, NODE_OPTIONS, PER_SECOND: '12' }))
 })
 afterEach(() => Promise.all(consumers.splice(0).map(program => program.end('SIGKILL'))))
 afterAll(() => Promise.all(producers.map(program => program.end('SIGKILL'))))
@@ -34,7 +32,7 @@ function start(file: string, env: Record<string, string> = {}): Program {
 const explain = () => consumers.flatMap(({ output }) => output.slice(-10)).join('\n')
 
 const settled = (groupId: string, size: number, topics = ['orders']) =>
-  until(`a stable group of ${size}`, () => stableOwners(sharedAdmin, groupId, size, topics), { explain })
+  stableOwners(sharedAdmin, groupId, size, topics, explain)
 
 const prints = ({ output }: Program, text: RegExp) =>
   until(`a line that matches ${text}`, () => output.some(line => text.test(line)), { explain })

@@ -2,11 +2,10 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
-import { Kafka, logLevel } from 'kafkajs'
 import { listsOf } from '../src/planner/claims'
 import { partitionsByTopic } from '../src/report/topics'
 import type { WhatIf } from '../src/tools/inspect/what-if'
-import { movedBetween } from '../test/support/broker-view'
+import { clientOf, movedBetween } from '../test/support/broker-view'
 import type { GroupDriver, Settled } from '../test/support/driver'
 import { groupFlags, inspect, runCommand } from '../test/support/inspect'
 import { javaMember, javaMissing } from '../test/support/java-member'
@@ -76,7 +75,7 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
 /** Stalls all handlers, produces records, and waits until `inspect` reports those records as the group's lag. */
 async function expectLag(group: GroupDriver, topic: string, partitions: number): Promise<void> {
   for (const member of group.running) await member.call('delay', 3_600_000)
-  const producer = new Kafka({ brokers: sharedKafka.brokers, logLevel: logLevel.NOTHING }).producer()
+  const producer = clientOf(sharedKafka).producer()
   await producer.connect()
   const messages = Array.from({ length: 3 * partitions }, (_, i) => ({ partition: i % partitions, value: 'x' }))
   await producer.send({ topic, messages })

@@ -21,7 +21,7 @@ const topic = 'monitored'
 const processes: WatchedProcess[] = []
 afterAll(() => Promise.all(processes.map(each => each.end('SIGKILL'))))
 
-const settled = (size: number) => until('a stable group', () => stableOwners(sharedAdmin, groupId, size, [topic]))
+const settled = (size: number) => stableOwners(sharedAdmin, groupId, size, [topic])
 
 async function addConsumer(name: string, groupSize: number) {
   const port = String(await freePort())

@@ -5,6 +5,7 @@ import { root } from '../test/support/root'
 import { run } from './run'
 
 const folder = join(root, 'build/verify/coverage')
+const end = 'end_of_record\n'
 
 /** The environment in which the simulation writes its counters. */
 export const counting = { NODE_V8_COVERAGE: join(folder, 'counters') }
@@ -24,17 +25,11 @@ export async function reportCoverage(): Promise<number> {
   ])
   if (status !== 0) return status
   const files = mergeLcov(['unit', 'simulation'].map(part => readFileSync(join(folder, part, 'lcov.info'), 'utf8')))
-  const records = [...files].map(([file, hits]) => [
-    `SF:${file}`,
-    ...[...hits].map(pair => `DA:${pair}`),
-    'end_of_record\n',
-  ])
-  writeFileSync(join(folder, 'lcov.info'), records.flat().join('\n'))
+  const lines = [...files].flatMap(([file, hits]) => [`SF:${file}`, ...[...hits].map(pair => `DA:${pair}`), end])
+  writeFileSync(join(folder, 'lcov.info'), lines.join('\n'))
 
-  for (const prefix of [
-    ...new Set([...files.keys()].flatMap(file => file.match(/^src\/[^/]+\//) ?? [])).values(),
-    'src/',
-  ]) {
+  const folders = new Set([...files.keys()].flatMap(file => file.match(/^src\/[^/]+\//) ?? []))
+  for (const prefix of [...folders, 'src/']) {
     const hits = [...files].flatMap(([file, lines]) => (file.startsWith(prefix) ? [...lines.values()] : []))
     const percent = (100 * hits.filter(Boolean).length) / hits.length
     console.log(`${percent.toFixed(1).padStart(7)} % of ${String(hits.length).padStart(5)} lines in ${prefix}`)

@@ -1,15 +1,12 @@
 /** Runs a Kafka with the examples' topics and some traffic, until SIGINT or SIGTERM. Then watchdog.ts removes both. */
 import { once } from 'node:events'
 import { startKafka } from '../test/support/kafka'
-import { createExampleTopic, startProgram } from '../test/support/program'
+import { startExampleTraffic } from '../test/support/program'
 import { runMain } from '../test/support/run-main'
 
 async function main(): Promise<number> {
   const BROKERS = (await startKafka({ announce: true })).brokers.join(',')
-  for (const TOPIC of ['orders', 'payments']) {
-    await createExampleTopic({ BROKERS, TOPIC })
-    startProgram('orders/producer.js', { BROKERS, TOPIC })
-  }
+  for (const TOPIC of ['orders', 'payments']) await startExampleTraffic({ BROKERS, TOPIC })
   console.log(`
 Orders and payments are written, 12 partitions each. In other terminals:
 

@@ -5,16 +5,15 @@
  */
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
-import { BrokerProxy } from '../../test/support/proxy'
+import { routesOf, startProxies } from '../../test/support/proxy'
 import { runMain } from '../../test/support/run-main'
 import { createTopics } from '../../test/support/topics'
-import { sleep } from '../../test/support/wait'
 import { type Broker, ensureBacklog, startBroker, withTraffic } from '../live/broker'
 import { startChild } from '../live/child'
 import { compare, comparisonOptions, comparisonTable } from '../live/compare'
 import type { Contender } from '../live/measured'
 import { type Cell, origin, select } from '../live/page'
-import { type Figures, idle, type Row, rows, steady, units } from './rows'
+import { type Figures, type Row, rows, steady, units } from './rows'
 import type { ServiceCommands } from './service'
 
 async function main(argv: string[]): Promise<number> {
@@ -40,29 +39,17 @@ async function measure(broker: Broker, row: Row, contender: Contender): Promise<
   if (typeof load === 'string') await createTopics(broker.admin, { [topic]: steady.partitions })
   else await ensureBacklog(broker, load)
 
-  const proxy = await BrokerProxy.start(broker.address, { posesAsBroker: true })
-  proxy.impairment = { delayMs: roundTripMs / 2 }
-  const { address } = roundTripMs || load === 'idle' ? proxy : broker
+  const proxies = await startProxies(roundTripMs ? [broker.address] : [])
+  for (const proxy of proxies) proxy.impairment = { delayMs: roundTripMs / 2 }
+  const target = { contender, broker: broker.address, groupId, ...(roundTripMs && { routes: routesOf(proxies) }) }
   const child = startChild<ServiceCommands>('bench/consumer/service.ts')
-  const start = (records: number, warmUp = 0) =>
-    child.call('start', { contender, broker: address, groupId, topic, row, records, warmUp })
   try {
-    if (load === 'steady') {
-      await start(steady.perSecond * steady.seconds, steady.perSecond * steady.warmUpSeconds)
-      return await withTraffic(broker, { ...steady, topics: [topic] }, () => child.call('figures'))
-    }
-    if (load === 'idle') {
-      await start(1)
-      await sleep(idle.warmUpSeconds * 1000)
-      proxy.requests = 0
-      await sleep(idle.seconds * 1000)
-      return { requestsPerMinute: (proxy.requests * 60) / idle.seconds }
-    }
-    await start(load.records)
-    return await child.call('figures')
+    await child.call('start', { ...target, topic, row })
+    const figures = () => child.call(load === 'idle' ? 'countRequests' : 'figures')
+    return await (load === 'steady' ? withTraffic(broker, { ...steady, topics: [topic] }, figures) : figures())
   } finally {
     await child.kill()
-    proxy.close()
+    for (const proxy of proxies) proxy.close()
   }
 }
 

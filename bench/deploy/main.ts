@@ -1,14 +1,36 @@
 /** `npm run bench:deploy`: Kubernetes' own controllers deploy and scale a consumer group. See bench/README.md. */
 import { delimiter, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { percentile } from '../../test/support/figures'
-import { startKafka } from '../../test/support/kafka'
+import { fewestMoves } from '../../test/support/broker-view'
+import { GroupDriver } from '../../test/support/driver'
+import { countMoves, percentile, waitsOf } from '../../test/support/figures'
+import { type KafkaAddress, startKafka } from '../../test/support/kafka'
 import { runMain } from '../../test/support/run-main'
-import { seconds } from '../../test/support/wait'
+import { now, say, seconds } from '../../test/support/wait'
 import { comparisonOptions } from '../live/compare'
 import { origin, select, table, whole } from '../live/page'
 import { howToInstall, isInstalled, startControlPlane } from './control-plane'
-import { type Figures, measure, partitions, pods, scenarios } from './measure'
+import { Deployment, type Rollout } from './deployment'
+
+const pods = 8
+const partitions = 72
+
+interface Scenario extends Rollout {
+  title: string
+  /** The number of pods before the change, if that is not `pods`. */
+  from?: number
+  /** By default the change is a rolling deploy. */
+  change?: (deployment: Deployment) => Promise<void>
+}
+
+const scenarios: Record<string, Scenario> = {
+  defaults: { title: 'deploy, default strategy', withoutProbe: true },
+  probe: { title: 'deploy with a readiness probe' },
+  surge: { title: 'deploy, `maxUnavailable: 0`', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
+  'no-surge': { title: 'deploy, `maxSurge: 0`', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } },
+  'scale-out': { title: `6 pods become ${pods}`, from: 6, change: deployment => deployment.scale(pods) },
+  kill: { title: 'a pod is killed and replaced', change: deployment => deployment.killPod() },
+}
 
 const columns: [head: string, figure: keyof Figures, format: (value: number) => string][] = [
   ['partitions moved', 'moves', whole],
@@ -34,9 +56,11 @@ async function main(argv: string[]): Promise<number> {
   const cells: string[][] = []
   for (const loadMs of values['state-seconds'].split(',').map(state => Number(state) * 1000))
     for (const [name, scenario] of chosen) {
-      const row = { ...scenario, name, loadMs, runs: Number(values.runs) }
-      const stock = await measure(kafka, api, row, 'stock')
-      const ours = await measure(kafka, api, row, 'ours')
+      const runsOf = async (side: 'stock' | 'ours') => {
+        const group = await startGroup(kafka, `${name}-${loadMs}-${side}`, loadMs, side === 'stock')
+        return measure(new Deployment(api, group), scenario, Number(values.runs))
+      }
+      const [stock, ours] = [await runsOf('stock'), await runsOf('ours')]
       const pairs = columns.map(([, key, format]) => `${format(median(stock, key))} / ${format(median(ours, key))}`)
       cells.push([scenario.title, loadMs ? seconds(loadMs) : '–', whole(median(ours, 'least')), ...pairs])
     }
@@ -50,6 +74,66 @@ ${table(['', 'state loads in', 'least possible moves', ...columns.map(([head]) =
 function median(runs: Figures[], key: keyof Figures): number {
   const values = runs.map(run => run[key])
   return percentile(values, 0.5)
+}
+
+type Figures = Awaited<ReturnType<typeof measureChange>>
+
+/** @param loadMs how long a pod needs to load the state of a partition. */
+const startGroup = (kafka: KafkaAddress, name: string, loadMs: number, isStock: boolean) =>
+  GroupDriver.start(kafka, {
+    groupId: name,
+    topics: { [name]: partitions },
+    traffic: partitions * 2,
+    trafficEveryMs: 500,
+    defaultTimeouts: true,
+    // A partition that waits for its state must not hold up the others.
+    run: { partitionsConsumedConcurrently: partitions },
+    loadMs,
+    handOver: true,
+    ...(isStock && { assigner: 'stock' }),
+  })
+
+/** Returns the figures of each run of one side. A side is measured alone, because starting pods take a whole core. */
+async function measure(deployment: Deployment, scenario: Scenario, runs: number) {
+  const { group } = deployment
+  const { from = pods } = scenario
+  const results: Figures[] = []
+  await deployment.create(scenario)
+  while (results.length < runs) {
+    if (group.running.length !== from) {
+      await deployment.scale(from)
+      await group.caughtUp(1000)
+    }
+    results.push(await measureChange(deployment, scenario))
+    say(`${group.groupId}: ${JSON.stringify(results.at(-1))}`)
+  }
+  await group.nothingLost()
+  await deployment.close()
+  return results
+}
+
+async function measureChange(deployment: Deployment, { change }: Scenario) {
+  const { group } = deployment
+  const before = await group.balanced()
+  const start = now()
+  await (change ? change(deployment) : deployment.roll())
+  const end = now()
+  // The last partitions to move may still be loading, so the records of one more second belong to the change.
+  await group.caughtUp(1000)
+  const records = waitsOf(group.ledger, start, end + 1000)
+  const waits = records.map(({ waitMs }) => waitMs)
+  const { assignments } = group
+  const names = group.running.map(({ name }) => name)
+  return {
+    moves: countMoves(assignments, start),
+    least: fewestMoves(before, names),
+    mostOnPod: Math.max(...assignments.filter(({ at }) => at >= start).map(({ partitions }) => partitions.length)),
+    longestWaitMs: Math.round(percentile(waits, 1)),
+    records: records.length,
+    late: waits.filter(ms => ms > 1000).length,
+    repeated: records.filter(({ isRepeated }) => isRepeated).length,
+    durationMs: Math.round(end - start),
+  }
 }
 
 runMain(main)

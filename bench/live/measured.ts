@@ -1,5 +1,6 @@
 /** Helpers for the child processes whose CPU and memory the benchmarks measure. */
 import { type ConsumerConfig, Kafka, logLevel } from 'kafkajs'
+import { routedSockets } from '../../test/support/proxy'
 
 /** `ours` is kafkajs with this package's cooperative assignor, and `stock` is kafkajs without it. */
 export type Contender = 'stock' | 'ours'
@@ -22,14 +23,16 @@ export interface Target {
   broker: string
   groupId: string
   clientId?: string
+  routes?: Record<number, number>
 }
 
 export function consumerOf(target: Target, config?: Partial<ConsumerConfig>) {
-  const { contender, broker, groupId, clientId = 'kafkajs' } = target
+  const { contender, broker, groupId, clientId = 'kafkajs', routes } = target
   // Only `ours` loads the package, so that its code does not count as stock's memory.
   const sticky: typeof import('../../src') | false = contender === 'ours' && require('kafkajs-sticky-assignor')
   // kafkajs' default connection timeout of one second is too short when hundreds of consumers connect at once.
-  const kafka = new Kafka({ brokers: [broker], clientId, connectionTimeout: 10_000, logLevel: logLevel.NOTHING })
+  const client = { brokers: [broker], clientId, connectionTimeout: 10_000, logLevel: logLevel.NOTHING }
+  const kafka = new Kafka({ ...client, ...(routes && { socketFactory: routedSockets(routes) }) })
   const assigners = sticky && { partitionAssigners: [sticky.cooperativeStickyAssignor()] }
   return kafka.consumer({ groupId, ...config, ...assigners })
 }

@@ -5,16 +5,23 @@
  *     npm run bench:scale -- [--only creating,leave,return] [--runs 3] [--members 200] [--processes 10]
  *                            [--partitions 3000] [--topics 30] [--settle-seconds 30] [--step-seconds 6]
  */
+import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
+import { movedBetween, type Owners } from '../../test/support/broker-view'
 import { runMain } from '../../test/support/run-main'
 import { createTopics } from '../../test/support/topics'
-import { sleep } from '../../test/support/wait'
-import { startBroker, withTraffic } from '../live/broker'
+import { now, sleep, until } from '../../test/support/wait'
+import { type Broker, startBroker, withTraffic } from '../live/broker'
+import { startChild } from '../live/child'
 import { compare, comparisonOptions, comparisonTable } from '../live/compare'
+import type { Contender } from '../live/measured'
 import { origin, select } from '../live/page'
-import { measure, type Size, type Step } from './measure'
+import type { MembersCommands } from './members'
 
-const units: Record<keyof Step, string> = {
+/** `megabytes` and `stallMs` are the highest of any process since its start. The others cover one step of the group. */
+type Step = Record<keyof typeof units, number>
+
+const units = {
   seconds: 'stable after, s',
   moved: 'partitions moved',
   cpuSeconds: 'CPU of all processes, s',
@@ -29,45 +36,100 @@ const rows: Record<string, (keyof Step)[]> = {
   return: ['seconds', 'moved', 'cpuSeconds'],
 }
 
+const { values } = parseArgs({
+  options: {
+    ...comparisonOptions,
+    members: { type: 'string', default: '200' },
+    processes: { type: 'string', default: '10' },
+    partitions: { type: 'string', default: '3000' },
+    topics: { type: 'string', default: '30' },
+    'settle-seconds': { type: 'string', default: '30' },
+    'step-seconds': { type: 'string', default: '6' },
+  },
+})
+const chosen = select(rows, values.only?.split(','))
+const wanted = chosen.map(([name]) => name)
+const topics = Array.from({ length: Number(values.topics) }, (_, i) => `scale-${i}`)
+const names = Array.from({ length: Number(values.members) }, (_, i) => `member-${i}`)
+const processes = Number(values.processes)
+const namesIn = (process: number) => names.filter((_, i) => i % processes === process)
+const partitionCount = Number(values.partitions)
+/** The minimum length of a step, and half that of the start. Equal lengths make the CPU times comparable. */
+const stepSeconds = Number(values['step-seconds'])
+
 async function main(argv: string[]): Promise<number> {
-  const { values } = parseArgs({
-    args: argv,
-    options: {
-      ...comparisonOptions,
-      members: { type: 'string', default: '200' },
-      processes: { type: 'string', default: '10' },
-      partitions: { type: 'string', default: '3000' },
-      topics: { type: 'string', default: '30' },
-      'settle-seconds': { type: 'string', default: '30' },
-      'step-seconds': { type: 'string', default: '6' },
-    },
-  })
-  const chosen = select(rows, values.only?.split(','))
-  const wanted = chosen.map(([name]) => name)
-  const topics = Array.from({ length: Number(values.topics) }, (_, i) => `scale-${i}`)
-  const size: Size = {
-    members: Number(values.members),
-    processes: Number(values.processes),
-    topics,
-    partitions: Number(values.partitions),
-    stepSeconds: Number(values['step-seconds']),
-  }
-  const partitions = size.partitions / topics.length
+  const partitions = partitionCount / topics.length
   if (!Number.isInteger(partitions)) throw new Error('--partitions must be a multiple of --topics')
-  if (size.processes < 2) throw new Error('--processes must be 2 or more')
+  if (processes < 2) throw new Error('--processes must be 2 or more')
 
   const broker = await startBroker()
   for (const topic of topics) await createTopics(broker.admin, { [topic]: partitions })
   const cells = await withTraffic(broker, { topics, partitions, perSecond: 50 }, async () => {
     // Wait before measuring, because the broker stays busy with the new partitions long after it reports them as ready.
     await sleep(Number(values['settle-seconds']) * 1000)
-    return compare('scale', Number(values.runs), contender => measure(broker, contender, size, wanted))
+    return compare('scale', Number(values.runs), contender => measure(broker, contender))
   })
   const lines = chosen.flatMap(([name, shown]) =>
     shown.map(key => [`\`${name}\`: ${units[key]}`, ...cells(steps => steps[name]![key])]),
   )
   console.log(`${origin('bench:scale', argv)}\n\n${comparisonTable(values.runs, lines)}`)
   return 0
+}
+
+/**
+ * Starts a group, lets the members of one process leave, and starts them again. Returns those of the three steps that
+ * are in `wanted`. If `creating` is, the group starts as if the broker were still creating the partitions.
+ */
+async function measure(broker: Broker, contender: Contender) {
+  const groupId = randomUUID()
+  const children = Array.from({ length: processes }, () => startChild<MembersCommands>('bench/scale/members.ts'))
+  const target = { contender, broker: broker.address, groupId, topics }
+  const start = (process: number) => children[process]!.call('start', { ...target, names: namesIn(process) })
+  const usage = () => Promise.all(children.map(child => child.call('usage')))
+  let owners: Owners = new Map()
+
+  async function stableJoins(members: number) {
+    const joins = (await Promise.all(children.map(child => child.call('joins')))).flat()
+    const owned = joins.flatMap(({ partitions }) => partitions)
+    const shares = joins.map(({ partitions }) => partitions.length)
+    const isOwnedOnce = owned.length === partitionCount && new Set(owned).size === partitionCount
+    if (joins.length < members || !isOwnedOnce || Math.max(...shares) - Math.min(...shares) > 1) return false
+    const { groups } = await broker.admin.describeGroups([groupId])
+    return groups[0]!.state === 'Stable' && joins
+  }
+
+  async function step(members: number, seconds: number, change: () => Promise<unknown>): Promise<Step> {
+    const [ownersBefore, before, from] = [owners, await usage(), now()]
+    await Promise.all([change(), sleep(seconds * 1000)])
+    const joins = await until('that the group is stable', () => stableJoins(members), { everyMs: 500 })
+    owners = new Map(joins.flatMap(({ name, partitions }) => partitions.map(partition => [partition, name])))
+    const after = await usage()
+    const added = (key: 'cpuSeconds' | 'crashes') =>
+      after.reduce((sum, each, i) => sum + each[key] - before[i]![key], 0)
+    return {
+      seconds: (Math.max(...joins.map(({ at }) => at)) - from) / 1000,
+      moved: movedBetween(ownersBefore, owners).length,
+      cpuSeconds: added('cpuSeconds'),
+      crashes: added('crashes'),
+      megabytes: Math.max(...after.map(each => each.megabytes)),
+      stallMs: Math.max(...after.map(each => each.stallMs)),
+    }
+  }
+
+  try {
+    const steps: Record<string, Step> = {}
+    steps.creating = await step(names.length, 2 * stepSeconds, async () => {
+      const failsUntil = wanted.includes('creating') ? now() + 2000 * stepSeconds : 0
+      await Promise.all(children.map(child => child.call('failLookupsUntil', failsUntil)))
+      await Promise.all(children.map((_, process) => start(process)))
+    })
+    if (wanted.every(name => name === 'creating')) return steps
+    steps.leave = await step(names.length - namesIn(0).length, stepSeconds, () => children[0]!.call('leave'))
+    steps.return = await step(names.length, stepSeconds, () => start(0))
+    return steps
+  } finally {
+    await Promise.all(children.map(child => child.kill()))
+  }
 }
 
 runMain(main)

@@ -123,11 +123,9 @@ public final class Member extends Thread implements ConsumerRebalanceListener {
         if (offsets.isEmpty()) return;
         try {
             consumer.commitSync(offsets);
-            List<Map<String, ?>> topics = new ArrayList<>();
-            offsets.forEach((partition, offset) -> topics.add(Map.of(
-                    "topic", partition.topic(),
-                    "partitions", List.of(Map.of("partition", partition.partition(), "offset", "" + offset.offset())))));
-            report("commit", Map.of("generation", consumer.groupMetadata().generationId(), "topics", topics));
+            var committed = offsets.keySet().stream()
+                    .map(each -> Map.of("topic", each.topic(), "partition", each.partition(), "offset", offsets.get(each).offset()));
+            report("commit", Map.of("generation", consumer.groupMetadata().generationId(), "offsets", committed.toList()));
         } catch (RebalanceInProgressException | TimeoutException error) {
             return; // The offsets stay in `handled`, so the next commit tries them again.
         } catch (CommitFailedException error) {

@@ -31,7 +31,7 @@ testWithCompose('scale to 4, kill one, and read the moves in the logs (needs an 
   }
 
   async function lastRebalance(logCommand: string, members: number) {
-    await until(`a stable group of ${members}`, () => stableOwners(admin, 'orders-service', members, ['orders']))
+    await stableOwners(admin, 'orders-service', members, ['orders'])
     return until(`a rebalance of ${members} members in the log`, async () => {
       const record = parseRecord((await shell(logCommand)).trim().split('\n').at(-1)!)
       return record?.members === members && record

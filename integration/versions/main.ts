@@ -34,9 +34,7 @@ async function runOn(version: string): Promise<string[]> {
       try {
         await scenario(group, topic)
         await group.everyRecordOnce()
-        const ours = group.members.filter(({ config }) => config.assigner !== 'stock')
-        const crashes = ours.flatMap(member => member.crashes)
-        deepEqual(crashes, [])
+        for (const { config, crashes } of group.members) if (config.assigner !== 'stock') deepEqual(crashes, [])
         return 'passed'
       } catch (error) {
         console.error(`Kafka ${version}, ${name}:`, error, `\n${group.describe()}`)

@@ -69,9 +69,10 @@ export async function completeOwnership(
   return owners
 }
 
-/** Returns the owner of each partition. Throws unless the group is Stable with `size` members and fully assigned. */
-export async function stableOwners(admin: Admin, groupId: string, size: number, topics: string[]): Promise<Owners> {
-  return completeOwnership(admin, topics, await stableMembers(admin, groupId, size))
+/** Waits until the group is Stable with `size` members and fully assigned. Returns the owner of each partition. */
+export function stableOwners(admin: Admin, groupId: string, size: number, topics: string[], explain = () => '') {
+  const owners = async () => completeOwnership(admin, topics, await stableMembers(admin, groupId, size))
+  return until(`a stable group of ${size}`, owners, { explain })
 }
 
 export function movedBetween(before: Owners, after: Owners): string[] {

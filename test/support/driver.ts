@@ -180,10 +180,7 @@ export class GroupDriver {
     await visitor.stop()
     equal((await this.settled()).moved, half)
     await this.everyRecordOnce()
-    deepEqual(
-      this.members.flatMap(({ crashes }) => crashes),
-      [],
-    )
+    for (const { crashes } of this.members) deepEqual(crashes, [])
     return visitor
   }
 
@@ -214,7 +211,8 @@ export class GroupDriver {
     await this.producer.stop()
     await this.ledger.nothingLost()
     say(`${this.ledger.produced} records, all handled; ${this.ledger.duplicates().length} more than once`)
-    deepEqual(this.ledger.overlaps().slice(0, 3), [])
+    const overlaps = this.ledger.violations().filter(({ rule }) => rule === 'twoOwners')
+    deepEqual(overlaps.slice(0, 3), [])
   }
 
   /** Like `nothingLost()`, but fails for every rule of checker.ts. */

@@ -11,12 +11,6 @@ export { type Handling, partitionKey, type RecordAt, recordKey }
 /** The error allowed when times of different processes are compared. */
 export const toleranceMs = 100
 
-export interface CommitEvent {
-  at: number
-  generation: number
-  topics: { topic: string; partitions: { partition: string | number; offset: string }[] }[]
-}
-
 /** Maps each topic to partition ids, such as `{ orders: [0, 3] }`. */
 export type Assignment = Record<string, number[]>
 
@@ -51,13 +45,11 @@ export class Ledger {
     this.log.push({ type: 'assigned', member, partitions: partitionKeys(assignment), at })
   }
 
-  committed(member: string, { at, generation, topics }: CommitEvent): void {
+  committed(member: string, generation: number, offsets: RecordAt[], at: number): void {
     // A member that was frozen reports its last commit long after it was stored.
     if (generation < this.generation) return
     this.generation = generation
-    for (const { topic, partitions } of topics)
-      for (const { partition, offset } of partitions)
-        this.log.push({ type: 'commit', member, topic, partition: Number(partition), offset: Number(offset), at })
+    for (const offset of offsets) this.log.push({ type: 'commit', member, ...offset, at })
   }
 
   /** Notes that a member was killed or frozen, has crashed, or has found out that it has lost its partitions. */
@@ -85,20 +77,14 @@ export class Ledger {
     })
   }
 
-  /** Returns one list for each record that was handled more than once: the record's handler calls, earliest first. */
+  /** Returns one list for each record that was handled more than once: the record's handler calls. */
   duplicates(): Handling[][] {
-    const again = [...this.finished.values()].filter(handlings => handlings.length > 1)
-    return again.map(handlings => [...handlings].sort((a, b) => a.start - b.start))
+    return [...this.finished.values()].filter(handlings => handlings.length > 1)
   }
 
   /** Returns what checker.ts finds. See `History` for the parameter. */
   violations(mayLeaveUncommitted = (_member: string) => false): Violation[] {
     const { acked, handlings, log } = this
     return check({ acknowledged: [...acked.values()], handlings, log, mayLeaveUncommitted, toleranceMs })
-  }
-
-  /** Returns the handler calls that ran beside another owner's, although no session was lost. */
-  overlaps(): Violation[] {
-    return this.violations().filter(({ rule }) => rule === 'twoOwners')
   }
 }

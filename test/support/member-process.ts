@@ -84,10 +84,6 @@ export class MemberProcess {
     return this.call('stop')
   }
 
-  handOver() {
-    return this.call('handOver')
-  }
-
   async kill(): Promise<void> {
     this.ledger.expelled(this.name)
     await this.process.end('SIGKILL')
@@ -141,7 +137,7 @@ export class MemberProcess {
     } else if (type === 'join') {
       this.joins.push(report)
       ledger.joined(name, report.assignment, report.at)
-    } else if (type === 'commit') ledger.committed(name, report)
+    } else if (type === 'commit') ledger.committed(name, report.generation, report.offsets, report.at)
     else if (type === 'log') this.logs.push(report)
     else if (type === 'callback') this.callbacks.push(report)
     else if (type === 'event') this.events.push(report)

@@ -21,10 +21,11 @@ export function startProgram(file: string, env: Record<string, string>, onLog?: 
   return { ...program, output }
 }
 
-/** Creates the topic `env.TOPIC` (by default `orders`) by running examples/orders/topics.js. */
-export async function createExampleTopic(env: Record<string, string>): Promise<void> {
+/** Creates the topic `env.TOPIC` and starts a producer for it, both with the programs of examples/orders. */
+export async function startExampleTraffic(env: Record<string, string>): Promise<Program> {
   const { exited, output } = startProgram('orders/topics.js', env)
   if ((await exited) !== 0) throw new Error(`the topic was not created:\n${output.join('\n')}`)
+  return startProgram('orders/producer.js', env)
 }
 
 /** Parses the JSON object in a log line, if any. Skips a prefix, such as the container name from `docker compose logs`. */

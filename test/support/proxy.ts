@@ -32,8 +32,7 @@ class Connection {
     else this.broker.destroy()
   }
 
-  /** With `onFrame`, the bytes are forwarded as whole Kafka requests or responses, which `onFrame` may modify first. */
-  forward(from: Socket, to: Socket, onFrame?: (frame: Buffer) => void): void {
+  forward(from: Socket, to: Socket): void {
     const impairment = () => ({ ...this.proxy.impairment, ...this.impairment })
     let queue = Promise.resolve()
     const enqueue = (bytes: number, deliver: () => void) => {
@@ -50,18 +49,7 @@ class Connection {
         deliver()
       })
     }
-    const send = (bytes: Buffer) => enqueue(bytes.length, () => to.write(bytes))
-    let pending = Buffer.alloc(0)
-    from.on('data', chunk => {
-      if (!onFrame) return send(chunk)
-      pending = Buffer.concat([pending, chunk])
-      while (pending.length >= 4 && pending.length >= 4 + pending.readInt32BE()) {
-        const frame = pending.subarray(0, 4 + pending.readInt32BE())
-        pending = pending.subarray(frame.length)
-        onFrame(frame)
-        send(frame)
-      }
-    })
+    from.on('data', chunk => enqueue(chunk.length, () => to.write(chunk)))
     from.on('close', () => enqueue(0, () => to.destroySoon()))
     // Node emits 'close' after each error, so the listener above handles errors too.
     from.on('error', () => {})
@@ -71,30 +59,13 @@ class Connection {
 export class BrokerProxy {
   /** The fault of every connection through this proxy, including connections that are opened later. */
   impairment: Impairment = {}
-  /** How many requests have passed. Only a proxy that poses as the broker counts them. */
-  requests = 0
   readonly connections = new Set<Connection>()
   private readonly server = createServer({ noDelay: true }, client => this.accept(client))
 
-  /**
-   * @param posesAsBroker replaces the broker's address in responses with the proxy's, so that any client stays with
-   * the proxy. That needs plaintext and a single broker. Otherwise a kafkajs client has to use `routedSockets()`.
-   */
-  static async start(brokerAddress: string, { posesAsBroker = false } = {}): Promise<BrokerProxy> {
-    const proxy = new BrokerProxy(await freePort(), Number(brokerAddress.split(':')[1]), posesAsBroker)
-    await proxy.open()
-    return proxy
-  }
-
-  private constructor(
+  constructor(
     readonly port: number,
     readonly brokerPort: number,
-    private readonly posesAsBroker: boolean,
   ) {}
-
-  get address(): string {
-    return `${host}:${this.port}`
-  }
 
   async open(): Promise<void> {
     await once(this.server.listen(this.port, host), 'listening')
@@ -113,21 +84,20 @@ export class BrokerProxy {
   private accept(client: Socket): void {
     const broker = connect({ host, port: this.brokerPort, noDelay: true })
     const connection = new Connection(this, client, broker)
-    connection.forward(client, broker, this.posesAsBroker ? () => this.requests++ : undefined)
-    connection.forward(broker, client, this.posesAsBroker ? response => this.replaceAddress(response) : undefined)
+    connection.forward(client, broker)
+    connection.forward(broker, client)
     this.connections.add(connection)
     client.on('close', () => this.connections.delete(connection))
   }
-
-  private replaceAddress(response: Buffer): void {
-    const address = Buffer.alloc(host.length + 4, host)
-    address.writeInt32BE(this.brokerPort, host.length)
-    const at = response.indexOf(address)
-    if (at >= 0) response.writeInt32BE(this.port, at + host.length)
-  }
 }
 
-export const startProxies = (brokers: string[]) => Promise.all(brokers.map(address => BrokerProxy.start(address)))
+/** Starts one proxy for each broker. A kafkajs client connects to them through `routedSockets()`. */
+export async function startProxies(brokers: string[]): Promise<BrokerProxy[]> {
+  const proxies: BrokerProxy[] = []
+  for (const address of brokers) proxies.push(new BrokerProxy(await freePort(), Number(address.split(':')[1])))
+  await Promise.all(proxies.map(proxy => proxy.open()))
+  return proxies
+}
 
 /** Maps each broker's port to the port of its proxy. */
 export const routesOf = (proxies: BrokerProxy[]): Record<number, number> =>

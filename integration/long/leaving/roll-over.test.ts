@@ -1,14 +1,27 @@
 /** Tests "Leaving kafkajs" of docs/migrating.md: a rolling deploy to another client and back, under traffic. */
+import { delimiter, join } from 'node:path'
 import { test } from '@jest/globals'
+import { installed } from '../../../test/support/cache'
+import { compile } from '../../../test/support/compile'
 import type { GroupDriver } from '../../../test/support/driver'
 import { startGroup } from '../../../test/support/shared-kafka'
-import { confluent } from './clients'
 
-const pods = ['a', 'b', 'c']
+/** Installs Confluent's client, and returns the command line of a member that uses it. */
+async function confluent(): Promise<string[]> {
+  const node = await installed('node', '22.23.3')
+  // The installation compiles a native binary if it cannot download one from GitHub. These environment variables let it compile
+  // offline, with this machine's libraries and the headers in the npm package of Node 22.
+  const client = await installed('@confluentinc/kafka-javascript', '1.11.1', {
+    PATH: [join(node, 'bin'), process.env.PATH].join(delimiter),
+    CKJS_LINKING: 'dynamic',
+    npm_config_nodedir: join(node, `node_modules/node-${process.platform}-${process.arch}`),
+  })
+  return [join(node, 'bin/node'), compile('integration/long/leaving/confluent-member.ts'), client]
+}
 
 /** Does a rolling deploy to `client` (by default kafkajs). Each new pod joins before the old pod leaves, as in Kubernetes. */
 async function deploy(group: GroupDriver, version: number, client?: string[]): Promise<void> {
-  for (const pod of pods) {
+  for (const pod of ['a', 'b', 'c']) {
     await group.addWith(`${pod}${version}`, {}, client)
     await group.balanced()
     await group.member(`${pod}${version - 1}`).terminate()

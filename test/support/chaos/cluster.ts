@@ -1,15 +1,14 @@
 /** The three brokers of a test that makes them fail. */
 import { askUntil } from '../broker-view'
-import type { KafkaNode, RunningKafka } from '../kafka'
+import type { KafkaNode, KafkaOptions, RunningKafka } from '../kafka'
 import { fewThreads } from '../kafka/properties'
 import { areInSync } from '../topics'
 
-export const clusterOptions = (properties?: Record<string, string>) =>
-  ({
-    nodes: 3,
-    brokerSessionMs: 6000,
-    properties: { ...fewThreads, 'min.insync.replicas': '2', ...properties },
-  }) as const
+export const clusterOptions = (properties?: Record<string, string>): KafkaOptions => ({
+  nodes: 3,
+  // The controller notices a killed broker when its session expires, by default after 9 s.
+  properties: { ...fewThreads, 'broker.session.timeout.ms': '6000', 'min.insync.replicas': '2', ...properties },
+})
 
 /** Returns the coordinator of all groups: the leader of the only partition of __consumer_offsets. */
 export const coordinatorOf = (kafka: RunningKafka): Promise<KafkaNode> =>

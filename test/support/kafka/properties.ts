@@ -1,14 +1,10 @@
 import type { KafkaOptions } from './types'
 
 /** Broker properties that apply whether Kafka runs as a process or in a container. */
-export function commonProperties(
-  id: number,
-  { nodes = 1, racks, brokerSessionMs = 9000, properties }: KafkaOptions,
-): Record<string, string> {
+export function commonProperties(id: number, { nodes = 1, racks, properties }: KafkaOptions): Record<string, string> {
   const replication = String(nodes)
   const rack = racks?.[id - 1]
   return {
-    'broker.session.timeout.ms': String(brokerSessionMs),
     // Frequent heartbeats shorten the start: a broker serves clients only after the controller has processed one.
     'broker.heartbeat.interval.ms': '500',
     // By default an idle controller writes two empty records a second, which every node has to replay.

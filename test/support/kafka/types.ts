@@ -12,12 +12,6 @@ export interface KafkaOptions {
   version?: string
   /** The `broker.rack` property of each node, in the order of the node ids. */
   racks?: string[]
-  /**
-   * The broker property `broker.session.timeout.ms`, by default Kafka's 9,000 ms. The controller needs this long to notice a
-   * killed node, so tests that kill nodes shorten it. Other tests should keep the default: with a short timeout on a busy
-   * machine, the controller would take healthy nodes for dead.
-   */
-  brokerSessionMs?: number
   /** Further broker properties, by their names in server.properties. */
   properties?: Record<string, string>
 }

@@ -44,9 +44,12 @@ function reportEvents({ on, events }: Consumer, config: MemberConfig): void {
   on(events.GROUP_JOIN, ({ payload: { memberId, isLeader, groupProtocol, memberAssignment } }) =>
     report('join', { memberId, leader: isLeader, protocol: groupProtocol, assignment: memberAssignment }),
   )
-  on(events.COMMIT_OFFSETS, ({ payload: { groupGenerationId, topics } }) =>
-    report('commit', { generation: groupGenerationId, topics }),
-  )
+  on(events.COMMIT_OFFSETS, ({ payload: { groupGenerationId, topics } }) => {
+    const offsets = topics.flatMap(({ topic, partitions }) =>
+      partitions.map(({ partition, offset }) => ({ topic, partition: Number(partition), offset: Number(offset) })),
+    )
+    report('commit', { generation: groupGenerationId, offsets })
+  })
   on(events.CRASH, ({ payload: { error, restart } }) => report('crash', { error: String(error.stack), restart }))
   for (const name of config.events ?? []) on(events[name], ({ payload }) => report('event', { payload }))
 }

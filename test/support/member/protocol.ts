@@ -1,7 +1,7 @@
 /** What a `MemberProcess` and its child send to each other, as JSON lines: commands on stdin, reports on stdout. */
 import type { ConsumerConfig, ConsumerRunConfig, KafkaConfig } from 'kafkajs'
 import type { AssignorOptions, HandOverResult } from '../../../src'
-import type { Assignment, CommitEvent, RecordAt } from '../ledger'
+import type { Assignment, RecordAt } from '../ledger'
 
 /** A strategy of this package, `stock` for kafkajs' own round robin, or `malformed` for an undecodable subscription. */
 export type AssignerName = 'cooperative-sticky' | 'sticky' | 'range' | 'roundrobin' | 'stock' | 'malformed'
@@ -54,7 +54,7 @@ export interface Reports {
   handling: RecordAt
   handled: RecordAt
   join: { memberId: string; leader: boolean; protocol: string; assignment: Assignment }
-  commit: Omit<CommitEvent, 'at'>
+  commit: { generation: number; offsets: RecordAt[] }
   log: { level: string; message: string; fields: Record<string, unknown> }
   callback: { callback: string; partitions: Readonly<Record<string, readonly number[]>> }
   event: { payload: Record<string, unknown> }
