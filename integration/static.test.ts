@@ -35,6 +35,6 @@ test('the command leave removes a stopped member, and fails for an unknown insta
 })
 
 const withJava = javaMissing ? test.skip : test
-withJava('our static member restarts without making a Java member rejoin', async () => {
-  await restartStaticMember(await startGroup({ topics: { beside: 6 } }), await javaMember())
+withJava('our static leader restarts without making a Java member rejoin', async () => {
+  await restartStaticMember(await startGroup({ topics: { beside: 6 } }), ['killed', 'stays'], await javaMember())
 })

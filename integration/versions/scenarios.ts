@@ -58,15 +58,16 @@ export const withInstanceId = (groupInstanceId: string) => ({
   consumer: { sessionTimeout: 300_000 },
 })
 
-/** @param command runs the member that stays, which must not have to rejoin. */
-export async function restartStaticMember(group: GroupDriver, command?: string[]): Promise<void> {
-  const stays = await group.addWith('stays', withInstanceId('pod-0'), command)
-  await working(group)
-  const killed = await group.addWith('killed', withInstanceId('pod-1'))
-  await working(group)
+/** @param order the first member to join is the leader. `command` runs `stays`, which must not have to rejoin. */
+export async function restartStaticMember(group: GroupDriver, order = ['stays', 'killed'], command?: string[]) {
+  for (const name of order) {
+    await group.addWith(name, withInstanceId(name), name === 'stays' ? command : undefined)
+    await working(group)
+  }
+  const [stays, killed] = [group.member('stays'), group.member('killed')]
   const joins = stays.joins.length
   await killed.kill()
-  const restarted = await group.addWith('restarted', withInstanceId('pod-1'))
+  const restarted = await group.addWith('restarted', withInstanceId('killed'))
   await working(group)
   deepEqual(restarted.assignment, killed.assignment)
   equal(stays.joins.length, joins)
