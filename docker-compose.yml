@@ -20,8 +20,8 @@ services:
       KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: "1"
       KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: "1"
       KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
-      # These three settings make the demo react sooner: a new group's first rebalance does not wait for more members, and a
-      # killed broker can register again after 3 s.
+      # These three settings make the demo react sooner: a new group's first rebalance does not wait for more members,
+      # and a killed broker can register again after 3 s.
       KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: "0"
       KAFKA_BROKER_SESSION_TIMEOUT_MS: "3000"
       KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: "500"
@@ -36,8 +36,8 @@ services:
 
   topics:
     image: localhost/kafkajs-sticky-assignor-orders
-    # `topics`, `producer` and `consumer` share one image, and only `topics` builds it. If several services built it, Compose
-    # v2 would see a changed image at the next `up`, and would recreate the consumers.
+    # `topics`, `producer` and `consumer` share one image, and only `topics` builds it. If several services built it,
+    # Compose v2 would see a changed image at the next `up`, and would recreate the consumers.
     build:
       context: .
       args:

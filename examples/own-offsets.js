@@ -25,8 +25,8 @@ async function save(topic, partition, row) {
   await rename(`${file}.new`, file)
 }
 
-// Seeks each newly assigned partition to the offset in the store. The package calls this after the partition's previous owner
-// has finished with it, and fetches the partition only after this function has returned.
+// Seeks each newly assigned partition to the offset in the store. The package calls this after the partition's previous
+// owner has finished with it, and fetches the partition only after this function has returned.
 async function onPartitionsAssigned({ partitions }) {
   for (const [topic, ids] of Object.entries(partitions))
     for (const partition of ids) consumer.seek({ topic, partition, offset: (await load(topic, partition)).offset })

@@ -22,8 +22,8 @@ export interface Assignor {
 }
 
 /**
- * The type of `cooperativeStickyAssignor` and the other assignor factories. In `partitionAssigners`, list either the result of a
- * call, `stickyAssignor(options)`, or the factory itself, `stickyAssignor`, which uses the default options.
+ * The type of `cooperativeStickyAssignor` and the other assignor factories. In `partitionAssigners`, list either the
+ * result of a call, `stickyAssignor(options)`, or the factory itself, `stickyAssignor`, which uses the default options.
  */
 export interface AssignorFactory {
   (config: AssignerConfig): Assigner
@@ -34,8 +34,8 @@ export interface AssignorFactory {
  * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`. Partitions that do
  * not move are consumed throughout a rebalance. Other clients with this protocol can share the group.
  *
- * If `partitionAssigners` lists another assigner too, the consumer rebalances eagerly: like the Java consumer, it then gives up
- * all its partitions at each rebalance.
+ * If `partitionAssigners` lists another assigner too, the consumer rebalances eagerly: like the Java consumer, it then
+ * gives up all its partitions at each rebalance.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -50,16 +50,16 @@ export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'c
 export const stickyAssignor = factory('stickyAssignor', 'sticky')
 
 /**
- * Kafka's range assignment under the protocol name `range`. Every member gets a contiguous range of each topic's partitions, so
- * that topics with equal partition counts are co-partitioned.
+ * Kafka's range assignment under the protocol name `range`. Every member gets a contiguous range of each topic's
+ * partitions, so that topics with equal partition counts are co-partitioned.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
 export const rangeAssignor = factory('rangeAssignor', 'range')
 
 /**
- * Kafka's round robin assignment under the protocol name `roundrobin`. It differs from kafkajs' built-in assigner, which
- * has the protocol name `RoundRobinAssigner` and ignores the other members' subscriptions.
+ * Kafka's round robin assignment under the protocol name `roundrobin`. It differs from kafkajs' built-in assigner,
+ * which has the protocol name `RoundRobinAssigner` and ignores the other members' subscriptions.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */

@@ -34,8 +34,8 @@ export class Consumer {
   private readonly stockMember: StockMember
   private readonly runs: Runs
   /**
-   * Why this package could not take over the consume loop, usually the name of a missing kafkajs internal; null if no warning is
-   * due. The initial value covers the case that kafkajs never calls the hook on `Runner.prototype.start`.
+   * Why this package could not take over the consume loop, usually the name of a missing kafkajs internal; null if no
+   * warning is due. The initial value covers the case that kafkajs never calls the hook on `Runner.prototype.start`.
    */
   private missing: string | null = 'Runner.prototype.start'
 
@@ -111,8 +111,8 @@ export class Consumer {
     try {
       assume({ runner, consumerGroup: runner.consumerGroup })
       this.missing = null
-      // If the consumer also lists a third-party assigner, the coordinator might choose that one, and only kafkajs can call
-      // it. Returning null leaves such a consumer to kafkajs' own consume loop.
+      // If the consumer also lists a third-party assigner, the coordinator might choose that one, and only kafkajs can
+      // call it. Returning null leaves such a consumer to kafkajs' own consume loop.
       const { strategies } = this.group.subscription
       const isOurs = ({ name }: { name: string }) => name === stockName || strategies.includes(name)
       if (!runner.consumerGroup.assigners.every(isOurs)) return null
@@ -137,8 +137,8 @@ export class Consumer {
   }
 
   /**
-   * Lets `consumer.describeGroup()` use this package's connection to the coordinator, because kafkajs stops refreshing its own
-   * broker list after the takeover. Returns null if this package is not running the consumer.
+   * Lets `consumer.describeGroup()` use this package's connection to the coordinator, because kafkajs stops refreshing
+   * its own broker list after the takeover. Returns null if this package is not running the consumer.
    */
   private ownCoordinator(): Pick<Broker, 'describeGroups'> | null {
     if (!this.runs.live?.membership.isAlive) return null

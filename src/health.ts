@@ -24,8 +24,8 @@ export interface ConsumerStatus {
   /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
   readonly lastHandledAt: Date | null
   /**
-   * How long, in ms, a partition has been stalled so far, for example by a hanging handler or a missing leader. If several are
-   * stalled, this is the longest of their times; if none is, 0. Partitions are checked once a second.
+   * How long, in ms, a partition has been stalled so far, for example by a hanging handler or a missing leader. If
+   * several are stalled, this is the longest of their times; if none is, 0. Partitions are checked once a second.
    */
   readonly standstillMs: number
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
@@ -66,8 +66,8 @@ interface Standstill extends Obstacle {
 export class Health {
   private run: Watched | null = null
   /**
-   * The error of the last crash, if kafkajs does not restart the consumer or the broker denied access. While it is set, the
-   * consumer is reported as unhealthy. It is cleared when the consumer has joined its group again.
+   * The error of the last crash, if kafkajs does not restart the consumer or the broker denied access. While it is set,
+   * the consumer is reported as unhealthy. It is cleared when the consumer has joined its group again.
    */
   private failure: unknown = null
   private standstills = new Map<Partition, Standstill>()
@@ -96,8 +96,8 @@ export class Health {
     const { membership, records } = this.run
     const [longest] = this.longestFirst
     const standstillMs = longest ? now() - longest.since : 0
-    // A stalled partition is named in `reason`, but the consumer stays healthy: the cause may be a broker that is down, and
-    // restarting the pod would not fix that.
+    // A stalled partition is named in `reason`, but the consumer stays healthy: the cause may be a broker that is down,
+    // and restarting the pod would not fix that.
     const stall = longest && standstillMs > membership.config.sessionTimeout ? describe(longest) : null
     const problem = this.problemOf(this.run)
     return {

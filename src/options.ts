@@ -17,8 +17,8 @@ export interface PartitionsEvent {
 }
 
 /**
- * The type of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. A returned promise is awaited for up to
- * half the session timeout. If the callback throws or times out, that is logged, and the rebalance continues.
+ * The type of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. A returned promise is awaited for
+ * up to half the session timeout. If the callback throws or times out, that is logged, and the rebalance continues.
  */
 export type PartitionsCallback = (event: PartitionsEvent) => unknown
 
@@ -27,9 +27,9 @@ export interface WarmUpEvent {
   /** The partition ids by topic, in ascending order. Their owner is still consuming them. */
   readonly partitions: PartitionsByTopic
   /**
-   * Aborts a running warm-up if it times out, if the consumer stops, if the partitions' owner is gone so that they arrive at
-   * once, or if some are no longer coming; `onWarmUp` is then called again for the rest. After the warm-up it still aborts if
-   * none of the partitions arrives.
+   * Aborts a running warm-up if it times out, if the consumer stops, if the partitions' owner is gone so that they
+   * arrive at once, or if some are no longer coming; `onWarmUp` is then called again for the rest. After the warm-up it
+   * still aborts if none of the partitions arrives.
    */
   readonly signal: AbortSignal
 }
@@ -67,18 +67,18 @@ export interface AssignorOptions {
    */
   readonly heartbeatIntervalMs?: number | undefined
   /**
-   * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A handler
-   * makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns.
+   * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A
+   * handler makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns.
    *
-   * By default there is no such limit. The member then leaves only where stock kafkajs would lose its membership too, as
-   * when the group rebalances while a handler hangs, and not before `status()` has turned unhealthy: after 5 minutes
+   * By default there is no such limit. The member then leaves only where stock kafkajs would lose its membership too,
+   * as when the group rebalances while a handler hangs, and not before `status()` has turned unhealthy: after 5 minutes
    * without progress, or `sessionTimeout` if that is longer.
    */
   readonly maxPollIntervalMs?: number | undefined
   /**
-   * How long a cooperative member waits, in ms, for the running handlers of all revoked partitions, so that it can release
-   * these partitions in one round. After this time it releases the partitions whose handlers have returned, and the others
-   * in a later round. Default: 500.
+   * How long a cooperative member waits, in ms, for the running handlers of all revoked partitions, so that it can
+   * release these partitions in one round. After this time it releases the partitions whose handlers have returned, and
+   * the others in a later round. Default: 500.
    */
   readonly drainTimeoutMs?: number | undefined
   /**
@@ -87,9 +87,9 @@ export interface AssignorOptions {
    */
   readonly serviceKeepsUncommittedRecords?: boolean | undefined
   /**
-   * `group.instance.id` for static membership (KIP-345). The id must be unique in the group, and the same after a restart.
-   * A member that restarts within `sessionTimeout` gets its partitions back without a rebalance. If the option is a
-   * function, it is called for the id each time the consumer starts.
+   * `group.instance.id` for static membership (KIP-345). The id must be unique in the group, and the same after a
+   * restart. A member that restarts within `sessionTimeout` gets its partitions back without a rebalance. If the option
+   * is a function, it is called for the id each time the consumer starts.
    */
   readonly groupInstanceId?: string | (() => string | undefined) | undefined
   /**
@@ -115,16 +115,16 @@ export interface AssignorOptions {
    */
   readonly version?: string | undefined
   /**
-   * Lists of topics that the application joins by key. Equal partition numbers of a list's topics are planned, revoked and
-   * assigned as one unit, like a task in Kafka Streams. The consumer must subscribe to all topics of a list, or to none. Only
-   * for the two sticky assignors: `rangeAssignor` keeps such topics together anyway. Default: none.
+   * Lists of topics that the application joins by key. Equal partition numbers of a list's topics are planned, revoked
+   * and assigned as one unit, like a task in Kafka Streams. The consumer must subscribe to all topics of a list, or to
+   * none. Only for the two sticky assignors: `rangeAssignor` keeps such topics together anyway. Default: none.
    */
   readonly coPartitioned?: readonly (readonly string[])[] | undefined
   /**
    * If true, kafkajs keeps its own membership and consume loop, and this package only computes assignments and reports
    * them. All partitions then pause in a rebalance. `groupInstanceId`, `heartbeatIntervalMs`, `maxPollIntervalMs`,
-   * `drainTimeoutMs`, `handOverTimeoutMs`, `version`, `onWarmUp` and `onStop: 'remain'` need the package's loop, and are
-   * refused. Default: false.
+   * `drainTimeoutMs`, `handOverTimeoutMs`, `version`, `onWarmUp` and `onStop: 'remain'` need the package's loop, and
+   * are refused. Default: false.
    */
   readonly plansOnly?: boolean | undefined
 }

@@ -52,8 +52,8 @@ export async function whileOverdue<Value>(
   let isSettled = false
   const overdue = () => {
     timer = timers.setTimeout(overdue, everyMs)
-    // Node runs timers before it reads sockets, so in a busy process the awaited response may have arrived but be unread.
-    // `setImmediate` lets Node read the sockets first, which avoids a needless `onOverdue` call.
+    // Node runs timers before it reads sockets, so in a busy process the awaited response may have arrived but be
+    // unread. `setImmediate` lets Node read the sockets first, which avoids a needless `onOverdue` call.
     timers.setImmediate(() => isSettled || onOverdue())
   }
   let timer = timers.setTimeout(overdue, Math.min(dueMs, maxDelayMs))

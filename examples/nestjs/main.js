@@ -1,5 +1,5 @@
-// A NestJS microservice that consumes orders. Run it with: BROKERS=host:port npm start
-// Nest's decorators are called as plain functions, so that this file runs without a compiler. In TypeScript, write them with @.
+// A NestJS microservice that consumes orders. Run it with: BROKERS=host:port npm start Nest's decorators are called as
+// plain functions, so that this file runs without a compiler. In TypeScript, write them with @.
 import 'reflect-metadata'
 import { Controller, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'

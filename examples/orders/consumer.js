@@ -1,6 +1,6 @@
 'use strict'
-// One instance of a service that handles orders. The environment variable ASSIGNOR chooses the partition assignor. The log
-// lines with "event":"rebalance" and "event":"assignment" say what each rebalance did.
+// One instance of a service that handles orders. The environment variable ASSIGNOR chooses the partition assignor. The
+// log lines with "event":"rebalance" and "event":"assignment" say what each rebalance did.
 const { createServer } = require('node:http')
 const client = require('prom-client')
 const assignors = require('kafkajs-sticky-assignor')

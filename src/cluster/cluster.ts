@@ -32,8 +32,8 @@ export interface MetadataListener {
 }
 
 /**
- * Caches the addresses of the brokers and the leaders of the subscribed partitions. Keeps one connection to each broker for
- * short requests such as Metadata and ListOffsets.
+ * Caches the addresses of the brokers and the leaders of the subscribed partitions. Keeps one connection to each broker
+ * for short requests such as Metadata and ListOffsets.
  *
  * kafkajs' own broker pool is not used, because it sleeps up to 30 s between attempts, waits for a frozen broker while
  * others would respond, and fails a whole response for one partition without a leader.
@@ -163,9 +163,9 @@ export class Cluster {
   }
 
   /**
-   * Requests the metadata of these partitions' topics, or else of all subscribed topics, then backs off. During an earlier
-   * refresh or its back-off it only notes the topics, for the next call. Never rejects: an error that is not retried goes
-   * to the listener.
+   * Requests the metadata of these partitions' topics, or else of all subscribed topics, then backs off. During an
+   * earlier refresh or its back-off it only notes the topics, for the next call. Never rejects: an error that is not
+   * retried goes to the listener.
    */
   async refresh(partitions?: readonly { readonly topic: string }[]): Promise<void> {
     const { subscribed, stale } = this
@@ -203,8 +203,8 @@ export class Cluster {
     // A broker that has just started may respond with an empty broker list. The known brokers are kept in that case.
     if (brokers.length > 0) this.brokers = new Map(brokers.map(broker => [broker.nodeId, broker]))
     for (const { topic, topicErrorCode, partitionMetadata } of topicMetadata) {
-      // If the client is not authorized for a topic, the response lists no partitions. The cached leaders are kept, so that
-      // the next Fetch is still sent and fails with the authorization error, which the user then sees.
+      // If the client is not authorized for a topic, the response lists no partitions. The cached leaders are kept, so
+      // that the next Fetch is still sent and fails with the authorization error, which the user then sees.
       if (topicErrorCode === topicErrors.unauthorized) continue
       const size = partitionMetadata.length
       // An array is used, because building a Map is slow with thousands of partitions.

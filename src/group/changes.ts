@@ -27,16 +27,16 @@ export function plannedGroup({ members, topics }: PlanRequest): PlannedGroup {
 }
 
 /**
- * Lists the members and topics that have changed since this leader's previous plan, `before`. A new leader has no such plan, and
- * followers never see the member list. So a new leader can report only whether `formerLeader` has left.
+ * Lists the members and topics that have changed since this leader's previous plan, `before`. A new leader has no such
+ * plan, and followers never see the member list. So a new leader can report only whether `formerLeader` has left.
  */
 export function changesSince(before: PlannedGroup | null, current: PlannedGroup, formerLeader = '') {
   const { members, topics } = current
   const { members: had, topics: hadTopics } = before ?? current
   const isFormerLeader = (id: string) => id === formerLeader || isOfInstance(formerLeader, id)
   const hasLeaderLeft = !before && formerLeader && ![...members.keys()].some(isFormerLeader)
-  // Kafka cannot remove partitions from a topic. So a topic with fewer partitions than before was deleted and recreated,
-  // and is reported as both vanished and appeared.
+  // Kafka cannot remove partitions from a topic. So a topic with fewer partitions than before was deleted and
+  // recreated, and is reported as both vanished and appeared.
   const hasNotShrunk = (topic: string) => (hadTopics.get(topic) ?? 0) <= (topics.get(topic) ?? 0)
   return {
     joined: [...members.keys()].filter(id => !had.has(id)).sort(),

@@ -30,8 +30,8 @@ const livenessMs = 3000
 const joinIdleMs = 2000
 
 /**
- * The two connections to the coordinator. JoinGroup and SyncGroup wait for the whole group, and would block later requests
- * on their connection. So they use `join`, while heartbeats, commits and all other requests use `main`.
+ * The two connections to the coordinator. JoinGroup and SyncGroup wait for the whole group, and would block later
+ * requests on their connection. So they use `join`, while heartbeats, commits and all other requests use `main`.
  */
 interface Connections {
   readonly address: Address
@@ -52,8 +52,8 @@ export class Coordinator {
   /** When the last acknowledged heartbeat was sent, by `Date.now()`. The member counts its session timeout from this time. */
   lastContact = 0
   /**
-   * True if the coordinator may have restarted or moved. It then forgets some of the protocols that the members offer, and would
-   * reject a stock kafkajs member. `ProtocolProbe.checkAfterReload` repairs that and clears the flag.
+   * True if the coordinator may have restarted or moved. It then forgets some of the protocols that the members offer,
+   * and would reject a stock kafkajs member. `ProtocolProbe.checkAfterReload` repairs that and clears the flag.
    */
   mayHaveReloaded = false
   /** The error of the last failed request. The command-line tools print it as the likely cause when they time out. */
@@ -102,26 +102,26 @@ export class Coordinator {
   }
 
   async joinGroup(config: GroupConfig, groupProtocols: GroupProtocol[]): Promise<JoinGroupResponse> {
-    // The id is read now, and not once the socket is open. If the member has left by then, a JoinGroup without an id would
-    // announce a new member, and the rebalance would wait a whole session timeout for it.
+    // The id is read now, and not once the socket is open. If the member has left by then, a JoinGroup without an id
+    // would announce a new member, and the rebalance would wait a whole session timeout for it.
     const request = { ...config, memberId: this.memberId, groupProtocols }
     this.hasUnansweredJoin = true
     try {
       const response = await this.send(broker => broker.joinGroup(request), 'join')
       this.hasUnansweredJoin = false
-      // The first JoinGroup response starts the session. Later ones do not update `lastContact`, because they prove nothing: a
-      // response may have waited unread in the socket while this process was frozen and its session expired.
+      // The first JoinGroup response starts the session. Later ones do not update `lastContact`, because they prove
+      // nothing: a response may have waited unread in the socket while this process was frozen and its session expired.
       if (this.generation < 0) this.lastContact = Date.now()
       this.memberId = response.memberId
       this.generation = response.generationId
-      // When a static leader restarts within its session, the response still names its previous member id as the leader.
-      // Replace that id with the new one, so that this member knows that it is the leader.
+      // When a static leader restarts within its session, the response still names its previous member id as the
+      // leader. Replace that id with the new one, so that this member knows that it is the leader.
       if (response.members.length === 0 && this.instanceId && isOfInstance(response.leaderId, this.instanceId))
         response.leaderId = response.memberId
       return response
     } catch (error) {
-      // A MEMBER_ID_REQUIRED error carries a new member id. Store it for this retry and all later ones, because the coordinator
-      // delays the rebalance until a member has joined with that id.
+      // A MEMBER_ID_REQUIRED error carries a new member id. Store it for this retry and all later ones, because the
+      // coordinator delays the rebalance until a member has joined with that id.
       const { memberId } = error as { memberId?: string }
       if (!memberId || this.isClosed) throw error
       this.memberId = memberId
@@ -209,8 +209,8 @@ export class Coordinator {
         if (on === 'main') this.disconnect()
         else this.needsLookup = true
       }
-      // FENCED_INSTANCE_ID normally means that another process uses this instance id, which is fatal. But if `memberId` has
-      // changed meanwhile, the request merely carried this member's own previous id, and can be retried.
+      // FENCED_INSTANCE_ID normally means that another process uses this instance id, which is fatal. But if `memberId`
+      // has changed meanwhile, the request merely carried this member's own previous id, and can be retried.
       if (this.instanceId && isFenced(error)) throw memberId === this.memberId ? this.fenced() : disconnected()
       throw error
     }

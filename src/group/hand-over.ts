@@ -18,8 +18,8 @@ export interface HandOverResult {
    * - `complete`: no partition is left to hand over, or there was none;
    * - `timeout`: `handOverTimeoutMs` has passed;
    * - `stopped`: the consumer has stopped or crashed, or has lost its membership;
-   * - `disabled`, `static-member`, `eager`, `unsupported-leader`: waiting is useless, because `handOverTimeoutMs` is 0, the
-   *   member has a `groupInstanceId`, the group does not rebalance cooperatively, or its leader is another client.
+   * - `disabled`, `static-member`, `eager`, `unsupported-leader`: waiting is useless, because `handOverTimeoutMs` is 0,
+   *   the member has a `groupInstanceId`, the group does not rebalance cooperatively, or its leader is another client.
    */
   readonly outcome: 'complete' | 'timeout' | 'stopped' | 'disabled' | 'static-member' | 'eager' | 'unsupported-leader'
   /** The partitions that other members have taken. */
@@ -40,9 +40,9 @@ interface Departure {
 }
 
 /**
- * A member's part in hand-overs: as a new member it waits for an old one to stop and warms up, and as a stopping member it waits
- * for its successors. The leader pairs them (src/planner/hand-over.ts). Every timer is the member's own, so that the leader
- * can change at any moment.
+ * A member's part in hand-overs: as a new member it waits for an old one to stop and warms up, and as a stopping member
+ * it waits for its successors. The leader pairs them (src/planner/hand-over.ts). Every timer is the member's own, so
+ * that the leader can change at any moment.
  */
 export class HandOver {
   private readonly warmUps: WarmUps

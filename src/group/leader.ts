@@ -59,8 +59,8 @@ export class Leader {
   /** The members whose subscription was malformed in the previous plan, so that a lasting problem is logged once. */
   private unreadable = new Set<string>()
   /**
-   * The last assignment of members that may rejoin without saying what they owned: static members (they forget it in a restart),
-   * and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
+   * The last assignment of members that may rejoin without saying what they owned: static members (they forget it in a
+   * restart), and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
    */
   private readonly remembered = new Map<string, Pick<PlanMember, 'released' | 'generation'>>()
 
@@ -95,8 +95,8 @@ export class Leader {
       const specs = Object.create(null) as Record<string, TopicSpec>
       for (const [topic, racks] of topics) {
         if (racks) specs[topic] = racksMatter ? racks : racks.length
-        // If no member has a rack id, drop the racks of the replicas. The plan then depends only on partition counts, and a
-        // replica that moves to another rack causes no rebalance.
+        // If no member has a rack id, drop the racks of the replicas. The plan then depends only on partition counts,
+        // and a replica that moves to another rack causes no rebalance.
         if (racks && !racksMatter) topics.set(topic, withoutRacks(racks.length))
       }
       const request = { strategy, topics: specs, members: group.members }
@@ -123,8 +123,8 @@ export class Leader {
         topics,
         accepted: () => {
           this.last = current
-          // Under `range` and `roundrobin`, other Kafka clients do not say which partitions they owned. So the leader remembers
-          // every member's assignment, to count the moves of the next plan.
+          // Under `range` and `roundrobin`, other Kafka clients do not say which partitions they owned. So the leader
+          // remembers every member's assignment, to count the moves of the next plan.
           const remembersAll = strategy === 'range' || strategy === 'roundrobin'
           if (remembersAll) this.remembered.clear()
           for (const { instanceId, memberId } of group.members)

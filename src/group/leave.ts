@@ -11,8 +11,8 @@ const timeoutMs = 3000
 const memberIdMs = 500
 
 /**
- * Stops a member: commits its last offsets, calls `onPartitionsRevoked` (or `onPartitionsLost` if the membership is already
- * gone), sends LeaveGroup unless the member is to remain in the group, and closes the connections.
+ * Stops a member: commits its last offsets, calls `onPartitionsRevoked` (or `onPartitionsLost` if the membership is
+ * already gone), sends LeaveGroup unless the member is to remain in the group, and closes the connections.
  */
 export async function leave(membership: Membership, ownership: Ownership, consumer: PartitionConsumer): Promise<void> {
   const { coordinator, partitions, reporter } = membership.group

@@ -80,8 +80,8 @@ export class Member {
     const { membership } = this
     while (membership.isAlive) {
       try {
-        // A member that is leaving, or whose handler is stuck, sends no JoinGroup. If a leaving member rejoined, the leader could
-        // reassign partitions on which its `onPartitionsRevoked` is still working.
+        // A member that is leaving, or whose handler is stuck, sends no JoinGroup. If a leaving member rejoined, the
+        // leader could reassign partitions on which its `onPartitionsRevoked` is still working.
         if (membership.isActive && membership.rejoinReason) await this.rebalance()
         else await membership.changed.wait()
       } catch (error) {
@@ -108,9 +108,9 @@ export class Member {
   }
 
   /**
-   * Delays the JoinGroup while the handlers are failing, for at most half the session timeout. If a shared database is down, all
-   * members crash at about the same time. With the delay, one rebalance covers all their restarts, and no partition moves to a
-   * member that is about to crash.
+   * Delays the JoinGroup while the handlers are failing, for at most half the session timeout. If a shared database is
+   * down, all members crash at about the same time. With the delay, one rebalance covers all their restarts, and no
+   * partition moves to a member that is about to crash.
    */
   private waitWhileFailing(): Promise<void> {
     const { sessionTimeout, rebalanceTimeout } = this.membership.config
@@ -189,8 +189,8 @@ export class Member {
   }
 
   /**
-   * Sends heartbeats from a background loop, which goes on while handlers run and during rebalances. Resolves when the member has
-   * stopped or has had a fatal error.
+   * Sends heartbeats from a background loop, which goes on while handlers run and during rebalances. Resolves when the
+   * member has stopped or has had a fatal error.
    */
   private async sendHeartbeats(): Promise<void> {
     const { membership } = this
@@ -204,8 +204,8 @@ export class Member {
       const isMember = membership.isAlive && membership.state !== 'stuck' && generation >= 0
       const retryMs = isMember ? await this.heartbeat(backoff).catch(error => void this.refused(error)) : undefined
       if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? intervalOf(membership))
-      // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another heartbeat at
-      // once. This loop would miss the request if `due` were not set already.
+      // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another
+      // heartbeat at once. This loop would miss the request if `due` were not set already.
       if (coordinator.lastContact > lastContact) membership.changed.notify()
     }
   }
@@ -230,8 +230,8 @@ export class Member {
       if (generation !== coordinator.generation) return undefined
       if (membership.isInRound) {
         if (!isUnknownMember(error)) return undefined
-        // The coordinator has removed this member, so abort its JoinGroup or SyncGroup. The response to that request may
-        // have been lost, and the member would then wait until the long request timeout.
+        // The coordinator has removed this member, so abort its JoinGroup or SyncGroup. The response to that request
+        // may have been lost, and the member would then wait until the long request timeout.
         coordinator.abortJoin()
       }
       // ILLEGAL_GENERATION is no loss if the response to a JoinGroup went missing: the member is about to repeat the request.

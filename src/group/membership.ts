@@ -41,15 +41,15 @@ export interface PartitionConsumer {
   /** Whether a handler is running for this partition. `Membership.changed` is notified whenever a handler returns. */
   isBusy(partition: Partition): boolean
   /**
-   * Waits until all pending commits of these revoked partitions have ended. With `autoCommit`, it first commits the offsets
-   * that their handlers have resolved. Never rejects.
+   * Waits until all pending commits of these revoked partitions have ended. With `autoCommit`, it first commits the
+   * offsets that their handlers have resolved. Never rejects.
    */
   flush(partitions: readonly Partition[]): Promise<void>
   /** Whether a handler has made no progress for so long that the member has to leave the group (see `maxPollIntervalMs`). */
   isStuck(): boolean
   /**
-   * Whether all handlers seem to fail: one has thrown and is being retried, and since then none has finished a record or called
-   * `heartbeat()`. `Member` then delays its JoinGroup, because the consumer is probably about to crash.
+   * Whether all handlers seem to fail: one has thrown and is being retried, and since then none has finished a record
+   * or called `heartbeat()`. `Member` then delays its JoinGroup, because the consumer is probably about to crash.
    */
   isFailing(): boolean
 }
@@ -130,8 +130,8 @@ export class Membership {
 
   /**
    * Whether records may be passed to handlers. False if the session has expired, or if no broker has responded for some
-   * seconds. In both cases the partitions will probably move, and their next owner would handle the same records again. If
-   * only the coordinator is down, handlers go on until the session expires.
+   * seconds. In both cases the partitions will probably move, and their next owner would handle the same records again.
+   * If only the coordinator is down, handlers go on until the session expires.
    */
   get mayConsume(): boolean {
     return this.hasSession && now() - this.group.cluster.respondedAt <= this.options.heartbeatIntervalMs + lateMs

@@ -13,8 +13,8 @@ export class Ownership {
   ) {}
 
   /**
-   * Calls `onPartitionsAssigned` for newly assigned partitions, and then makes them active, so that they are consumed. The
-   * caller does not await this method, so a slow callback does not delay the rebalance.
+   * Calls `onPartitionsAssigned` for newly assigned partitions, and then makes them active, so that they are consumed.
+   * The caller does not await this method, so a slow callback does not delay the rebalance.
    */
   async accept(gained: readonly Partition[]): Promise<void> {
     this.consumer.assigned(gained)
@@ -24,9 +24,9 @@ export class Ownership {
   }
 
   /**
-   * Before a JoinGroup, waits for the running handlers of the revoked partitions, and then gives these partitions up. An eager
-   * member does so for all its partitions. A cooperative member stops waiting after `drainTimeoutMs`: it gives up the revoked
-   * partitions that have no running handler, and keeps the others until a later JoinGroup.
+   * Before a JoinGroup, waits for the running handlers of the revoked partitions, and then gives these partitions up.
+   * An eager member does so for all its partitions. A cooperative member stops waiting after `drainTimeoutMs`: it gives
+   * up the revoked partitions that have no running handler, and keeps the others until a later JoinGroup.
    */
   async beforeJoin(isCooperative: boolean): Promise<void> {
     const { membership, consumer } = this

@@ -27,8 +27,8 @@ export class Partition {
    */
   wasInMetadata = false
   /**
-   * True if the partition was recently added to its topic. Without a committed offset it is then read from its first record,
-   * whatever `fromBeginning` says. Otherwise the records produced before its first assignment would be skipped.
+   * True if the partition was recently added to its topic. Without a committed offset it is then read from its first
+   * record, whatever `fromBeginning` says. Otherwise the records produced before its first assignment would be skipped.
    */
   wasAdded = false
 

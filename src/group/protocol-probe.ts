@@ -16,11 +16,11 @@ const timeoutMs = 2000
 const maxFailures = 3
 
 /**
- * Finds out whether all members of the group offer a given protocol. Kafka has no request for that, so this class sends a probe:
- * a JoinGroup that has an unknown member id and offers only that protocol. Apache Kafka rejects the probe without changing the
- * group, and checks the protocol before the id. So INCONSISTENT_GROUP_PROTOCOL means that some member lacks the protocol, and
- * UNKNOWN_MEMBER_ID means that all offer it. If a broker responds in any other way, the member rebalances eagerly, which is
- * always safe.
+ * Finds out whether all members of the group offer a given protocol. Kafka has no request for that, so this class sends
+ * a probe: a JoinGroup that has an unknown member id and offers only that protocol. Apache Kafka rejects the probe
+ * without changing the group, and checks the protocol before the id. So INCONSISTENT_GROUP_PROTOCOL means that some
+ * member lacks the protocol, and UNKNOWN_MEMBER_ID means that all offer it. If a broker responds in any other way, the
+ * member rebalances eagerly, which is always safe.
  */
 export class ProtocolProbe {
   /** Whether the broker responds to probes as Apache Kafka does, so that they can be trusted. Null until that is tested. */
@@ -40,10 +40,10 @@ export class ProtocolProbe {
   }
 
   /**
-   * Keeps a rollback to stock kafkajs possible. After a restart or failover, the coordinator reloads only the group's chosen
-   * protocol. It forgets that the members also offer stock kafkajs' protocol, and would reject a stock member. So the leader
-   * calls this method after heartbeats, to probe for the stock protocol. If the coordinator has forgotten it, the leader starts a
-   * rebalance, in which the members send all their protocols again.
+   * Keeps a rollback to stock kafkajs possible. After a restart or failover, the coordinator reloads only the group's
+   * chosen protocol. It forgets that the members also offer stock kafkajs' protocol, and would reject a stock member.
+   * So the leader calls this method after heartbeats, to probe for the stock protocol. If the coordinator has forgotten
+   * it, the leader starts a rebalance, in which the members send all their protocols again.
    */
   async checkAfterReload(): Promise<void> {
     const { group, lastRound: round } = this.membership
@@ -64,8 +64,8 @@ export class ProtocolProbe {
       if (typeof result === 'boolean') return result
       if (result === undefined) this.membership.group.coordinator.abortJoin()
       const checkedAt = now()
-      // The probe timed out or got an unexpected response. That also happens with Apache Kafka, if it is unavailable or the group
-      // is empty. So the failure counts only if the coordinator responds and still lists this member.
+      // The probe timed out or got an unexpected response. That also happens with Apache Kafka, if it is unavailable or
+      // the group is empty. So the failure counts only if the coordinator responds and still lists this member.
       if (!(await this.isStillMember())) return false
       // The broker may just be slow. So the next probe gets extra time: four times what `isStillMember()` has just taken.
       limitMs = timeoutMs + 4 * (now() - checkedAt)
@@ -78,8 +78,8 @@ export class ProtocolProbe {
   private async probe(protocol: string): Promise<boolean | string> {
     const { group, lastRound } = this.membership
     const { subscription } = group
-    // First test the broker, once, with two probes whose correct results are known. Skip the test if the last round had no
-    // leader. Then the broker assigned the partitions itself (KIP-848), and is assumed to be Apache Kafka.
+    // First test the broker, once, with two probes whose correct results are known. Skip the test if the last round had
+    // no leader. Then the broker assigned the partitions itself (KIP-848), and is assumed to be Apache Kafka.
     if (this.isSupported === null && lastRound?.leaderId !== '') {
       const no = await this.send([subscription.under(controlProtocol)])
       if (no !== false) return no === true ? 'checks ids before protocols' : no

@@ -114,8 +114,8 @@ export class Reporter {
       if (this.lastStrategy === stockName && strategy !== stockName)
         this.log('info', { event: 'changed-over', strategy, message })
     } else if (plan) this.log('debug', roundLine(report.generation, plan))
-    // A rebalance can take several rounds, and the leader logs `changed-over` (above) only in the last. So the leader keeps the
-    // old `lastStrategy` until then, or it would not notice that the strategy has changed.
+    // A rebalance can take several rounds, and the leader logs `changed-over` (above) only in the last. So the leader
+    // keeps the old `lastStrategy` until then, or it would not notice that the strategy has changed.
     if (finished || !plan) this.lastStrategy = strategy
     const assignment = assignmentLine(report)
     if (assignment) this.log('info', assignment)

@@ -31,8 +31,8 @@ export class Rounds {
     membership.isInRound = true
     try {
       const joined = await this.join()
-      // Only the leader gets the member list, and so computes a plan. A static leader that restarts within its session gets
-      // no list either, because the group keeps its current assignment.
+      // Only the leader gets the member list, and so computes a plan. A static leader that restarts within its session
+      // gets no list either, because the group keeps its current assignment.
       const plan = joined.members.length > 0 ? await this.plan(joined) : null
       const assignment = await membership.group.coordinator.syncGroup(plan?.assignments ?? [])
       if (membership.isActive) this.apply(assignment, joined, plan)

@@ -64,8 +64,8 @@ export class Subscription {
     const released = held.length > 0 ? [] : this.subscribed(this.past)
     const coPartitioned = this.coPartitioned.filter(list => list.every(topic => topics.includes(topic)))
     const extension = handOver || coPartitioned.length > 0 ? { ...(handOver ?? noHandOver), coPartitioned } : null
-    // Report the held partitions, except those that no longer exist. A partition that was never in this member's metadata is
-    // reported too: the leader assigned it from newer metadata, and would otherwise move it.
+    // Report the held partitions, except those that no longer exist. A partition that was never in this member's
+    // metadata is reported too: the leader assigned it from newer metadata, and would otherwise move it.
     const claimed = held.filter(({ topic, id, wasInMetadata }) => !wasInMetadata || this.exists(topic, id))
     // Even `range` and `roundrobin`, which plan without the previous partitions, send them: the leader counts how many moved.
     // The extension needs standard bytes before it, from which other clients read that a member without partitions has none.
@@ -98,8 +98,8 @@ export class Subscription {
   }
 
   /**
-   * False if the topic is known but has no partition `id`, as happens when a topic is recreated with fewer partitions. A Java
-   * group leader throws if a member reports such a partition as its own.
+   * False if the topic is known but has no partition `id`, as happens when a topic is recreated with fewer partitions.
+   * A Java group leader throws if a member reports such a partition as its own.
    */
   private exists(topic: string, id: number): boolean {
     const known = this.cluster.partitions(topic)

@@ -16,8 +16,8 @@ export interface TopicStates {
 /** Reads topic metadata for the whole group, including other members' topics. Never auto-creates a topic. */
 export class Topics {
   /**
-   * The rack of every broker seen so far, by broker id. A Metadata response omits a broker that is down. Without this cache
-   * the racks of its replicas would seem to change, and partitions could move for that reason alone.
+   * The rack of every broker seen so far, by broker id. A Metadata response omits a broker that is down. Without this
+   * cache the racks of its replicas would seem to change, and partitions could move for that reason alone.
    */
   private readonly racks = new Map<number, string | null>()
 

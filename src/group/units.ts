@@ -1,5 +1,5 @@
-// A unit is the partitions with one number in topics that are listed together in `coPartitioned`. The planner keeps units
-// together (src/planner/co-partitioning.ts). This file has what a member and a leader check beside that.
+// A unit is the partitions with one number in topics that are listed together in `coPartitioned`. The planner keeps
+// units together (src/planner/co-partitioning.ts). This file has what a member and a leader check beside that.
 
 import type { Cluster } from '../cluster/cluster'
 import { nameOf } from '../cluster/requests'

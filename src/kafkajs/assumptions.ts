@@ -1,7 +1,7 @@
 /**
- * The internals of kafkajs that this package uses: for each kafkajs object, the paths of the properties that must exist.
- * `src/consumer.ts` checks them before it takes over a consumer. If one is missing, the warning `eager-instead` names it, and
- * kafkajs runs its own consume loop. The exceptions:
+ * The internals of kafkajs that this package uses: for each kafkajs object, the paths of the properties that must
+ * exist. `src/consumer.ts` checks them before it takes over a consumer. If one is missing, the warning `eager-instead`
+ * names it, and kafkajs runs its own consume loop. The exceptions:
  * - `connection` is checked for each new connection. If the check fails, the workarounds in `repairs/` are silently left out.
  * - The fallback itself needs `cluster.findGroupCoordinator` and `cluster.disconnect`. Without them `kafka.consumer()` throws.
  * - No request can be sent without what `connection.ts` calls: `createBroker`, `connectionPoolBuilder.build`, a pool's `pool`

@@ -99,8 +99,8 @@ class Socket {
     timers.clearInterval(this.idleTimer)
     for (const reject of this.inFlight) reject(error)
     const socket = this.connection?.socket
-    // Emitting `end` makes kafkajs believe that the broker has closed the socket. kafkajs then clears its timers, including
-    // the timeout of a pending connect, and logs no error.
+    // Emitting `end` makes kafkajs believe that the broker has closed the socket. kafkajs then clears its timers,
+    // including the timeout of a pending connect, and logs no error.
     socket?.emit?.('end')
     socket?.destroy()
   }
@@ -149,8 +149,8 @@ function adapt(protocol: ProtocolRequest): ProtocolRequest {
 }
 
 /**
- * Sets `error` on each partition of the response that has an error code. To get the same error object as stock kafkajs, it
- * calls kafkajs' `parse` on a response with only that partition, and catches what that throws.
+ * Sets `error` on each partition of the response that has an error code. To get the same error object as stock kafkajs,
+ * it calls kafkajs' `parse` on a response with only that partition, and catches what that throws.
  */
 async function addPartitionErrors(data: unknown, { parse }: ProtocolRequest['response']): Promise<unknown> {
   const response = data as PartitionResults<{ errorCode: number }>

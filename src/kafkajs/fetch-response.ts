@@ -52,8 +52,8 @@ function toJSON(this: { responses: unknown }): unknown {
 
 /**
  * Returns the complete record batches at the start of `bytes`, and the offset after them. It stops at a batch that the
- * broker has cut off at the size limit, and at a batch in another message format than the first, because kafkajs decodes
- * only one format at a time. The next Fetch gets the batches that are left out.
+ * broker has cut off at the size limit, and at a batch in another message format than the first, because kafkajs
+ * decodes only one format at a time. The next Fetch gets the batches that are left out.
  */
 function wholeBatches(bytes: Buffer): Pick<FetchedPartition, 'records' | 'nextOffset'> {
   let last = -1

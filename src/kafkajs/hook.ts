@@ -20,8 +20,8 @@ export function hookRunner(cluster: KafkaJSCluster, start: Start): void {
   if (!modules) throw new Error('the modules of kafkajs')
   assume({ modules })
   assume({ batch: new modules.Batch('', '0', { messages: [] }) })
-  // The prototype is read from an instance, because some tracing libraries replace the exported class with a wrapper, whose
-  // `prototype` need not be the one that the instances use.
+  // The prototype is read from an instance, because some tracing libraries replace the exported class with a wrapper,
+  // whose `prototype` need not be the one that the instances use.
   const prototype: Runner = Object.getPrototypeOf(new modules.Runner({ logger: cluster.rootLogger }))
   starts.set(cluster, start)
   if (hookedPrototypes.has(prototype)) return
@@ -33,8 +33,8 @@ export function hookRunner(cluster: KafkaJSCluster, start: Start): void {
 }
 
 /**
- * Loads kafkajs' internal modules from the peer dependency. Returns undefined if `cluster` comes from another copy of kafkajs.
- * The `require` paths are string literals, so that bundlers can resolve them.
+ * Loads kafkajs' internal modules from the peer dependency. Returns undefined if `cluster` comes from another copy of
+ * kafkajs. The `require` paths are string literals, so that bundlers can resolve them.
  */
 function peerModules(cluster: KafkaJSCluster): Modules | undefined {
   try {
@@ -54,8 +54,8 @@ function peerModules(cluster: KafkaJSCluster): Modules | undefined {
 }
 
 /**
- * Searches Node's module cache for the copy of kafkajs that `cluster` comes from, and loads its internal modules. This finds a
- * second installed copy, a renamed fork, or an unbundled kafkajs when this package is bundled.
+ * Searches Node's module cache for the copy of kafkajs that `cluster` comes from, and loads its internal modules. This
+ * finds a second installed copy, a renamed fork, or an unbundled kafkajs when this package is bundled.
  */
 function loadedModules(cluster: KafkaJSCluster): Modules | undefined {
   const cache = (Module as unknown as { _cache?: NodeJS.Require['cache'] })._cache ?? {}

@@ -9,8 +9,8 @@ import type { KafkaJSLogger } from './assigner-types'
 type Options<Name extends string> = Record<Name, unknown>
 
 /**
- * kafkajs' class that runs the consume loop. kafkajs makes a new instance for each `consumer.run()` and each restart after
- * a crash. The public consumer object calls only its methods `start`, `stop` and `commitOffsets`.
+ * kafkajs' class that runs the consume loop. kafkajs makes a new instance for each `consumer.run()` and each restart
+ * after a crash. The public consumer object calls only its methods `start`, `stop` and `commitOffsets`.
  */
 export interface Runner extends Options<'eachBatchAutoResolve' | 'autoCommit' | 'heartbeatInterval'> {
   start(): Promise<void>

@@ -9,10 +9,10 @@ import type { Events } from './events'
  * Emits kafkajs' events REBALANCING and GROUP_JOIN when the member's partitions, id or leadership have changed. They
  * are not emitted around each round, because listeners rely on guarantees of stock kafkajs (see also `Rewinds`):
  * - No handler starts between the two events. So a member that keeps consuming emits them back to back.
- * - GROUP_JOIN lists every partition whose handler runs. So a new partition waits for the event, and a revoked one stays
- *   listed until its handler has returned.
- * - The next owner of a partition starts at the offset that a REBALANCING listener commits. So REBALANCING is emitted after
- *   the handler of a revoked partition has returned, and before the partition is released.
+ * - GROUP_JOIN lists every partition whose handler runs. So a new partition waits for the event, and a revoked one
+ *   stays listed until its handler has returned.
+ * - The next owner of a partition starts at the offset that a REBALANCING listener commits. So REBALANCING is emitted
+ *   after the handler of a revoked partition has returned, and before the partition is released.
  */
 export class RebalanceEvents {
   /** True from a REBALANCING event until the GROUP_JOIN event that follows it. */
@@ -82,8 +82,8 @@ export class RebalanceEvents {
     const { rejoinReason, lastRound } = this.membership
     if (!this.isRebalancing) this.events.rebalancing(rejoinReason ?? lastRound!.reason)
     this.isRebalancing = true
-    // GROUP_JOIN is emitted on the next tick. By then an async REBALANCING listener that awaits no I/O has finished, and no
-    // I/O callback has had a chance to resume a handler between the two events.
+    // GROUP_JOIN is emitted on the next tick. By then an async REBALANCING listener that awaits no I/O has finished,
+    // and no I/O callback has had a chance to resume a handler between the two events.
     await new Promise(resolve => timers.nextTick(resolve))
     if (!this.awaitsRound) this.emitGroupJoin()
   }

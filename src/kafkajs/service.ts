@@ -15,8 +15,8 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
     eachMessage: runner.eachMessage ? payload => runner.eachMessage!(payload) : undefined,
     eachBatch: runner.eachBatch ? payload => runner.eachBatch!(payload) : undefined,
     events,
-    // If `run()` got neither `eachMessage` nor `eachBatch`, stock kafkajs joins the group and commits seeks, but consumes
-    // nothing. Treating all partitions as paused has the same effect.
+    // If `run()` got neither `eachMessage` nor `eachBatch`, stock kafkajs joins the group and commits seeks, but
+    // consumes nothing. Treating all partitions as paused has the same effect.
     isPaused: ({ topic, id }) =>
       !(runner.eachMessage || runner.eachBatch) || group.subscriptionState.isPaused(topic, id),
     pause({ topic, id }) {

@@ -2,8 +2,8 @@ import { describeValue, invalidOption } from '../option-checks'
 import { maxDelayMs } from '../timing'
 import type { KafkaJSCluster, Runner } from './internals'
 
-// kafkajs does not check its options, and services pass them straight from environment variables: as strings, or as NaN,
-// '' or null if a variable is unset. This file is the only reader of these values, and gives each its proper type.
+// kafkajs does not check its options, and services pass them straight from environment variables: as strings, or as
+// NaN, '' or null if a variable is unset. This file is the only reader of these values, and gives each its proper type.
 
 /** The number that kafkajs would write into a request for this value. */
 const integer = (value: unknown): number => Math.trunc(Number(value)) || 0
@@ -57,9 +57,9 @@ export function settingsOf(runner: Runner) {
 }
 
 /**
- * Returns `partitionsConsumedConcurrently`. kafkajs does not store this option, but creates that many worker objects, which only
- * its per-broker fetchers expose. So this starts a fetcher for a made-up broker, stops it, and counts its workers. No request is
- * sent, because kafkajs' runner has not been started.
+ * Returns `partitionsConsumedConcurrently`. kafkajs does not store this option, but creates that many worker objects,
+ * which only its per-broker fetchers expose. So this starts a fetcher for a made-up broker, stops it, and counts its
+ * workers. No request is sent, because kafkajs' runner has not been started.
  */
 function concurrencyOf({ fetchManager, consumerGroup }: Runner): number {
   const { getNodeIds } = consumerGroup

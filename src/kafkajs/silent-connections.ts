@@ -5,8 +5,8 @@ import type { KafkaJSConnection, ProtocolRequest } from './internals'
 const silenceMs = 5000
 /**
  * The response timeout while an OffsetCommit is in flight. It exceeds the 5 s for which a coordinator may wait for its
- * replicas (offsets.commit.timeout.ms). If the connection were closed sooner, the abandoned commit could still be stored,
- * and overwrite a newer commit that was sent on the next connection.
+ * replicas (offsets.commit.timeout.ms). If the connection were closed sooner, the abandoned commit could still be
+ * stored, and overwrite a newer commit that was sent on the next connection.
  */
 const commitMs = 6000
 /** How long a timeout stays raised for a slow broker. It must expire, because it delays noticing a dead connection. */
@@ -19,10 +19,10 @@ const rememberMs = 30_000
 type LearnedTimeouts = Map<string, { ms: number; expiresAt: number; isGuess: boolean }>
 
 /**
- * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one request after
- * another waits on it for the whole `requestTimeout`. This repair closes a connection if a response is a few seconds overdue and
- * no bytes arrive. The next request then opens a new socket. It is only for this package's own connections, whose
- * requests are retried.
+ * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one
+ * request after another waits on it for the whole `requestTimeout`. This repair closes a connection if a response is a
+ * few seconds overdue and no bytes arrive. The next request then opens a new socket. It is only for this package's own
+ * connections, whose requests are retried.
  */
 export function closeSilentConnections(sessionMs: () => number): (connection: KafkaJSConnection) => void {
   const byBroker = new Map<string, LearnedTimeouts>()

@@ -14,9 +14,9 @@ import type { KafkaJSCluster } from './internals'
 type State = 'out' | 'joining' | 'consuming'
 
 /**
- * The fallback for a consumer that this package does not take over (see "Falling back" in docs/operations.md).
- * kafkajs then joins, fetches and commits by itself. This class observes kafkajs' group requests, so that the member can
- * still claim its partitions in the next round, and the service still gets its partition callbacks and rebalance reports.
+ * The fallback for a consumer that this package does not take over (see "Falling back" in docs/operations.md). kafkajs
+ * then joins, fetches and commits by itself. This class observes kafkajs' group requests, so that the member can still
+ * claim its partitions in the next round, and the service still gets its partition callbacks and rebalance reports.
  */
 export class StockMember {
   private state: State = 'out'
@@ -70,8 +70,8 @@ export class StockMember {
   async assign(members: readonly GroupMember[]) {
     const { cluster, coordinator, leader } = this.group
     const { groupProtocol } = this.joined
-    // Even under stock kafkajs' protocol, members that use this package may keep consuming during a rebalance. The plan must then
-    // be cooperative, so that no partition gets a new owner while the old one still reads it.
+    // Even under stock kafkajs' protocol, members that use this package may keep consuming during a rebalance. The plan
+    // must then be cooperative, so that no partition gets a new owner while the old one still reads it.
     const strategy =
       groupProtocol === stockName && members.some(holdsPartitions) ? 'cooperative-sticky' : strategyOf(groupProtocol)
     // Open this package's own connections just for the plan, which needs the metadata of all members' topics.
@@ -101,14 +101,14 @@ export class StockMember {
     checkSubscription(subscription.coPartitioned, subscription.topics)
     this.onJoin()
     await this.release('joining')
-    // Also offer the protocol of stock kafkajs' default assigner, `stockName`. The other members may run stock kafkajs, and the
-    // coordinator admits a member only if it has a protocol in common with them.
+    // Also offer the protocol of stock kafkajs' default assigner, `stockName`. The other members may run stock kafkajs,
+    // and the coordinator admits a member only if it has a protocol in common with them.
     const added = request.groupProtocols.some(({ name }) => name === stockName) ? [] : [subscription.under(stockName)]
     const startedAt = now()
     const response = await coordinator.joinGroup({ ...request, groupProtocols: [...request.groupProtocols, ...added] })
     this.joined = { ...response, startedAt, joinMs: now() - startedAt, sessionMs: request.sessionTimeout }
-    // On the leader, kafkajs looks up an assigner by the name of the chosen protocol. If `stockName` was added above, kafkajs has
-    // no assigner of that name and would fail. So it is told the name of this package's assignor instead.
+    // On the leader, kafkajs looks up an assigner by the name of the chosen protocol. If `stockName` was added above,
+    // kafkajs has no assigner of that name and would fail. So it is told the name of this package's assignor instead.
     const needsOurName = response.groupProtocol === added[0]?.name && response.leaderId === response.memberId
     return needsOurName ? { ...response, groupProtocol: subscription.strategies[0]! } : response
   }

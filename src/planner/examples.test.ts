@@ -1,6 +1,6 @@
 /**
- * Tests the planner on hand-written groups. `oneLine` in testing/notation.ts explains their notation. A test that is named
- * after a public bug report has the smallest group that shows what was reported.
+ * Tests the planner on hand-written groups. `oneLine` in testing/notation.ts explains their notation. A test that is
+ * named after a public bug report has the smallest group that shows what was reported.
  */
 import { expect, test } from '@jest/globals'
 import { plan, planInSlices } from './index'

@@ -4,8 +4,8 @@ import { isOffRack, type Racks } from './racks'
 /**
  * The input of the sticky strategy: a table of partitions against members. Interchangeable ones are grouped, to keep it small.
  *
- * - A *row* is a set of interchangeable partitions, normally a whole topic. Rack-aware planning splits a topic into several rows,
- *   by which of the members' racks hold a partition's replicas.
+ * - A *row* is a set of interchangeable partitions, normally a whole topic. Rack-aware planning splits a topic into
+ *   several rows, by which of the members' racks hold a partition's replicas.
  * - A *class* is a column: a set of members with the same subscription and, in rack-aware planning, the same rack.
  * - A *cell* is a pair of a class and a row. It exists only if the class subscribes to the row's topic.
  */

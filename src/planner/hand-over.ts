@@ -24,8 +24,8 @@ export function* planHandOvers({ group, claims, racks }: Input): Work<Outcome> {
   yield
   const target = yield* planAmong(planned, { group, claims: { ...claims, owner }, racks })
 
-  // A successor has to confirm its partitions even if it needs no warm-up. If it missed this round's SyncGroup while the
-  // owner revoked them, the next round could not tell whom they were meant for.
+  // A successor has to confirm its partitions even if it needs no warm-up. If it missed this round's SyncGroup while
+  // the owner revoked them, the next round could not tell whom they were meant for.
   const mustBeReady = (m: number) => members[m]!.warmsUp || successors.has(m)
   const owners = target.map((m, p) => {
     const holder = claims.holder[p]!
@@ -98,8 +98,8 @@ function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: I
     const olds = [...owners]
     return [...free].filter(next => next.waiting && olds.some(old => differInVersion(next, old) && fits(next, old)))
   }
-  // Finds each leaving member a successor that `fits`: one of another version, or else one that has just started. An idle
-  // member of the same version is no successor, because the deploy is about to stop it too.
+  // Finds each leaving member a successor that `fits`: one of another version, or else one that has just started. An
+  // idle member of the same version is no successor, because the deploy is about to stop it too.
   const replaceLeaving = (fits: Relation) => {
     for (const qualifies of [differInVersion, (next: Peer) => next.waiting === true])
       for (const old of leaving) {

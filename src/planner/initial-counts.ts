@@ -6,9 +6,9 @@ import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
 /**
- * The weights in the cost that the sticky strategy minimises. A rack mismatch weighs most, then a move, then an uneven spread of
- * a topic. To favour an even spread, a member's first partition of a topic costs 1, its second 3, its third 5, and so on. So
- * splitting four partitions 2 + 2 costs 8, and splitting them 3 + 1 costs 10.
+ * The weights in the cost that the sticky strategy minimises. A rack mismatch weighs most, then a move, then an uneven
+ * spread of a topic. To favour an even spread, a member's first partition of a topic costs 1, its second 3, its third
+ * 5, and so on. So splitting four partitions 2 + 2 costs 8, and splitting them 3 + 1 costs 10.
  */
 export interface Costs {
   /** The discount for a partition that stays with its owner. It exceeds anything that a more even spread can save. */
@@ -30,8 +30,8 @@ export interface InitialCounts {
  * Makes a first choice of how many partitions of each topic each member gets. Each member takes what is cheapest for it (see
  * `Costs`), as if no topic could run out. If members take more than a topic has, `correctCounts` repairs that afterwards.
  *
- * `levels` fixes each member's total to within one: a member of *level* 5 gets 4 or 5 partitions. Each such member first gets 4.
- * The remaining partitions go, one each, to the members for which a fifth costs least.
+ * `levels` fixes each member's total to within one: a member of *level* 5 gets 4 or 5 partitions. Each such member
+ * first gets 4. The remaining partitions go, one each, to the members for which a fifth costs least.
  */
 export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs: Costs): Work<InitialCounts> {
   const { cellsOf, start } = grid

@@ -3,8 +3,8 @@ import type { Grid } from './grid'
 import type { Shares } from './shares'
 
 /**
- * Chooses how many partitions of each topic a member gets, one member at a time. Together the members may take more partitions
- * than a topic has. `correctCounts` repairs that afterwards.
+ * Chooses how many partitions of each topic a member gets, one member at a time. Together the members may take more
+ * partitions than a topic has. `correctCounts` repairs that afterwards.
  *
  * A member's *target* is the total number of partitions that it must get. A topic's *height* is how many more of its partitions
  * the member has than an even split would give it: with 5 instead of 3, the height is 2. A member above its target gives up
@@ -93,8 +93,8 @@ export class MemberCounts {
     const height = this.findHeight()
     const missing = target - this.sumAt(height)
     for (let i = this.from; i < this.to; i++) this.counts[i] = this.countAt(height, i)
-    // The member still lacks `missing` partitions, and several topics would do equally well. Take from those with the most
-    // partitions left. If members take more than a topic has, `correctCounts` must repair that later.
+    // The member still lacks `missing` partitions, and several topics would do equally well. Take from those with the
+    // most partitions left. If members take more than a topic has, `correctCounts` must repair that later.
     if (missing > 0) this.addFromLargestSurplus(height + 1, missing)
     for (let i = this.from; i < this.to; i++) this.give(i, this.counts[i]! - this.own[i]!)
   }
@@ -116,8 +116,8 @@ export class MemberCounts {
   }
 
   /**
-   * How many partitions of topic `i` the selected member gets if it aims for an equal share of the topic plus `height`. A member
-   * with too many partitions in total only gives some up. Any other member only gains.
+   * How many partitions of topic `i` the selected member gets if it aims for an equal share of the topic plus `height`.
+   * A member with too many partitions in total only gives some up. Any other member only gains.
    */
   private countAt(height: number, i: number): number {
     const mark = this.candidates.evenShare[i]! + height
@@ -135,8 +135,8 @@ export class MemberCounts {
     const { own, owned, target } = this
     const { evenShare } = this.candidates
     const isAboveTarget = owned > target
-    // `height` is how far the member is above an equal share of a topic. A member with too many partitions first gives some up
-    // where it is highest, so the search starts there. For any other member it starts where it is lowest.
+    // `height` is how far the member is above an equal share of a topic. A member with too many partitions first gives
+    // some up where it is highest, so the search starts there. For any other member it starts where it is lowest.
     let from = isAboveTarget ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY
     for (let i = this.from; i < this.to; i++) {
       const height = own[i]! - evenShare[i]!
@@ -162,8 +162,8 @@ export class MemberCounts {
   }
 
   /**
-   * Gives the selected member one more partition in each of `missing` topics. A topic qualifies if `countAt(next)` exceeds its
-   * current count. The topics with the most partitions left, not counting reserved ones, are picked first.
+   * Gives the selected member one more partition in each of `missing` topics. A topic qualifies if `countAt(next)`
+   * exceeds its current count. The topics with the most partitions left, not counting reserved ones, are picked first.
    */
   private addFromLargestSurplus(next: number, missing: number): void {
     const { own, counts, sortKeys, surplus, reserved, from, to } = this

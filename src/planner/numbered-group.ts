@@ -12,8 +12,8 @@ export interface NumberedGroup {
   /** The names of the topics that have at least one partition and one subscriber. */
   readonly topics: readonly string[]
   /**
-   * The partitions of all topics are numbered consecutively, and this array holds each topic's first index, followed by the
-   * total. Two topics with 3 and 2 partitions give [0, 3, 5], so partition 1 of the second topic has the index 4.
+   * The partitions of all topics are numbered consecutively, and this array holds each topic's first index, followed by
+   * the total. Two topics with 3 and 2 partitions give [0, 3, 5], so partition 1 of the second topic has the index 4.
    */
   readonly start: Int32Array
   readonly classes: readonly Class[]
@@ -141,8 +141,8 @@ function areEqual(a: readonly string[], b: readonly string[]): boolean {
 }
 
 /**
- * Orders the members for `range` and `roundrobin`: static members by instance id, then the others by member id. A restart
- * changes a static member's member id but not its position, so it gets the same partitions again (KIP-345).
+ * Orders the members for `range` and `roundrobin`: static members by instance id, then the others by member id. A
+ * restart changes a static member's member id but not its position, so it gets the same partitions again (KIP-345).
  * @returns member indexes: `order` lists all members, and `ofTopic[t]` those that subscribe to topic `t`
  */
 export function subscribersOf({ members, topics, classes }: NumberedGroup) {

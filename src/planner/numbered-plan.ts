@@ -84,8 +84,8 @@ export class NumberedPlan implements Plan {
       }
       while (start[t + 1]! <= p) t++
       end = start[t + 1]!
-      // The list starts as a literal with its first id, because `push` on an empty array would reserve room for more ids. A
-      // large plan has a million lists with only one id, so this saves much memory.
+      // The list starts as a literal with its first id, because `push` on an empty array would reserve room for more
+      // ids. A large plan has a million lists with only one id, so this saves much memory.
       ids = [p - start[t]!]
       result.push({ topic: topics[t]!, partitions: ids })
     }

@@ -5,11 +5,11 @@ import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
 /**
- * Turns the planned counts into actual partitions. `shares.planned` says how many partitions each member gets of each row (a
- * topic or part of one), and is modified here. Returns the member index for each partition.
+ * Turns the planned counts into actual partitions. `shares.planned` says how many partitions each member gets of each
+ * row (a topic or part of one), and is modified here. Returns the member index for each partition.
  *
- * Members first keep the partitions that they owned, lowest ids first, up to their planned count. Each remaining partition goes
- * to the least loaded member that still needs one of that row. A tie goes to the smaller member id.
+ * Members first keep the partitions that they owned, lowest ids first, up to their planned count. Each remaining
+ * partition goes to the least loaded member that still needs one of that row. A tie goes to the smaller member id.
  */
 export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): Work<Int32Array> {
   const { partitions, start, cellsOf } = grid
@@ -63,8 +63,8 @@ function turnsOf(grid: Grid, { firstShare, planned }: Shares, r: number, load: I
 }
 
 /**
- * Gives members that rejoin after an absence their former partitions back where possible, by swapping partitions of the same
- * row (a topic or part of one, see `Grid`) in `plan`. A swap changes neither the balance nor the number of moves.
+ * Gives members that rejoin after an absence their former partitions back where possible, by swapping partitions of the
+ * same row (a topic or part of one, see `Grid`) in `plan`. A swap changes neither the balance nor the number of moves.
  */
 export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Array, { owner, former }: Owners): void {
   if (former.size === 0) return
@@ -85,8 +85,8 @@ export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Arra
       const plannedFor = plan[p]!
       const lists = m === undefined || m === plannedFor ? undefined : swappable.get(m)
       if (!lists) continue
-      // Member `m` gets `p` back, and gives `other` in exchange. If `p` was to stay with its owner, this adds a move. To make up
-      // for that, `other` must belong to the same owner: the swap returns `other` to it, which saves a move.
+      // Member `m` gets `p` back, and gives `other` in exchange. If `p` was to stay with its owner, this adds a move.
+      // To make up for that, `other` must belong to the same owner: the swap returns `other` to it, which saves a move.
       const givers = plannedFor === owner[p] ? [plannedFor] : lists.keys()
       const other = takeFrom(lists, givers, each => plan[each] === m)
       if (other === undefined) continue

@@ -17,8 +17,8 @@ export const isOffRack = ({ rackOf, localRacksOf, localRacks }: Racks, m: number
   rackOf[m] !== '' && !localRacks[localRacksOf[p]!]!.has(rackOf[m]!)
 
 /**
- * Reads the racks of members and replicas. Returns undefined if racks cannot affect the plan. As in Kafka, racks affect it
- * only if some member's rack holds a replica, and not all partitions have their replicas in the same racks.
+ * Reads the racks of members and replicas. Returns undefined if racks cannot affect the plan. As in Kafka, racks affect
+ * it only if some member's rack holds a replica, and not all partitions have their replicas in the same racks.
  */
 export function* readRacks(group: NumberedGroup, specs: PlanRequest['topics']): Work<Racks | undefined> {
   if (group.topics.every(name => typeof specs[name] === 'number')) return undefined
@@ -52,8 +52,8 @@ export function* readRacks(group: NumberedGroup, specs: PlanRequest['topics']): 
 }
 
 /**
- * Kafka's rule for when to assign by rack (KIP-881): some member must be in a rack that holds a replica, and the partitions
- * must not all have replicas in the same racks. `racks` lists the distinct replica racks of each partition.
+ * Kafka's rule for when to assign by rack (KIP-881): some member must be in a rack that holds a replica, and the
+ * partitions must not all have replicas in the same racks. `racks` lists the distinct replica racks of each partition.
  */
 export function doRacksMatter(memberRacks: readonly string[], racks: readonly (readonly string[])[]): boolean {
   const all = new Set(racks.flat())

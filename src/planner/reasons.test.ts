@@ -23,8 +23,8 @@ test('a chain of moves can begin with a partition that nobody owned', () => {
 })
 
 test('a long chain is printed without its middle', () => {
-  // m0 owns two partitions, m1 to m6 one each, and m7 none. Each member shares a topic only with its neighbours. So balance needs
-  // a chain of seven moves: m0 gives a partition to m1, m1 gives one to m2, and so on up to m7.
+  // m0 owns two partitions, m1 to m6 one each, and m7 none. Each member shares a topic only with its neighbours. So
+  // balance needs a chain of seven moves: m0 gives a partition to m1, m1 gives one to m2, and so on up to m7.
   const middle = [1, 2, 3, 4, 5, 6].map(i => `m${i}: t${i - 1} t${i}: t${i}-0`).join(' | ')
   const request = oneLine(`t0=2 t1=1 t2=1 t3=1 t4=1 t5=1 t6=1 | m0: t0: t0-0..1 | ${middle} | m7: t6:`)
   const chain =

@@ -30,8 +30,8 @@ interface HandOvers {
 /**
  * Computes a plan's report: moves, balance, topic spread and rack mismatches.
  *
- * @param isOptimal true if the strategy guarantees the fewest moves and the most even spread of topics. The report then gives the
- * plan's own moves as `minimumMoves`, instead of estimating that number.
+ * @param isOptimal true if the strategy guarantees the fewest moves and the most even spread of topics. The report then
+ * gives the plan's own moves as `minimumMoves`, instead of estimating that number.
  */
 export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean): Work<PlanReport> {
   const { group, claims, racks, owners: plan, handOvers } = outcome
@@ -101,9 +101,9 @@ function reportOnHandOvers(group: NumberedGroup, plan: Int32Array, { target, wai
 const sum = (counts: Int32Array): number => counts.reduce((total, count) => total + count, 0)
 
 /**
- * Returns an upper bound on how many partitions can stay with their owners in any plan with these partition `counts`. The best
- * case gives the largest count to the member that owned most, the second largest to the next, and so on. Each member then
- * keeps the smaller of its count and what it `owned`.
+ * Returns an upper bound on how many partitions can stay with their owners in any plan with these partition `counts`.
+ * The best case gives the largest count to the member that owned most, the second largest to the next, and so on. Each
+ * member then keeps the smaller of its count and what it `owned`.
  */
 function mostKept(owned: Int32Array, counts: Int32Array): number {
   const [had, gets] = [owned.toSorted(), counts.toSorted()]

@@ -14,8 +14,8 @@ export interface Assignment {
 }
 
 /**
- * Decodes the assignment from SyncGroup. All versions of this format have the same layout. Never throws: a malformed partition
- * list decodes as empty, and `problem` in the result says what was wrong.
+ * Decodes the assignment from SyncGroup. All versions of this format have the same layout. Never throws: a malformed
+ * partition list decodes as empty, and `problem` in the result says what was wrong.
  */
 export function decodeAssignment(bytes: Uint8Array | null | undefined, names = new NameTable()): Assignment {
   const reader = new Reader(bytes, names)

@@ -3,9 +3,9 @@ import type { PartitionList } from './types'
 const utf8 = new TextEncoder()
 
 /**
- * Returns the list in canonical form: one entry per topic, topics sorted by UTF-16 code unit as in Java, and partition ids
- * unique and ascending. The broker compares subscriptions as bytes and rebalances if they differ, so equal content must always
- * give equal bytes (KAFKA-12898).
+ * Returns the list in canonical form: one entry per topic, topics sorted by UTF-16 code unit as in Java, and partition
+ * ids unique and ascending. The broker compares subscriptions as bytes and rebalances if they differ, so equal content
+ * must always give equal bytes (KAFKA-12898).
  *
  * Drops ids that are not integers from 0 to 2^31 - 1, topics without partitions, and names longer than 32,767 bytes.
  */
@@ -24,8 +24,8 @@ export function canonicalTopics(topics: readonly string[]): readonly string[] {
 }
 
 /**
- * Whether a name fits into a string of Kafka's protocol, which holds at most 32,767 (0x7fff) bytes of UTF-8. A UTF-16 code
- * unit takes at most 3 bytes, so a name of up to 10,922 units fits without being encoded first.
+ * Whether a name fits into a string of Kafka's protocol, which holds at most 32,767 (0x7fff) bytes of UTF-8. A UTF-16
+ * code unit takes at most 3 bytes, so a name of up to 10,922 units fits without being encoded first.
  */
 export const isWritable = (name: string): boolean => name.length <= 10_922 || utf8.encode(name).length <= 0x7fff
 

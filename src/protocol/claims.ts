@@ -4,8 +4,8 @@ import type { PartitionList, Problem, Subscription } from './types'
 import { decodeCooperativeUserData, decodeStickyUserData } from './user-data'
 
 /**
- * The partitions that a member claims in its subscription. They are all in `owned` or all in `released`, never in both. The
- * fields of the extension are present if the member runs this package and has sent them.
+ * The partitions that a member claims in its subscription. They are all in `owned` or all in `released`, never in both.
+ * The fields of the extension are present if the member runs this package and has sent them.
  */
 export interface MemberClaims extends Partial<SubscriptionExtension> {
   /** Partitions that the member may still be consuming. */
@@ -23,8 +23,8 @@ const nothing: MemberClaims = { owned: [], released: [], generation: null, probl
  * Extracts a member's claims from its subscription, looking in the same fields as Kafka's own assignors:
  * - Under `sticky`, claims and generation come from userData only. That strategy is eager, so the claims count as `released`.
  * - Under other strategies, claims come from ownedPartitions. The generation comes from generationId, or else from userData.
- * - If ownedPartitions is empty, the partitions in userData count as `released`. Otherwise they are ignored, because the clients
- *   franz-go and librdkafka list partitions there that they still own.
+ * - If ownedPartitions is empty, the partitions in userData count as `released`. Otherwise they are ignored, because
+ *   the clients franz-go and librdkafka list partitions there that they still own.
  *
  * A malformed subscription yields no claims. A malformed extension is only left out, because the member still holds its partitions.
  */
@@ -46,8 +46,8 @@ function standardClaimsOf(subscription: Subscription, strategy: string, names: N
   // userData of 4 bytes comes from Java's cooperative assignor. It holds only a generation, so there are no claims to decode.
   if (inOwned && userData?.length === 4) return nothing
   const { partitions, generation, problem: unread } = decodeStickyUserData(userData, names)
-  // Only the sticky strategies define a layout for userData. Under any other strategy a member may put anything there, so
-  // undecodable userData is not reported as a problem.
+  // Only the sticky strategies define a layout for userData. Under any other strategy a member may put anything there,
+  // so undecodable userData is not reported as a problem.
   if (unread) return { ...nothing, problem: inOwned && strategy !== 'cooperative-sticky' ? null : unread }
   return hasPartition(partitions) ? { ...nothing, released: partitions, generation } : nothing
 }

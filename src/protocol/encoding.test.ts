@@ -4,8 +4,8 @@ import { canonicalPartitions, encodeAssignment, encodeStickyUserData, encodeSubs
 import { strictSubscription } from './testing/strict'
 import { assignmentBytes, stickyUserDataBytes, subscriptionBytes } from './testing/write'
 
-// These names include cases in which Java's order, by UTF-16 code unit, differs from other orders: 'B' sorts before 'a', and
-// an emoji (a surrogate pair) before U+FFFD. The encoders must sort as Java does.
+// These names include cases in which Java's order, by UTF-16 code unit, differs from other orders: 'B' sorts before
+// 'a', and an emoji (a surrogate pair) before U+FFFD. The encoders must sort as Java does.
 const specialName = fc.constantFrom('a', 'B', '__proto__', '10', '9', '\x7f', '\x80', '\ud800', '\ufffd', '\u{1f600}')
 const name = fc.oneof(specialName, fc.string({ unit: 'binary' }))
 const lists = fc.array(fc.record({ topic: name, partitions: fc.array(fc.integer({ min: -2, max: 20 })) }))

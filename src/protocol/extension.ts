@@ -1,5 +1,5 @@
-// What this package adds to Kafka's consumer protocol, inside the userData of subscriptions and assignments. docs/protocol.md
-// has the layouts. Each starts with a version, and a later version may only append fields.
+// What this package adds to Kafka's consumer protocol, inside the userData of subscriptions and assignments.
+// docs/protocol.md has the layouts. Each starts with a version, and a later version may only append fields.
 
 import { canonicalPartitions, canonicalTopics, isWritable } from './canonical'
 import type { NameTable } from './names'
@@ -36,8 +36,8 @@ export interface AssignmentExtension {
 export const noAssignmentExtension: AssignmentExtension = { added: [], waiting: false, leaving: false, incoming: [] }
 
 /**
- * Appends the extension to a subscription's userData. It is followed by its length and the marker, so that it can be found from
- * the end. Other clients read the standard bytes at the start, and ignore the rest.
+ * Appends the extension to a subscription's userData. It is followed by its length and the marker, so that it can be
+ * found from the end. Other clients read the standard bytes at the start, and ignore the rest.
  */
 export function extendUserData(standard: Uint8Array, extension: SubscriptionExtension): Uint8Array {
   const writer = new Writer()

@@ -15,11 +15,11 @@ interface Name extends Source {
 const maxSingles = 0x4000
 
 /**
- * A cache that lets the subscriptions of a group share their decoded topic names, topic lists and one-partition lists. The
- * leader of thousands of members decodes millions of topic names, of which only a few hundred differ.
+ * A cache that lets the subscriptions of a group share their decoded topic names, topic lists and one-partition lists.
+ * The leader of thousands of members decodes millions of topic names, of which only a few hundred differ.
  *
- * Use a new table for each rebalance round, because the table keeps the bytes that it has read in memory. The values that it
- * returns are shared, so do not modify them.
+ * Use a new table for each rebalance round, because the table keeps the bytes that it has read in memory. The values
+ * that it returns are shared, so do not modify them.
  */
 export class NameTable {
   /** The decoded names by hash. A collision replaces the old name, so a malicious member cannot build slow collision chains. */
@@ -48,8 +48,8 @@ export class NameTable {
   }
 
   /**
-   * If the bytes at `start` repeat the topic list last passed to `rememberTopics`, returns that list and its end offset. Members
-   * with equal subscriptions thus share one array, which the planner can compare by identity.
+   * If the bytes at `start` repeat the topic list last passed to `rememberTopics`, returns that list and its end
+   * offset. Members with equal subscriptions thus share one array, which the planner can compare by identity.
    */
   repeatedTopics(bytes: Uint8Array, start: number): { topics: readonly string[]; end: number } | null {
     const last = this.lastTopics

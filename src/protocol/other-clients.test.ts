@@ -10,8 +10,8 @@ import {
   encodeStickyUserData,
 } from './user-data'
 
-// The hex strings in this file are the bytes that Kafka's Java client writes for subscriptions, assignments and userData. Our
-// decoders must read them, and our encoders must write the same.
+// The hex strings in this file are the bytes that Kafka's Java client writes for subscriptions, assignments and
+// userData. Our decoders must read them, and our encoders must write the same.
 
 const list = (topic: string, ...partitions: number[]) => ({ topic, partitions })
 const owned = [list('a', 0, 2), list('b', 1)]

@@ -5,11 +5,11 @@ const noBytes = new Uint8Array(0)
 const noPartitions: readonly number[] = Object.freeze([])
 
 /**
- * Reads the primitive types of Kafka's protocol. Integers are big-endian. A string starts with an int16 length, a byte field
- * with an int32 length, and an array with an int32 count.
+ * Reads the primitive types of Kafka's protocol. Integers are big-endian. A string starts with an int16 length, a byte
+ * field with an int32 length, and an array with an int32 count.
  *
- * No method throws. The first error is stored in `problem`, and all later reads return 0, '', null or an empty list. Counts
- * and lengths are checked against the remaining bytes before anything is allocated.
+ * No method throws. The first error is stored in `problem`, and all later reads return 0, '', null or an empty list.
+ * Counts and lengths are checked against the remaining bytes before anything is allocated.
  */
 export class Reader {
   problem: Problem | null = null

@@ -28,8 +28,8 @@ export function decodeSubscription(bytes: Uint8Array | null | undefined, names =
 }
 
 /**
- * Encodes a subscription in version 3, as Kafka's Java client does since release 3.4. Topics and partitions are sorted and
- * deduplicated, because the broker starts a rebalance if a member rejoins with different bytes.
+ * Encodes a subscription in version 3, as Kafka's Java client does since release 3.4. Topics and partitions are sorted
+ * and deduplicated, because the broker starts a rebalance if a member rejoins with different bytes.
  */
 export function encodeSubscription(fields: SubscriptionFields): Uint8Array {
   const { topics, userData = null, ownedPartitions = [], generationId, rackId } = fields

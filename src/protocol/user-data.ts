@@ -13,8 +13,8 @@ interface StickyUserData {
 }
 
 /**
- * Decodes the previous assignment that a member of the `sticky` strategy sends in userData. Never throws. Null or empty input
- * yields no partitions. Two layouts are tried in turn:
+ * Decodes the previous assignment that a member of the `sticky` strategy sends in userData. Never throws. Null or empty
+ * input yields no partitions. Two layouts are tried in turn:
  * - Java's has the partitions and, since Kafka 2.3, a generation. Any further bytes are ignored.
  * - kafka-python's has an int16 version, the partitions and a generation. No further bytes may follow.
  */

@@ -6,8 +6,8 @@ import type { Retries } from './retries'
 import type { PartitionState, RunState } from './state'
 
 /**
- * While all workers are busy, partitions without a backlog are fetched no sooner than this long after the broker's previous
- * response. No worker could take their records anyway, and the delay makes the batches larger.
+ * While all workers are busy, partitions without a backlog are fetched no sooner than this long after the broker's
+ * previous response. No worker could take their records anyway, and the delay makes the batches larger.
  */
 const lingerMs = 100
 /**
@@ -34,9 +34,9 @@ type Demand = NonNullable<ReturnType<BrokerFetcher['demandOf']>>
 
 /**
  * Fetches from one broker, over two connections. The main connection sends long polls: Fetch requests that wait at the
- * broker for up to the consumer's `maxWaitTimeInMs`. A waiting Fetch can be neither changed nor cancelled, and meanwhile
- * other partitions may become fetchable, through an assignment, `resume()`, `seek()`, or new room in their buffer. The
- * second connection fetches those partitions with short polls: Fetch requests with a short `maxWaitTime`.
+ * broker for up to the consumer's `maxWaitTimeInMs`. A waiting Fetch can be neither changed nor cancelled, and
+ * meanwhile other partitions may become fetchable, through an assignment, `resume()`, `seek()`, or new room in their
+ * buffer. The second connection fetches those partitions with short polls: Fetch requests with a short `maxWaitTime`.
  */
 export class BrokerFetcher {
   private readonly main: FetchConnection
@@ -132,8 +132,8 @@ export class BrokerFetcher {
   private shortPoll({ wanted, fetchable, size }: Demand): void {
     const { maxWaitTime, minBytes } = this.run.service.fetch
     const lacking = fetchable.filter(state => !isInFlight(this.main, state))
-    // A service that sets `minBytes` prefers large batches, and a Fetch with a short wait would return small ones. So in
-    // that case partitions without a backlog are skipped here, and wait for the next Fetch on the main connection.
+    // A service that sets `minBytes` prefers large batches, and a Fetch with a short wait would return small ones. So
+    // in that case partitions without a backlog are skipped here, and wait for the next Fetch on the main connection.
     const due = lacking.filter(({ buffer }) => minBytes <= 1 || buffer.mayHaveBacklog)
     if (due.length < lacking.length) this.leftOutAt ??= now()
     // A Fetch of partitions without a backlog may block this connection for its whole `maxWaitTime`. Meanwhile a partition with a
@@ -157,9 +157,9 @@ export class BrokerFetcher {
   }
 
   /**
-   * Limits the memory for prefetched records. Returns which of the `wanted` partitions may be fetched now, the `maxBytes`
-   * of that Fetch, and whether the buffers are full. Together, the buffers of a broker's partitions (`states`) hold at
-   * most twice the consumer's `maxBytes`, plus one batch for each handler that may run concurrently.
+   * Limits the memory for prefetched records. Returns which of the `wanted` partitions may be fetched now, the
+   * `maxBytes` of that Fetch, and whether the buffers are full. Together, the buffers of a broker's partitions
+   * (`states`) hold at most twice the consumer's `maxBytes`, plus one batch for each handler that may run concurrently.
    */
   private budget(states: readonly PartitionState[], wanted: readonly PartitionState[]) {
     const { fetch, maxBytesPerPartition, concurrency, eachMessage } = this.run.service
@@ -175,8 +175,8 @@ export class BrokerFetcher {
       return { fetchable: wanted.filter(hasRoom), maxBytes: fetch.maxBytes, isFull: false }
     }
 
-    // Case 2: the buffers are full, but the records are in so few partitions that some workers (`unfedWorkers`) have nothing to do.
-    // Fetch the partitions whose buffer is empty, but only one batch for each of these workers.
+    // Case 2: the buffers are full, but the records are in so few partitions that some workers (`unfedWorkers`) have
+    // nothing to do. Fetch the partitions whose buffer is empty, but only one batch for each of these workers.
     const empty = wanted.filter(({ buffer }) => buffer.isEmpty)
     const withRecords = states.filter(({ buffer }) => !buffer.isEmpty)
     const unfedWorkers = Math.min(this.run.idleWorkers, concurrency - withRecords.length)
@@ -255,8 +255,8 @@ export class BrokerFetcher {
     }
     if (fetched.records.length > 0) buffer.add(fetched)
     const end = service.fetch.isolationLevel === 1 && lastStableOffset >= 0n ? lastStableOffset : highWatermark
-    // If the broker sent no records for any partition, no size limit can have held records back. So this partition has nothing
-    // left to read, even if its fetch offset is below `end`.
+    // If the broker sent no records for any partition, no size limit can have held records back. So this partition has
+    // nothing left to read, even if its fetch offset is below `end`.
     buffer.hasBacklog = responseHasRecords && end > buffer.fetchOffset
   }
 

@@ -10,8 +10,8 @@ const { createErrorFromCode } = require('kafkajs/src/protocol/error')
 withFakeTimers()
 
 /**
- * Makes a `CommitQueue` with a fake coordinator. `commit('0@5')` commits offset 5 of partition 0. `respond(27, 0)` answers
- * the oldest open request, with one Kafka error code for each of its partitions; 0 or no code means success.
+ * Makes a `CommitQueue` with a fake coordinator. `commit('0@5')` commits offset 5 of partition 0. `respond(27, 0)`
+ * answers the oldest open request, with one Kafka error code for each of its partitions; 0 or no code means success.
  */
 function start() {
   const sent: string[] = []

@@ -27,14 +27,14 @@ interface Pending extends Commit {
 }
 
 /**
- * Sends OffsetCommit requests, and retries them as long as this member holds the partition. Each partition has at most one
- * commit in flight and one queued, and a newer commit replaces the queued one. So an older commit never overwrites a newer
- * one. The commits of different partitions do not wait for each other.
+ * Sends OffsetCommit requests, and retries them as long as this member holds the partition. Each partition has at most
+ * one commit in flight and one queued, and a newer commit replaces the queued one. So an older commit never overwrites
+ * a newer one. The commits of different partitions do not wait for each other.
  */
 export class CommitQueue {
   /**
-   * True if the last OffsetCommit request has failed or its response is overdue. While this is true, handlers do not wait
-   * for auto commits (`Commits.waitBriefly`), so that a slow coordinator does not hold up consumption.
+   * True if the last OffsetCommit request has failed or its response is overdue. While this is true, handlers do not
+   * wait for auto commits (`Commits.waitBriefly`), so that a slow coordinator does not hold up consumption.
    */
   isStalled = false
   /** Notified after each OffsetCommit response, and whenever a commit succeeds or finally fails. */

@@ -90,8 +90,8 @@ export class Commits {
 
   /**
    * The auto commit at a stop, at a seek, and before partitions are released. It skips partitions whose `eachBatch` is
-   * still running, because that handler may have resolved records that it has not finished processing. Stock kafkajs does
-   * not commit such offsets at these moments either.
+   * still running, because that handler may have resolved records that it has not finished processing. Stock kafkajs
+   * does not commit such offsets at these moments either.
    */
   autoCommitIdlePartitions(): void {
     const { service, turns } = this.run
@@ -109,8 +109,8 @@ export class Commits {
   }
 
   /**
-   * Waits up to `maxWaitMs` until the partition's commits are sent, or accepted by the coordinator. It does not wait for retries:
-   * the coordinator refuses commits during a rebalance, and consumption must go on meanwhile.
+   * Waits up to `maxWaitMs` until the partition's commits are sent, or accepted by the coordinator. It does not wait
+   * for retries: the coordinator refuses commits during a rebalance, and consumption must go on meanwhile.
    */
   async waitBriefly({ name }: PartitionState, until: 'sent' | 'accepted'): Promise<void> {
     const { queue } = this
@@ -183,8 +183,8 @@ export class Commits {
     const name = nameOf(topic, entry.partition)
     const state = partitions.get(name)
     const turn = turns.get(name)
-    // Reject the commit if the member has lost the partition since the running handler began. Otherwise the commit could
-    // overwrite later offsets that other members have committed meanwhile.
+    // Reject the commit if the member has lost the partition since the running handler began. Otherwise the commit
+    // could overwrite later offsets that other members have committed meanwhile.
     if (turn && turn.state !== state) throw service.rebalanceError()
     if (!state && service.topics.includes(topic))
       return reporter.warnOnce(
@@ -201,8 +201,8 @@ export class Commits {
       turn.pendingCommits--
       turn.progressAt = now()
     }
-    // If the member owns the partition, UNKNOWN_TOPIC_OR_PARTITION means that the topic was deleted. Ignore that error: the
-    // offset no longer matters, and throwing would fail the service's whole call, which may include other topics.
+    // If the member owns the partition, UNKNOWN_TOPIC_OR_PARTITION means that the topic was deleted. Ignore that error:
+    // the offset no longer matters, and throwing would fail the service's whole call, which may include other topics.
     if (error && !(state && typeOf(error) === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
   }
 
@@ -226,8 +226,8 @@ export class Commits {
   }
 
   /**
-   * The partition's committed offset, including one that the service has committed through a transaction's `sendOffsets()`.
-   * If there is none, returns the offset at which reading began.
+   * The partition's committed offset, including one that the service has committed through a transaction's
+   * `sendOffsets()`. If there is none, returns the offset at which reading began.
    */
   committedOffset(state: PartitionState): bigint {
     state.committed = this.run.service.takeTransactionOffset(state.partition) ?? state.committed

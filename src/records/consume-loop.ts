@@ -17,11 +17,11 @@ import { Workers } from './workers'
 const startOffsetsMs = 1000
 
 /**
- * The consume loop of one `consumer.run()`. Its stages are: look up where to start reading (`positions`), fetch records into a
- * buffer per partition (`fetcher`), and call the handler (`workers`), after which the worker has `commits` commit the offset.
- * Any event that may create work, such as a response or a timer, calls `wake()`. That schedules `update()`, in which each stage
- * starts the work that is due for the partitions concerned.
- * "One record" in docs/design.md follows a record through the files of this folder.
+ * The consume loop of one `consumer.run()`. Its stages are: look up where to start reading (`positions`), fetch records
+ * into a buffer per partition (`fetcher`), and call the handler (`workers`), after which the worker has `commits`
+ * commit the offset. Any event that may create work, such as a response or a timer, calls `wake()`. That schedules
+ * `update()`, in which each stage starts the work that is due for the partitions concerned. "One record" in
+ * docs/design.md follows a record through the files of this folder.
  */
 export class ConsumeLoop implements PartitionConsumer {
   readonly commits: Commits
@@ -89,8 +89,8 @@ export class ConsumeLoop implements PartitionConsumer {
   assigned(partitions: readonly Partition[]): void {
     const { service, reporter } = this.run
     for (const partition of partitions) {
-      // A transactional producer's `sendOffsets()` may have left an offset from the last time that this member owned the
-      // partition. Discard it, because other members may have committed since then.
+      // A transactional producer's `sendOffsets()` may have left an offset from the last time that this member owned
+      // the partition. Discard it, because other members may have committed since then.
       service.takeTransactionOffset(partition)
       this.run.partitions.set(partition.name, new PartitionState(partition, service))
     }

@@ -63,8 +63,8 @@ export class FetchBuffer {
   add(fetched: FetchedPartition): void {
     this.waiting.push({ fetchOffset: this.fetchOffset, fetched })
     this.waitingBytes += fetched.records.length
-    // In a compacted log, a broker may return a batch that ends before the requested offset. The fetch offset then advances
-    // by one, because a Fetch at the same offset would return that batch again, for ever.
+    // In a compacted log, a broker may return a batch that ends before the requested offset. The fetch offset then
+    // advances by one, because a Fetch at the same offset would return that batch again, for ever.
     this.fetchOffset = fetched.nextOffset > this.fetchOffset ? fetched.nextOffset : this.fetchOffset + 1n
   }
 

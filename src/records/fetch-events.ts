@@ -2,8 +2,8 @@ import { now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
 /**
- * Decides when kafkajs' events FETCH_START and FETCH are emitted for one broker. They are not simply emitted around each
- * Fetch request, because services rely on two habits of stock kafkajs:
+ * Decides when kafkajs' events FETCH_START and FETCH are emitted for one broker. They are not simply emitted around
+ * each Fetch request, because services rely on two habits of stock kafkajs:
  * - Stock fetches only after all fetched batches are handled. So services take two FETCH_START events without an
  *   END_BATCH_PROCESS between them to mean that everything is read. A prefetch must not give that impression.
  * - Stock emits both events every `maxWaitTimeInMs`, even with nothing to fetch. Liveness probes listen to them.
@@ -23,16 +23,16 @@ export class FetchEvents {
     const { run } = this
     const unpaused = () => states.filter(({ partition }) => !run.service.isPaused(partition))
     const isIdle = !isFetching && unpaused().length === 0
-    // No request is sent to a broker whose partitions are all paused. Liveness probes still expect the FETCH event, so it is
-    // emitted `maxWaitTimeInMs` after FETCH_START, as if a request had returned no records.
+    // No request is sent to a broker whose partitions are all paused. Liveness probes still expect the FETCH event, so
+    // it is emitted `maxWaitTimeInMs` after FETCH_START, as if a request had returned no records.
     const idleMs = Math.max(1, run.service.fetch.maxWaitTime)
     if (isIdle && this.startedAt !== null && run.isDueOrWake(this.startedAt + idleMs)) this.ended()
     if (this.startedAt !== null || !(isFetching || isIdle) || !run.isRunning) return
     const batchesEnded = states.reduce((sum, state) => sum + state.batchesEnded, 0)
     const hasProgress = batchesEnded > this.batchesEnded
     this.batchesEnded = batchesEnded
-    // Services read two FETCH_START events with no batch between them as "everything is consumed". So skip this event if no
-    // batch has ended since the previous one, but records may remain.
+    // Services read two FETCH_START events with no batch between them as "everything is consumed". So skip this event
+    // if no batch has ended since the previous one, but records may remain.
     if (!hasProgress && unpaused().some(({ buffer }) => buffer.mayHaveRecords)) return
     this.startedAt = now()
     run.service.events.emit('fetch_start', { nodeId: this.nodeId })

@@ -15,20 +15,20 @@ const yieldMs = 5
 const graceMs = 3000
 
 /**
- * Calls the service's handler for one partition, with the same arguments as kafkajs: `eachBatch` once, or `eachMessage` for
- * a series of messages. `Workers` makes a new instance each time that a worker takes a partition.
+ * Calls the service's handler for one partition, with the same arguments as kafkajs: `eachBatch` once, or `eachMessage`
+ * for a series of messages. `Workers` makes a new instance each time that a worker takes a partition.
  */
 export class HandlerTurn implements Turn {
   progressAt = now()
   pendingCommits = 0
   /**
-   * True once the handler's `heartbeat()` has rejected because the partition is revoked or lost. An error that the handler
-   * throws after that is expected, so it is neither logged nor counted as a retry.
+   * True once the handler's `heartbeat()` has rejected because the partition is revoked or lost. An error that the
+   * handler throws after that is expected, so it is neither logged nor counted as a retry.
    */
   wasInterrupted = false
   /**
-   * True once `isRunning()`, `isStale()` or `heartbeat()` has signalled the handler to return early. The handler may then
-   * have skipped records, so `eachBatchAutoResolve` does not resolve its batch.
+   * True once `isRunning()`, `isStale()` or `heartbeat()` has signalled the handler to return early. The handler may
+   * then have skipped records, so `eachBatchAutoResolve` does not resolve its batch.
    */
   private wasToldToReturn = false
   private hasResolved = false
@@ -52,8 +52,8 @@ export class HandlerTurn implements Turn {
   }
 
   /**
-   * Calls `eachMessage` for the batch's messages until the batch ends, the partition may no longer be handled, or `turnMs`
-   * have passed while other partitions wait. Returns a summary of the messages that were handled.
+   * Calls `eachMessage` for the batch's messages until the batch ends, the partition may no longer be handled, or
+   * `turnMs` have passed while other partitions wait. Returns a summary of the messages that were handled.
    */
   async eachMessage(open: OpenBatch, othersWait: () => boolean): Promise<BatchSummary> {
     const { state, run, commits, heartbeat, pause } = this
@@ -71,8 +71,8 @@ export class HandlerTurn implements Turn {
       left--
       open.startOffset = next
       run.handledAt = this.progressAt = now()
-      // If a seek is pending, the record is not resolved. A handler may seek to its own record to get it again, and an auto
-      // commit must not move past that record.
+      // If a seek is pending, the record is not resolved. A handler may seek to its own record to get it again, and an
+      // auto commit must not move past that record.
       if (this.seeks.has(state)) break
       commits.resolve(state, next)
       if (run.service.autoCommit && commits.isDue) await this.autoCommit()
@@ -98,15 +98,15 @@ export class HandlerTurn implements Turn {
       pause,
       resolveOffset: (offset: unknown) => {
         const next = offsetOf({ offset }) + 1n
-        // Handlers never see control records (transaction markers). So resolving the batch's last message also resolves the
-        // control records that follow it.
+        // Handlers never see control records (transaction markers). So resolving the batch's last message also resolves
+        // the control records that follow it.
         this.resolve(next >= afterLast && next < rest.nextOffset ? rest.nextOffset : next)
       },
       commitOffsetsIfNecessary: (offsets?: Partial<Offsets>) => this.commitIfNecessary(offsets),
       uncommittedOffsets: () => commits.uncommitted(),
       isRunning: () => !this.tellToReturn(!run.isRunning),
-      // A revoked partition is not reported as stale while the member can still commit it. Some services skip a stale batch
-      // but resolve its last offset anyway. Committing that offset would lose the skipped records.
+      // A revoked partition is not reported as stale while the member can still commit it. Some services skip a stale
+      // batch but resolve its last offset anyway. Committing that offset would lose the skipped records.
       isStale: () => this.tellToReturn(this.seeks.has(state) || state.partition.phase === 'gone'),
     })
     if (run.service.eachBatchAutoResolve && !this.wasToldToReturn) commits.resolve(state, rest.nextOffset)
@@ -123,8 +123,8 @@ export class HandlerTurn implements Turn {
 
   private resolve(position: bigint): void {
     const { state, run } = this
-    // A service may call `resolveOffset()` long after its handler has returned. The call is ignored if the member no longer
-    // holds the partition, or if the position is unknown because the target of a seek is being looked up.
+    // A service may call `resolveOffset()` long after its handler has returned. The call is ignored if the member no
+    // longer holds the partition, or if the position is unknown because the target of a seek is being looked up.
     if (state.partition.phase === 'gone' || state.position < 0n) return
     this.hasResolved = true
     run.handledAt = this.progressAt = now()
@@ -156,9 +156,9 @@ export class HandlerTurn implements Turn {
     this.run.heartbeatCalledAt = this.progressAt = now()
     if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     if (this.run.turns.get(this.state.name) !== this || !this.shouldInterrupt()) return
-    // A handler may catch the error below and return normally. If it has resolved offsets, it has probably stopped early, so the
-    // rest of its batch must not be auto-resolved. If it has resolved none, it probably calls `heartbeat()` from a timer, ignores
-    // the error, and finishes the batch.
+    // A handler may catch the error below and return normally. If it has resolved offsets, it has probably stopped
+    // early, so the rest of its batch must not be auto-resolved. If it has resolved none, it probably calls
+    // `heartbeat()` from a timer, ignores the error, and finishes the batch.
     this.tellToReturn(this.hasResolved)
     this.wasInterrupted = true
     throw this.run.service.rebalanceError()
@@ -166,10 +166,10 @@ export class HandlerTurn implements Turn {
 
   /**
    * Whether the handler's `heartbeat()` should reject. For a lost partition it always does. For a revoked partition:
-   * - If the handler has resolved no offset, an interruption would waste all its work. So it may finish, except in an eager
-   *   rebalance: there the whole group waits for it, so it gets only `graceMs`.
-   * - If it has resolved offsets, it gets `graceMs` to commit them. If they are committed already, or `autoCommit` is on, it is
-   *   interrupted at once.
+   * - If the handler has resolved no offset, an interruption would waste all its work. So it may finish, except in an
+   *   eager rebalance: there the whole group waits for it, so it gets only `graceMs`.
+   * - If it has resolved offsets, it gets `graceMs` to commit them. If they are committed already, or `autoCommit` is
+   *   on, it is interrupted at once.
    */
   private shouldInterrupt(): boolean {
     const { partition, position } = this.state

@@ -19,8 +19,8 @@ const firstCommitMs = 60_000
 /** Finds where to start reading each partition: at its committed offset, or else at the start or the end of its log. */
 export class Positions {
   /**
-   * For each partition with an offset lookup in flight, the id of the broker that got the request, or `coordinator`. If the
-   * partition gets another leader meanwhile, `update()` sends a new request without waiting for the old one.
+   * For each partition with an offset lookup in flight, the id of the broker that got the request, or `coordinator`. If
+   * the partition gets another leader meanwhile, `update()` sends a new request without waiting for the old one.
    */
   private readonly inFlight = new Map<PartitionState, number | 'coordinator'>()
 
@@ -130,8 +130,8 @@ export class Positions {
   }
 
   /**
-   * Handles OFFSET_OUT_OF_RANGE. A lagging replica also returns that error for valid offsets. So the position is reset only if it
-   * is outside the bounds that the partition's leader has just reported in ListOffsets.
+   * Handles OFFSET_OUT_OF_RANGE. A lagging replica also returns that error for valid offsets. So the position is reset
+   * only if it is outside the bounds that the partition's leader has just reported in ListOffsets.
    */
   private checkRange(state: PartitionState, start: bigint, end: bigint, highWatermark: bigint): void {
     const { buffer, partition } = state
@@ -141,8 +141,8 @@ export class Positions {
       this.retries.requestFailed(state, retriableError(`Offset ${offset} is out of range`))
       return
     }
-    // If retention has deleted the offset, resume at the oldest record even with `fromBeginning: false`. A jump to the end would
-    // also skip the records that still exist.
+    // If retention has deleted the offset, resume at the oldest record even with `fromBeginning: false`. A jump to the
+    // end would also skip the records that still exist.
     const resetTo = offset < start || this.run.service.fromBeginning(state.topic) ? start : end
     this.begin(state, resetTo)
     // If there are records to read, `hasBacklog` makes the next Fetch get them without waiting for `minBytes`.

@@ -25,12 +25,12 @@ export class Progress {
   /** Whether a handler has made no progress for so long that the member has to leave its group. */
   isStuck(): boolean {
     const { options, config } = this.run.membership
-    // A handler that awaits `consumer.stop()` is deadlocked, because `stop()` waits for that handler. So once `stop()` has been
-    // called, one session timeout without progress already counts as stuck.
+    // A handler that awaits `consumer.stop()` is deadlocked, because `stop()` waits for that handler. So once `stop()`
+    // has been called, one session timeout without progress already counts as stuck.
     if (Math.min(this.longestSilenceMs, now() - this.run.stoppedAt) > config.sessionTimeout) return true
-    // A slow handler looks the same as a hanging one. If the member left because of a slow record, each later owner of the
-    // partition would be as slow and leave too. So unless the user has set `maxPollIntervalMs`, the member leaves only if a stock
-    // kafkajs consumer would have been evicted from the group as well.
+    // A slow handler looks the same as a hanging one. If the member left because of a slow record, each later owner of
+    // the partition would be as slow and leave too. So unless the user has set `maxPollIntervalMs`, the member leaves
+    // only if a stock kafkajs consumer would have been evicted from the group as well.
     return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
   }
 

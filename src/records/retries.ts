@@ -55,8 +55,8 @@ export class Retries {
       state.retryAt = this.retryAt
       void this.run.cluster.refresh([state])
     } catch {
-      // `backoff.failed()` throws for a fatal error, or if the broker has denied access for too long. A denial crashes the
-      // consumer. A fatal error is treated like an error of the handler.
+      // `backoff.failed()` throws for a fatal error, or if the broker has denied access for too long. A denial crashes
+      // the consumer. A fatal error is treated like an error of the handler.
       if (kindOf(error) === 'denied') this.run.crash(error)
       else if (!this.isBackingOff(state)) this.failed(state, error)
     }
@@ -77,8 +77,8 @@ export class Retries {
   }
 
   /**
-   * Starts kafkajs' retrier at a partition's first error. The retrier wants to make each attempt itself, but only `Workers` may
-   * call the handler. So the retrier gets a stand-in, `attempt`:
+   * Starts kafkajs' retrier at a partition's first error. The retrier wants to make each attempt itself, but only
+   * `Workers` may call the handler. So the retrier gets a stand-in, `attempt`:
    * - The first call rejects with the error that has already happened.
    * - Each later call lets a worker run the handler again. `failed()` or `endStreak()` then settles the call's promise.
    */

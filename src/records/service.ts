@@ -23,8 +23,8 @@ export interface Service {
   /** Returns and forgets the offset that a producer of the same `Kafka` instance has committed with `sendOffsets()`, if any. */
   takeTransactionOffset(partition: Partition): bigint | undefined
   /**
-   * Calls `attempt` until it resolves, with the delays of the consumer's `retry` option. If the retries are used up or the
-   * error is not retriable, rejects with the error that stock kafkajs would report in its CRASH event.
+   * Calls `attempt` until it resolves, with the delays of the consumer's `retry` option. If the retries are used up or
+   * the error is not retriable, rejects with the error that stock kafkajs would report in its CRASH event.
    */
   retry(attempt: () => Promise<void>): Promise<void>
   /** Decodes fetched records, and decompresses them with the compression codecs that are registered in kafkajs. */

@@ -22,8 +22,8 @@ export class PartitionState {
   /** The group's committed offset as far as this member knows; -1 if there is none. */
   committed = -1n
   /**
-   * The offset at which reading began, if the partition had no committed offset; otherwise -1. `Commits` uses it in place
-   * of the missing committed offset, so that nothing counts as uncommitted until `position` has moved.
+   * The offset at which reading began, if the partition had no committed offset; otherwise -1. `Commits` uses it in
+   * place of the missing committed offset, so that nothing counts as uncommitted until `position` has moved.
    */
   initial = -1n
   /** Where a rewind goes at most: the service's last manual commit, or the first record that a handler got, or -1. */
@@ -168,8 +168,8 @@ export class RunState {
   }
 
   /**
-   * The brokers that serve none of these partitions. Stock kafkajs has one fetch loop for each broker, which stalls until
-   * its records are handled. So these are the brokers whose loop would go on while the partitions are held up.
+   * The brokers that serve none of these partitions. Stock kafkajs has one fetch loop for each broker, which stalls
+   * until its records are handled. So these are the brokers whose loop would go on while the partitions are held up.
    */
   brokersWithout(states: readonly PartitionState[]): number[] {
     const serving = new Set(states.map(state => this.brokerOf(state)))

@@ -9,8 +9,8 @@ import type { Service } from './service'
 import { PartitionState, RunState } from './state'
 import { Workers } from './workers'
 
-// `mayConsume` is false while the member is cut off from the brokers. A worker that took a partition then would return at
-// once without calling the handler, and wake the consume loop, which would start the worker again: a busy loop.
+// `mayConsume` is false while the member is cut off from the brokers. A worker that took a partition then would return
+// at once without calling the handler, and wake the consume loop, which would start the worker again: a busy loop.
 test.each([
   [true, 1],
   [false, 0],

@@ -8,9 +8,9 @@ import type { PartitionState, RunState } from './state'
 import { WaitingPartitions } from './waiting'
 
 /**
- * Calls the handlers for partitions that have buffered records. At most `partitionsConsumedConcurrently` handlers run at
- * once, and each of these slots is called a worker. A partition has one worker at most. A free worker takes the partition
- * that was served least recently.
+ * Calls the handlers for partitions that have buffered records. At most `partitionsConsumedConcurrently` handlers run
+ * at once, and each of these slots is called a worker. A partition has one worker at most. A free worker takes the
+ * partition that was served least recently.
  */
 export class Workers {
   private readonly waiting: WaitingPartitions
@@ -29,8 +29,8 @@ export class Workers {
   update(changed: readonly PartitionState[]): PartitionState[] {
     const { run, waiting } = this
     for (const state of changed) {
-      // A service may call `resolveOffset()` after its handler has returned, and so move the position past buffered records.
-      // Those records must not be delivered, so the buffer is discarded and fetching resumes at the position.
+      // A service may call `resolveOffset()` after its handler has returned, and so move the position past buffered
+      // records. Those records must not be delivered, so the buffer is discarded and fetching resumes at the position.
       if (state.position > state.buffer.startOffset && !run.turns.has(state.name)) state.refetchFrom(state.position)
       if (this.isReady(state)) waiting.set(state, run.partitions.size)
       else waiting.delete(state)
@@ -109,8 +109,8 @@ export class Workers {
       state.batchesEnded++
       service.events.batchEnded(handled, now() - startedAt)
     } catch (thrown) {
-      // When a rebalance makes `heartbeat()` reject, the handler may roll back its uncommitted work. So rewind to the last
-      // commit: if this member keeps the partition after all, the rolled-back records are delivered again.
+      // When a rebalance makes `heartbeat()` reject, the handler may roll back its uncommitted work. So rewind to the
+      // last commit: if this member keeps the partition after all, the rolled-back records are delivered again.
       if (turn.wasInterrupted && !service.autoCommit) this.commits.rewindToCommitted(state, startOffset)
       // The retry gets freshly fetched records, because the failed handler may have modified the message objects.
       state.refetchFrom(state.position)

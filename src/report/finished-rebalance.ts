@@ -45,8 +45,8 @@ export class RebalanceTotals {
     // owned a partition before this member's very first round, the group is taken to be new, and nothing counts as moved.
     const firstAssigned = hasJoined || plan.balanceBefore.max > 0 ? plan.newPartitions : plan.moved
     const moved = Math.max(0, plan.moved - firstAssigned)
-    // The moved partitions have had no reader since the previous round, if that round left them unassigned for their owners to
-    // revoke, and otherwise since `stableAt`.
+    // The moved partitions have had no reader since the previous round, if that round left them unassigned for their
+    // owners to revoke, and otherwise since `stableAt`.
     const unreadSince = sum.withheld > 0 ? sum.lastRoundAt : stableAt
     const noReaderMs = moved === 0 ? 0 : unreadSince > 0 ? now - unreadSince : Number.POSITIVE_INFINITY
     const mayFollowKill = plan.unclaimed - firstAssigned > sum.withheld

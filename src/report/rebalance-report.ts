@@ -12,8 +12,8 @@ export type Role =
   | 'broker-assigned'
 
 /**
- * A member's part in a hand-over: it is new and waits for a member of another version to stop, its `onWarmUp` is running, or
- * `handOver()` has been called.
+ * A member's part in a hand-over: it is new and waits for a member of another version to stop, its `onWarmUp` is
+ * running, or `handOver()` has been called.
  */
 export type HandOverState = 'waiting' | 'warming-up' | 'leaving'
 
@@ -80,8 +80,8 @@ export interface FinishedRebalance {
    */
   readonly noReaderMs: number | null
   /**
-   * Like `noReaderMs`, but assuming that a departed member was killed, so that its partitions also waited for its session
-   * timeout. The report has both numbers because the leader cannot tell a clean shutdown from a kill.
+   * Like `noReaderMs`, but assuming that a departed member was killed, so that its partitions also waited for its
+   * session timeout. The report has both numbers because the leader cannot tell a clean shutdown from a kill.
    */
   readonly noReaderMsIfKilled: number | null
   /** The partitions that members reported as theirs, but that the leader did not accept as theirs, over all rounds. */
@@ -98,8 +98,8 @@ export interface GroupPlanReport extends PlanReport {
   /** The members whose subscription bytes were malformed, wholly or in part. */
   readonly unreadableMembers: readonly UnreadableMember[]
   /**
-   * The members that joined since this leader's previous plan. `left` has those that left. In a leader's first plan, all lists of
-   * changed members and topics are empty, except that `left` may name the former leader.
+   * The members that joined since this leader's previous plan. `left` has those that left. In a leader's first plan,
+   * all lists of changed members and topics are empty, except that `left` may name the former leader.
    */
   readonly joined: readonly string[]
   readonly left: readonly string[]
@@ -132,8 +132,8 @@ export interface ConsumerLabels {
 /**
  * The type of the assignors' `metrics` option. `prometheusMetrics` in the `./metrics` entry point implements it for prom-client.
  *
- * The parameter `consumer` is an opaque object that distinguishes consumers with the same labels. Use it only as a key of a
- * WeakMap, so that a stopped consumer can be garbage-collected.
+ * The parameter `consumer` is an opaque object that distinguishes consumers with the same labels. Use it only as a key
+ * of a WeakMap, so that a stopped consumer can be garbage-collected.
  */
 export interface RebalanceMetrics {
   rebalanced(consumer: object, labels: ConsumerLabels, report: RebalanceReport): void

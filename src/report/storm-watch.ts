@@ -5,9 +5,9 @@ import { namesOf } from './topics'
 /** The thresholds for the warning `rebalance-storm`, which says that the group rebalances, or a partition moves, too often. */
 export interface StormLimits {
   /**
-   * The warning is logged if there are more rebalances than this within `windowMs`. Hand-overs do not count, and the default of 50 leaves
-   * room for a deploy of 20 members without them. Only the leader knows when a rebalance is complete, so only the leader counts them
-   * all. Any other member counts the times that it lost its membership.
+   * The warning is logged if there are more rebalances than this within `windowMs`. Hand-overs do not count, and the
+   * default of 50 leaves room for a deploy of 20 members without them. Only the leader knows when a rebalance is
+   * complete, so only the leader counts them all. Any other member counts the times that it lost its membership.
    */
   readonly rebalances?: number | undefined
   /** The warning is also logged if this member gains or gives up one partition more often than this in `windowMs`. Default 10. */

@@ -1,5 +1,5 @@
-// The simulation's command line. test/simulation/README.md describes the options. The exit status is 1 if the package violates an
-// invariant, or differs from stock kafkajs in a way that is not allowed.
+// The simulation's command line. test/simulation/README.md describes the options. The exit status is 1 if the package
+// violates an invariant, or differs from stock kafkajs in a way that is not allowed.
 import { parseArgs } from 'node:util'
 import { root } from '../support/root'
 import { runAll } from './runner/pool'
@@ -35,8 +35,8 @@ const { values } = parseArgs({
 })
 
 /**
- * These scripts count calls with V8's coverage, which would end the gate's own count in the fixed part. They also make V8
- * discard its optimised code, so they come first in the random part.
+ * These scripts count calls with V8's coverage, which would end the gate's own count in the fixed part. They also make
+ * V8 discard its optimised code, so they come first in the random part.
  */
 const countingScripts = 'many partitions do not slow down'
 

@@ -25,8 +25,8 @@ groups:
         annotations:
           summary: "{{ $labels.callback }} of {{ $labels.group_id }} throws or does not end"
       - alert: ConsumerWithoutPartitions
-        # A consumer that never had a partition exports no kafka_consumer_assigned_partitions, so `== 0` would miss it. The
-        # expression therefore selects every group that has rebalanced, unless the group has an assigned partition.
+        # A consumer that never had a partition exports no kafka_consumer_assigned_partitions, so `== 0` would miss it.
+        # The expression therefore selects every group that has rebalanced, unless the group has an assigned partition.
         expr: |
           count by (group_id) (kafka_consumer_last_rebalance_timestamp_seconds)
             unless sum by (group_id) (kafka_consumer_assigned_partitions) > 0

@@ -2,9 +2,9 @@ import type { MetadataResponse } from '../../cluster/requests'
 import type { KafkaJSCluster, KafkaJSConnection } from '../internals'
 
 /**
- * Works around a bug of kafkajs: an error of one topic or partition fails the whole Metadata response. So a consumer cannot
- * start or restart while one of its topics is deleted, or one partition has no leader. With this repair such errors are
- * ignored, except that `subscribe()` still fails if a topic that it names has an error.
+ * Works around a bug of kafkajs: an error of one topic or partition fails the whole Metadata response. So a consumer
+ * cannot start or restart while one of its topics is deleted, or one partition has no leader. With this repair such
+ * errors are ignored, except that `subscribe()` still fails if a topic that it names has an error.
  */
 export function tolerateGoneTopics(cluster: KafkaJSCluster): (connection: KafkaJSConnection) => void {
   const subscribe = cluster.addMultipleTargetTopics.bind(cluster)

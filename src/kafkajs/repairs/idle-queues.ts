@@ -1,9 +1,9 @@
 import type { KafkaJSConnection } from '../internals'
 
 /**
- * Works around a bug of kafkajs: after its first response, each connection checks a thousand times a second for requests
- * that wait to be sent. That costs CPU in every idle service, and Node 24 warns that the timer's delay is negative. With
- * this repair, a connection schedules the check only while requests are waiting.
+ * Works around a bug of kafkajs: after its first response, each connection checks a thousand times a second for
+ * requests that wait to be sent. That costs CPU in every idle service, and Node 24 warns that the timer's delay is
+ * negative. With this repair, a connection schedules the check only while requests are waiting.
  */
 export function stopIdlePolling({ requestQueue }: KafkaJSConnection): void {
   const schedule = requestQueue.scheduleCheckPendingRequests.bind(requestQueue)

@@ -7,8 +7,8 @@ import { resetOnReconnect } from './reconnects'
 import type { ServiceFunctions } from './service-functions'
 
 /**
- * Applies this folder's workarounds for bugs of kafkajs to one consumer's cluster object, and to every connection that it builds
- * from now on. Other consumers and producers are not affected.
+ * Applies this folder's workarounds for bugs of kafkajs to one consumer's cluster object, and to every connection that
+ * it builds from now on. Other consumers and producers are not affected.
  */
 export function repair(cluster: KafkaJSCluster, functions?: ServiceFunctions): void {
   closeLateConnections(cluster)

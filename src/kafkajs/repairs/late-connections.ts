@@ -4,9 +4,9 @@ import type { KafkaJSBroker, KafkaJSCluster } from '../internals'
 const connecting = ['connect', 'addMultipleTargetTopics', 'refreshMetadataIfNecessary', 'findGroupCoordinator'] as const
 
 /**
- * Works around a bug of kafkajs. If the consumer disconnects during a call to the cluster, that call retries and opens a new
- * connection, so the process cannot exit. This function stops the retries, and closes the call's connections when the call
- * ends. It does neither if the service has called `connect()` again meanwhile.
+ * Works around a bug of kafkajs. If the consumer disconnects during a call to the cluster, that call retries and opens
+ * a new connection, so the process cannot exit. This function stops the retries, and closes the call's connections when
+ * the call ends. It does neither if the service has called `connect()` again meanwhile.
  */
 export function closeLateConnections(cluster: KafkaJSCluster): void {
   /** Counts the calls of `disconnect()`, so that a cluster call can tell whether one happened while it ran. */

@@ -12,8 +12,8 @@ const aboutTheService = /^Failed to connect: |Invalid OAuth bearer token/
 type Name = 'brokers' | 'socketFactory' | 'sasl'
 
 /**
- * Works around a bug of kafkajs: a consumer ends for good, or waits for ever, if a function that the service has given to
- * `new Kafka()` throws, returns nothing or hangs. While the consumer runs, that is logged and counts as a connection
+ * Works around a bug of kafkajs: a consumer ends for good, or waits for ever, if a function that the service has given
+ * to `new Kafka()` throws, returns nothing or hangs. While the consumer runs, that is logged and counts as a connection
  * error, which is retried. Before `run()` nothing changes, so that a wrong configuration still fails `connect()`.
  */
 export class ServiceFunctions {

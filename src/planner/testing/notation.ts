@@ -38,10 +38,10 @@ export function nextRequest(request: PlanRequest, plan: Plan): PlanRequest {
 }
 
 /**
- * Parses a plan request from a short notation such as `t=4 u=1 | A: t: t-0 t-3 @2 | B: t u: t-1 | C: *:`. The first part gives
- * each topic's partition count. Each further part is a member, written `id: topics: claims @generation`. So member A
- * subscribes to topic t, and claims its partitions 0 and 3 with generation 2. `*` subscribes to all topics. The generation
- * defaults to 1, and `@-` means that the member sends none.
+ * Parses a plan request from a short notation such as `t=4 u=1 | A: t: t-0 t-3 @2 | B: t u: t-1 | C: *:`. The first
+ * part gives each topic's partition count. Each further part is a member, written `id: topics: claims @generation`. So
+ * member A subscribes to topic t, and claims its partitions 0 and 3 with generation 2. `*` subscribes to all topics.
+ * The generation defaults to 1, and `@-` means that the member sends none.
  */
 export function oneLine(text: string, strategy: PlanRequest['strategy'] = 'sticky'): PlanRequest {
   const [counts, ...members] = text.split('|').map(part => part.trim())

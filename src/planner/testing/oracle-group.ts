@@ -1,6 +1,6 @@
 /**
- * Converts a plan request into the input of oracle.ts, which checks in tests that a plan is optimal. This file shares no code
- * with the planner, so that a bug in the planner cannot hide in the check as well.
+ * Converts a plan request into the input of oracle.ts, which checks in tests that a plan is optimal. This file shares
+ * no code with the planner, so that a bug in the planner cannot hide in the check as well.
  */
 import type { PlanRequest, TopicSpec } from '../types'
 import { namesOf } from './notation'

@@ -22,8 +22,8 @@ export function findFlaws(group: OracleGroup, solution: Solution): string[] {
     const row = `row ${topic} ${racks.join()}`
     if (!rows.get(row)?.push(i)) rows.set(row, [i])
   }
-  // The goals, by priority, are balance, racks, few moves and evenly spread topics. Each goal's weight exceeds what one cycle can
-  // save in all later goals. A cycle visits each member and row at most once, so `longest` bounds its length.
+  // The goals, by priority, are balance, racks, few moves and evenly spread topics. Each goal's weight exceeds what one
+  // cycle can save in all later goals. A cycle visits each member and row at most once, so `longest` bounds its length.
   const longest = group.members.length + rows.size
   const move = 4 * (partitions.length + longest)
   const offRack = 2 * move * longest

@@ -24,8 +24,8 @@ export const assignmentBytes = (partitions: readonly PartitionList[], userData: 
   joined(int16(0), entries(partitions), bytes(userData))
 
 /**
- * Encodes the userData of the `sticky` strategy. `v1` is Java's layout since Kafka 2.3, `v0` is Java's older layout without a
- * generation, and `kafka-python` is `v1` preceded by a version number.
+ * Encodes the userData of the `sticky` strategy. `v1` is Java's layout since Kafka 2.3, `v0` is Java's older layout
+ * without a generation, and `kafka-python` is `v1` preceded by a version number.
  */
 export function stickyUserDataBytes(partitions: readonly PartitionList[], generation: number, layout: Layout = 'v1') {
   if (layout === 'v0') return joined(entries(partitions))

@@ -25,8 +25,8 @@ export class GroupConnection {
   constructor(readonly settings: ConnectionSettings) {
     const kafkajs = clusterOf(settings)
     repair(kafkajs)
-    // A connection is closed if it is silent for a third of the session timeout. A tool has no session.
-    // The value passed here drops a hung broker after a sixth of `--timeout`, which leaves time to try the other brokers.
+    // A connection is closed if it is silent for a third of the session timeout. A tool has no session. The value
+    // passed here drops a hung broker after a sixth of `--timeout`, which leaves time to try the other brokers.
     const connect = connectionsOf(kafkajs, () => settings.timeoutMs / 2)
     this.cluster = new Cluster(connect, settings.timeoutMs)
     this.cluster.open([offsetsTopic])

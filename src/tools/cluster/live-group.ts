@@ -38,8 +38,8 @@ async function describeWhenStable({ cluster, coordinator }: GroupConnection, end
   for (let attempts = 1; ; attempts++) {
     const { groups } = await coordinator.sendWithRetries(broker => broker.describeGroups({ groupIds }))
     const { state } = groups[0]!
-    // After a failover, the new coordinator reports an existing group as Dead until the replicas of __consumer_offsets have
-    // caught up. So Dead is not believed while any replica of that topic is out of sync.
+    // After a failover, the new coordinator reports an existing group as Dead until the replicas of __consumer_offsets
+    // have caught up. So Dead is not believed while any replica of that topic is out of sync.
     const mayBeWrong = () =>
       attempts < minAttemptsIfDead ||
       cluster.partitions(offsetsTopic).some(({ isr, replicas }) => isr.length < replicas.length)

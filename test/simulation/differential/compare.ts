@@ -111,8 +111,8 @@ function* durations({ spec, stock, ours }: Runs): Iterable<Finding> {
   for (const [phase, mine] of ours.phases) {
     const theirs = stock.phases.get(phase)!
     if (mine.ms <= allowed.withNoise(spec, theirs.ms)) continue
-    // A 'bulk' handler takes the same time for a batch of any size, so smaller batches slow it down. If the package needed more
-    // calls for the backlog than stock (one more is tolerated), nothing excuses the delay.
+    // A 'bulk' handler takes the same time for a batch of any size, so smaller batches slow it down. If the package
+    // needed more calls for the backlog than stock (one more is tolerated), nothing excuses the delay.
     const hasSmallerBatches = phase === 'backlog' && spec.handler === 'bulk' && mine.calls > theirs.calls + 1
     const delay = { spec, phase, hasOtherAssignment, stock: theirs, ours: mine }
     yield differs(`slower: ${phase}`, phase, delay, hasSmallerBatches ? [] : allowed.delays)
@@ -135,8 +135,8 @@ function* payloads({ spec, stock, ours }: Runs): Iterable<Finding> {
     return new Map([...last].map(([type, payload]) => [type, shapeOf(payload)]))
   }
   const mine = shapes(ours)
-  // A service that stops within one heartbeat interval (plus a margin of 1.5 s) may never emit HEARTBEAT. So that event is
-  // required from the package only if one of its services ran for longer.
+  // A service that stops within one heartbeat interval (plus a margin of 1.5 s) may never emit HEARTBEAT. So that event
+  // is required from the package only if one of its services ran for longer.
   const ranLongEnough = ({ events }: Service) =>
     (events.find(({ type }) => type === 'STOP') ?? events.at(-1)!).at - events[0]!.at >
     (spec.consumer.heartbeatInterval ?? 3000) + 1500
@@ -167,8 +167,8 @@ function* batchCount({ spec, stock, ours }: Runs): Iterable<Finding> {
 }
 
 /**
- * Checks the package's START_BATCH_PROCESS and END_BATCH_PROCESS events. Batch boundaries may differ from those of stock
- * kafkajs, but the events must come in pairs and describe the records that were really handled.
+ * Checks the package's START_BATCH_PROCESS and END_BATCH_PROCESS events. Batch boundaries may differ from those of
+ * stock kafkajs, but the events must come in pairs and describe the records that were really handled.
  */
 function* batchEvents({ spec, ours }: Runs): Iterable<Finding> {
   for (const { events } of ours.sim.services) {

@@ -33,8 +33,8 @@ export function generate(seed: number) {
   )
   const second = commits !== 'never' &&
     random.chance(0.25) && { afterMs: random.int(1, 2000), replaces: random.chance(0.4) }
-  // What the handler can do at a chosen record. It never seeks if another consumer joins later (`second`): the rebalance would
-  // undo an uncommitted seek, so the expected records would depend on timing.
+  // What the handler can do at a chosen record. It never seeks if another consumer joins later (`second`): the
+  // rebalance would undo an uncommitted seek, so the expected records would depend on timing.
   const actions = ['throw', 'pause', 'pause and throw', 'slow', ...(second ? [] : ['seek', 'seek'])]
   return {
     assigner: random.chance(0.25) ? random.pick(eager) : ('cooperative' as const),
@@ -60,8 +60,8 @@ export function generate(seed: number) {
       partitionsConsumedConcurrently: random.pick([1, 1, 2, 3, 8]),
       eachBatchAutoResolve: handler === 'bulk' || (handler === 'resolving' && !second && random.chance(0.5)),
     },
-    // An incident makes the handler throw, pause, seek or be slow once. It is triggered by an offset and not by a time, so that
-    // it hits the same record in the run with stock kafkajs and in the run with the package.
+    // An incident makes the handler throw, pause, seek or be slow once. It is triggered by an offset and not by a time,
+    // so that it hits the same record in the run with stock kafkajs and in the run with the package.
     incidents: Array.from({ length: random.int(0, 3) }, () => {
       const { topic, id } = random.pick(partitions)
       const action = random.pick(actions)
@@ -85,9 +85,9 @@ export function generate(seed: number) {
 }
 
 /**
- * Generates the contents of one partition. `backlog` holds the batches that exist before the consumer starts, and `traffic` those
- * that are produced after it has read the backlog. `obsolete` lists the offsets that compaction removes, `start` is the first
- * offset that retention has left, and `committed` is the group's initial offset, or -1.
+ * Generates the contents of one partition. `backlog` holds the batches that exist before the consumer starts, and
+ * `traffic` those that are produced after it has read the backlog. `obsolete` lists the offsets that compaction
+ * removes, `start` is the first offset that retention has left, and `committed` is the group's initial offset, or -1.
  */
 function contents(
   random: Random,

@@ -1,5 +1,5 @@
-// The eachMessage or eachBatch handler of a randomly generated application. It must process the same records wherever a batch
-// ends, because the test compares runs with stock kafkajs and with the package, which form different batches.
+// The eachMessage or eachBatch handler of a randomly generated application. It must process the same records wherever a
+// batch ends, because the test compares runs with stock kafkajs and with the package, which form different batches.
 import type { EachBatchPayload, EachMessagePayload, KafkaMessage, TopicPartition } from 'kafkajs'
 import { partitionKey } from '../../support/history'
 import type { RunOptions, Service } from '../driver/service'
@@ -77,8 +77,8 @@ export function runOptions(service: Service, spec: Spec, workload: Workload): Ru
     service.record('record', { topic, partition, offset, action, content })
     if (action === 'slow') await sleep(ms)
     if (action.includes('pause')) pauseFor({ topic, partition }, pause(), ms)
-    // Some real services overwrite `message.value` with its parsed form. This handler overwrites it too, to check that a record
-    // which is delivered again after an error has its original value.
+    // Some real services overwrite `message.value` with its parsed form. This handler overwrites it too, to check that
+    // a record which is delivered again after an error has its original value.
     message.value = null
     if (action.includes('throw')) throw new Error('the handler failed')
     service.calls.finish({ topic, partition, offset })

@@ -1,5 +1,5 @@
-// Helpers for the tests in scripts/. This file must not import runtime/clock.ts: the main process of simulate.ts imports the
-// scripts to list their names, and would lose its real timers.
+// Helpers for the tests in scripts/. This file must not import runtime/clock.ts: the main process of simulate.ts
+// imports the scripts to list their names, and would lose its real timers.
 import type { EachMessagePayload } from 'kafkajs'
 import type { EachBatch } from '../driver/service'
 

@@ -1,5 +1,5 @@
-// Runs a generated service through these phases, and measures each: starting, reading a backlog, reading live traffic, reading
-// again after a seek (`rewind`), receiving single records (`wait`), and stopping.
+// Runs a generated service through these phases, and measures each: starting, reading a backlog, reading live traffic,
+// reading again after a seek (`rewind`), receiving single records (`wait`), and stopping.
 import { check, type Violation } from '../../support/checker'
 import type { Service } from '../driver/service'
 import type { BatchOptions } from '../kafka/log'
@@ -46,8 +46,8 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   await rebalanced
   // Wait until the handler has resumed its paused partitions, so that no pause counts towards the next phase.
   await sim.until(() => workload.paused.size === 0)
-  // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the partition's end
-  // offset. Give it 500 ms for that lookup before the live traffic starts.
+  // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the partition's
+  // end offset. Give it 500 ms for that lookup before the live traffic starts.
   await sleep(500)
 
   const sendTraffic = async (partition: PartitionSpec) => {
@@ -88,8 +88,8 @@ async function measureReading(sim: Testbed, workload: Workload, begin?: () => un
   await begin?.()
   for (let before = ''; workload.unread.length > 0 && before !== String([...workload.positions]); ) {
     before = String([...workload.positions])
-    // Check every 2000 simulated events that some partition still advances. Stock kafkajs repeats the same Fetch forever at a
-    // batch that compaction has emptied, and waiting for a timeout would be slow to simulate.
+    // Check every 2000 simulated events that some partition still advances. Stock kafkajs repeats the same Fetch
+    // forever at a batch that compaction has emptied, and waiting for a timeout would be slow to simulate.
     const busyAt = sim.clock.events + 2000
     await sim.until(() => workload.unread.length === 0 || sim.clock.events > busyAt)
   }

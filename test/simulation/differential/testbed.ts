@@ -1,5 +1,5 @@
-// The environment for one of the two runs of a differential test: a simulated cluster with the topic `orders`, and consumer
-// services that use stock kafkajs in one run and the package in the other. Scripts receive it as `sim`.
+// The environment for one of the two runs of a differential test: a simulated cluster with the topic `orders`, and
+// consumer services that use stock kafkajs in one run and the package in the other. Scripts receive it as `sim`.
 
 import type { Violation } from '../../support/checker'
 import type { Payloads } from '../driver/events'

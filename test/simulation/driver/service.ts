@@ -173,8 +173,8 @@ export class Service {
   }
 
   /**
-   * Calls `consumer.run()`. Unless there is an `eachBatch`, each record is passed to the optional `eachMessage` and then
-   * added to `sim.handled`.
+   * Calls `consumer.run()`. Unless there is an `eachBatch`, each record is passed to the optional `eachMessage` and
+   * then added to `sim.handled`.
    */
   run({ eachMessage, eachBatch, ...options }: RunOptions = {}): Promise<void> {
     const { name, sim } = this

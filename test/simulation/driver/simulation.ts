@@ -61,8 +61,8 @@ export class Simulation {
 
   log(text: string) {
     const { clock } = this
-    // Mix the line into a hash of the whole run; every seventh character is enough, and is faster. runner/worker.ts runs some
-    // seeds twice and compares the two hashes, to check that the simulation is deterministic.
+    // Mix the line into a hash of the whole run; every seventh character is enough, and is faster. runner/worker.ts
+    // runs some seeds twice and compares the two hashes, to check that the simulation is deterministic.
     for (let i = 0; i < text.length; i += 7) clock.hash = mix(clock.hash, text.charCodeAt(i))
     this.trace?.(`${(clock.now / 1000).toFixed(4).padStart(9)} ${text}`)
   }

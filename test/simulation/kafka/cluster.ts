@@ -1,5 +1,5 @@
-// The simulated Kafka cluster: topics, partition leaders and replicas, and brokers that stop and start. Replication is not
-// simulated: all replicas of a partition read from one `Log` object.
+// The simulated Kafka cluster: topics, partition leaders and replicas, and brokers that stop and start. Replication is
+// not simulated: all replicas of a partition read from one `Log` object.
 import type { Clock } from '../runtime/clock'
 import type { Network } from '../runtime/network'
 import type { Random } from '../runtime/random'
@@ -204,8 +204,8 @@ export class Cluster {
     broker.isSilent = false
     broker.up = true
     broker.fenced = false
-    // If the coordinator's broker is back before another broker has taken over, it has still lost its memory. "Moving" the
-    // coordinator to the same broker makes it load the group from its log again.
+    // If the coordinator's broker is back before another broker has taken over, it has still lost its memory. "Moving"
+    // the coordinator to the same broker makes it load the group from its log again.
     if (this.coordinator === id) this.moveCoordinator(id)
     this.publish()
   }

@@ -1,5 +1,5 @@
-// One Fetch request at a broker, which long-polls until it has `minBytes` or its `maxWait` is over. The partition's leader serves
-// the request, or redirects the consumer to a replica in the consumer's own rack (KIP-392).
+// One Fetch request at a broker, which long-polls until it has `minBytes` or its `maxWait` is over. The partition's
+// leader serves the request, or redirects the consumer to a replica in the consumer's own rack (KIP-392).
 import type { ClockEvent } from '../runtime/clock'
 import type { Link } from '../runtime/network'
 import type { Broker } from './broker'
@@ -50,8 +50,8 @@ export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, r
     const refused = cluster.refusals.fetch || cluster.leaderError(broker, topic, id)
     const partition = cluster.partition(topic, id)
     if (!partition) return { error: refused }
-    // Since Fetch v11 a follower serves any consumer, even one without a rack. So a broker that has a replica of the partition
-    // returns records instead of NOT_LEADER_OR_FOLLOWER.
+    // Since Fetch v11 a follower serves any consumer, even one without a rack. So a broker that has a replica of the
+    // partition returns records instead of NOT_LEADER_OR_FOLLOWER.
     const mayServe = refused === errors.notLeader && partition.replicas.includes(broker.id)
     if (refused && !mayServe) return { error: refused }
     const end = cluster.endAt(partition, broker.id)

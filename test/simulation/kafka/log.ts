@@ -63,9 +63,9 @@ export class Log {
   }
 
   /**
-   * Simulates log compaction: removes the records for which `isObsolete(offset)` is true. The last batch is left alone, like
-   * Kafka's active segment. With `keepsEmpty`, a batch that loses all its records stays in the log as a bare header, as the last
-   * batch of an idempotent producer does in Kafka.
+   * Simulates log compaction: removes the records for which `isObsolete(offset)` is true. The last batch is left alone,
+   * like Kafka's active segment. With `keepsEmpty`, a batch that loses all its records stays in the log as a bare
+   * header, as the last batch of an idempotent producer does in Kafka.
    */
   compact(isObsolete: (offset: number) => boolean, { keepsEmpty = false } = {}) {
     for (const batch of this.batches.slice(0, -1).filter(({ marker }) => !marker))

@@ -1,5 +1,5 @@
-// Runs a task in this process: a scenario, or a differential test, which compares this package with stock kafkajs. Importing this
-// file replaces the process' timers with the virtual clock.
+// Runs a task in this process: a scenario, or a differential test, which compares this package with stock kafkajs.
+// Importing this file replaces the process' timers with the virtual clock.
 import { subscribe } from 'node:diagnostics_channel'
 import { writeSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -37,8 +37,8 @@ export async function trace(task: Task, module: string) {
 }
 
 /**
- * Reduces `scenario` to the fewest steps and settings that still cause a violation of the given `kind`, and prints the result as
- * JSON for a file in scenarios/. Returns false if the original scenario has no such violation.
+ * Reduces `scenario` to the fewest steps and settings that still cause a violation of the given `kind`, and prints the
+ * result as JSON for a file in scenarios/. Returns false if the original scenario has no such violation.
  */
 export async function shrink(scenario: Scenario, module: string, kind: string) {
   let best = scenario
@@ -50,8 +50,8 @@ export async function shrink(scenario: Scenario, module: string, kind: string) {
   }
   const first = await keepIfFailing(best.steps)
   if (!first) return false
-  // Try three reductions, and keep each one after which the scenario still fails: end the scenario just after the violation,
-  // remove ever smaller slices of its steps, and reset each setting to its default.
+  // Try three reductions, and keep each one after which the scenario still fails: end the scenario just after the
+  // violation, remove ever smaller slices of its steps, and reset each setting to its default.
   const durationMs = Math.ceil(Math.min(best.config.durationMs, (first.at ?? Number.POSITIVE_INFINITY) + 1))
   const earlier = best.steps.filter(({ at }) => at < durationMs)
   await keepIfFailing(earlier, { durationMs })

@@ -10,14 +10,14 @@ interface PoolOptions {
   shouldStop(): boolean
 }
 
-// Each worker process keeps one CPU core busy. V8's background threads would take CPU time from the other workers, so they are
-// turned off. The larger young generation (64 MB) makes garbage collections rarer.
+// Each worker process keeps one CPU core busy. V8's background threads would take CPU time from the other workers, so
+// they are turned off. The larger young generation (64 MB) makes garbage collections rarer.
 const execArgv = ['--max-semi-space-size=64', '--single-threaded']
 
 /**
- * Runs `tasks` (an iterable; see tasks.ts) in `jobs` worker processes, and calls `onResult(task, result)` after each task.
- * Starts no further task once `shouldStop()` returns true. If a task gets stuck in an endless loop, the watchdog in worker.ts
- * kills that worker process; the task then counts as a violation, and a new worker is started.
+ * Runs `tasks` (an iterable; see tasks.ts) in `jobs` worker processes, and calls `onResult(task, result)` after each
+ * task. Starts no further task once `shouldStop()` returns true. If a task gets stuck in an endless loop, the watchdog
+ * in worker.ts kills that worker process; the task then counts as a violation, and a new worker is started.
  */
 export async function runAll(tasks: Task[] | Generator<Task>, { module, jobs, onResult, shouldStop }: PoolOptions) {
   const queue = tasks[Symbol.iterator]()

@@ -11,8 +11,8 @@ const real = { setImmediate, Date }
 const tracesTimers = Boolean(process.env.SIM_TIMERS)
 const epoch = 1_800_000_000_000
 /**
- * Memory shared with the watchdog thread of runner/worker.ts, which detects endless loops. Element 0 counts the events that have
- * run. Element 1 is 1 while the current event belongs to a consumer that runs stock kafkajs, and otherwise 0.
+ * Memory shared with the watchdog thread of runner/worker.ts, which detects endless loops. Element 0 counts the events
+ * that have run. Element 1 is 1 while the current event belongs to a consumer that runs stock kafkajs, and otherwise 0.
  */
 export const progress = new Int32Array(new SharedArrayBuffer(8))
 

@@ -30,8 +30,8 @@ export class Network {
   readonly servers = new Map<string, Server>()
   readonly links = new Set<Link>()
   /**
-   * Simulated network outages. Each value is the virtual time until which packets are delayed. The key is a process name such as
-   * `m0` to cut that process off from all brokers, or `m0-b1` to cut it off from broker 1 only.
+   * Simulated network outages. Each value is the virtual time until which packets are delayed. The key is a process
+   * name such as `m0` to cut that process off from all brokers, or `m0-b1` to cut it off from broker 1 only.
    */
   readonly cuts = new Map<string, number>()
   /** The probability that a packet has a latency spike, and takes 20 times as long as usual. */
@@ -100,8 +100,8 @@ export class Link {
     network.links.add(this)
     if (onConnect) this.socket.once('connect', onConnect)
     this.toServer(() => {
-      // A broker whose host is down never completes the TCP handshake. For a frozen broker the kernel still completes it, so the
-      // client connects, but gets no responses.
+      // A broker whose host is down never completes the TCP handshake. For a frozen broker the kernel still completes
+      // it, so the client connects, but gets no responses.
       if (server?.isSilent) return server.isFrozen ? this.toClient(() => this.socket.connected()) : undefined
       if (!server?.up || !server.accept) return this.toClient(() => this.socket.fail('ECONNREFUSED'))
       this.peer = server.accept(this)

@@ -33,19 +33,19 @@ function treatsProbe(unknownJoin: Cluster['unknownJoin']): Script {
 }
 
 /**
- * Builds a test that freezes the broker with the id `broker`; broker 1 is also the group coordinator. Other brokers take over
- * after 9 s, and records that are produced from then on must be handled within 3 s.
+ * Builds a test that freezes the broker with the id `broker`; broker 1 is also the group coordinator. Other brokers
+ * take over after 9 s, and records that are produced from then on must be handled within 3 s.
  */
 function freezes(broker: number): Script {
   return async testbed => {
     const sim = testbed({ brokers: 3, partitions: 36, difference: 'broker failures' })
-    // Whether a member sends its Metadata request to the frozen broker depends on timing. The twelve members get different values
-    // of maxWaitTimeInMs, so that one run covers many timings.
+    // Whether a member sends its Metadata request to the frozen broker depends on timing. The twelve members get
+    // different values of maxWaitTimeInMs, so that one run covers many timings.
     await Promise.all(range(12).map(i => sim.start({}, { heartbeatInterval: 1000, maxWaitTimeInMs: 500 + 130 * i })))
     await sleep(5000)
     sim.cluster.stop(broker, { frozen: true, failOverMs: 9000 })
-    // Produce records during the freeze, so that the members commit. If the coordinator is frozen, these commits get no response,
-    // and the members have to look up the new coordinator at the same time as the new partition leaders.
+    // Produce records during the freeze, so that the members commit. If the coordinator is frozen, these commits get no
+    // response, and the members have to look up the new coordinator at the same time as the new partition leaders.
     const end = sim.stream(50)
     await sleep(9000)
     const endsAtFailover = sim.cluster.partitions.map(partition => partition.end)

@@ -20,9 +20,9 @@ function commitsWith(argument: unknown): Script {
 }
 
 /**
- * Builds a test for the order of commits. The broker delays a Heartbeat response for 5 s, so a commit on the same connection
- * waits behind it. If the member sent its next commit on a new connection, the older commit would be applied last and lower the
- * offset. The optional `meanwhile(sim, service)` adds a further disturbance before the delay.
+ * Builds a test for the order of commits. The broker delays a Heartbeat response for 5 s, so a commit on the same
+ * connection waits behind it. If the member sent its next commit on a new connection, the older commit would be applied
+ * last and lower the offset. The optional `meanwhile(sim, service)` adds a further disturbance before the delay.
  */
 function commitsInOrder(meanwhile?: (sim: Testbed, service: Service) => unknown): Script {
   return async testbed => {
@@ -42,9 +42,9 @@ function commitsInOrder(meanwhile?: (sim: Testbed, service: Service) => unknown)
 }
 
 /**
- * Builds a test that a late commit does not overwrite a newer one. While a handler runs for 20 s, its member is evicted and
- * later gets the partition back. In between, the test commits offset 8, as another owner would. The handler then commits
- * offset 1. With `isRevoked`, a second member joins shortly before that late commit.
+ * Builds a test that a late commit does not overwrite a newer one. While a handler runs for 20 s, its member is evicted
+ * and later gets the partition back. In between, the test commits offset 8, as another owner would. The handler then
+ * commits offset 1. With `isRevoked`, a second member joins shortly before that late commit.
  */
 function commitsLate({ isRevoked }: { isRevoked: boolean }): Script {
   return async testbed => {
@@ -102,8 +102,8 @@ export default {
 
   'a commit does not go back when the coordinator is slow': commitsInOrder(),
   'a commit does not go back when the connection of a JoinGroup breaks': commitsInOrder(async (sim, service) => {
-    // Start a second member and cut it off from the network. When a third member then joins, the coordinator waits for the
-    // second, so the first member's JoinGroup is still pending when the timer below resets its connection.
+    // Start a second member and cut it off from the network. When a third member then joins, the coordinator waits for
+    // the second, so the first member's JoinGroup is still pending when the timer below resets its connection.
     const second = await sim.start()
     await sleep(3000)
     sim.network.cuts.set(second.name, sim.now + 10_000)

@@ -40,8 +40,8 @@ const blackholes = (api: string) =>
   })
 
 /**
- * Builds two tests in which the brokers reject requests of the kind `what` with the code `error`. If they never stop, the
- * consumer must emit CRASH with a message that matches `reason`. If they stop after 3 s, the consumer must recover.
+ * Builds two tests in which the brokers reject requests of the kind `what` with the code `error`. If they never stop,
+ * the consumer must emit CRASH with a message that matches `reason`. If they stop after 3 s, the consumer must recover.
  */
 function refuses(subject: string, what: keyof Testbed['cluster']['refusals'], error: number, reason: RegExp): Scripts {
   const refuse = (sim: Testbed) => {
@@ -184,8 +184,8 @@ export default {
     await sleep(1000)
     sim.network.cuts.set('m0', sim.now + 2000)
     outcome(service.consumer.describeGroup())
-    // kafkajs gives up connecting during the 2 s outage, but the socket opens all the same, from 2200 to 2400 ms. The test is
-    // about a call made in that window.
+    // kafkajs gives up connecting during the 2 s outage, but the socket opens all the same, from 2200 to 2400 ms. The
+    // test is about a call made in that window.
     await sleep(2300)
   }),
 

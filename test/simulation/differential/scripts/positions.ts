@@ -8,13 +8,13 @@ const latest = { ...quick, fromBeginning: false }
 const redirected = 'as in stock, fromBeginning and autoCommit decide where a seek to a missing offset leads'
 
 /**
- * Builds a test of `seek()` to `offset` in a partition with three records, of which the first is committed. A fourth record
- * arrives after the seek. The handled records and the committed offset must be the same as with stock kafkajs.
+ * Builds a test of `seek()` to `offset` in a partition with three records, of which the first is committed. A fourth
+ * record arrives after the seek. The handled records and the committed offset must be the same as with stock kafkajs.
  */
 function seeksTo(offset: number, fromBeginning: boolean, autoCommit: boolean, logStart = 0): Script {
   const breaks = { seekIgnored: redirected, commitWentBack: redirected, foreignCommit: redirected, lost: redirected }
-  // After a seek outside the log, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The package
-  // must leave the committed offset as it is.
+  // After a seek outside the log, stock kafkajs commits -1 or -2 (latest or earliest) even without autoCommit. The
+  // package must leave the committed offset as it is.
   const differs = (offset > 0 || logStart > 0) && !autoCommit
   return async testbed => {
     const sim = testbed({ records: 3, breaks: logStart ? {} : breaks, ...(differs && { difference: 'seek' }) })
@@ -86,8 +86,8 @@ function seeksInTraffic(queryMs: number, { autoCommit = false, fromBeginning = t
 }
 
 /**
- * Builds a test in which the owner of a partition has committed all 100 records, pauses, and calls `seek(service)`. The other
- * member leaves, which causes a rebalance. After `resume()` the owner must handle `handled` records again.
+ * Builds a test in which the owner of a partition has committed all 100 records, pauses, and calls `seek(service)`. The
+ * other member leaves, which causes a rebalance. After `resume()` the owner must handle `handled` records again.
  */
 function replays(handled: number, seek: (service: Service) => unknown): Script {
   return async testbed => {
@@ -107,9 +107,9 @@ function replays(handled: number, seek: (service: Service) => unknown): Script {
 }
 
 /**
- * Builds a test with `fromBeginning: false` in which the topic grows from 2 to 6 partitions. Each partition gets two records
- * before any member notices the growth. All 12 must be handled, but none of the older records from before the members started.
- * The optional `afterwards(start, first)` changes the group just after the growth.
+ * Builds a test with `fromBeginning: false` in which the topic grows from 2 to 6 partitions. Each partition gets two
+ * records before any member notices the growth. All 12 must be handled, but none of the older records from before the
+ * members started. The optional `afterwards(start, first)` changes the group just after the growth.
  */
 function grows(afterwards?: (start: () => unknown, first: Service) => unknown): Script {
   return async testbed => {
@@ -212,8 +212,8 @@ const scripts: Scripts = {
 
   'a record whose handler seeks back to it is not committed': async testbed => {
     const sim = testbed({ partitions: 2, records: 1, stockFails: true })
-    // Both handlers await the same promise, so partition 1 is auto-committed just as the handler of partition 0 seeks back.
-    // That commit must not include the record of partition 0.
+    // Both handlers await the same promise, so partition 1 is auto-committed just as the handler of partition 0 seeks
+    // back. That commit must not include the record of partition 0.
     let write: Promise<void> | null = null
     const eachMessage: EachMessage = async ({ partition }) => {
       await (write ??= sleep(100).finally(() => (write = null)))

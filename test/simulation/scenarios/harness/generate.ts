@@ -1,5 +1,5 @@
-// Generates a random scenario from a seed: its settings, and a list of timed steps such as starting a member or killing a broker.
-// The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
+// Generates a random scenario from a seed: its settings, and a list of timed steps such as starting a member or killing
+// a broker. The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
 import type { Assigner } from '../../driver/service'
 import { createRandom, mix, type Random } from '../../runtime/random'
 import { Config, type PodSpec } from './config'
@@ -37,11 +37,11 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
     config.topics = config.topics.toSpliced(1, 1, ['t1', random.chance(0.7) ? count : random.int(1, 8)])
     config.options = { ...config.options, coPartitioned: [['t0', 't1']] }
   }
-  // Each scenario draws its steps from a random subset of all kinds ("swarm testing"). With fewer kinds, each one occurs often
-  // enough in a scenario to coincide with the others.
+  // Each scenario draws its steps from a random subset of all kinds ("swarm testing"). With fewer kinds, each one
+  // occurs often enough in a scenario to coincide with the others.
   const kinds = [...membershipSteps, ...apiSteps.filter(() => random.chance(0.2))]
-  // A consumer with stock kafkajs restarts forever when its topic is deleted, so scenarios with such members delete no topic.
-  // Nor do those with units, in which a new member that finds only one of the topics would refuse to start.
+  // A consumer with stock kafkajs restarts forever when its topic is deleted, so scenarios with such members delete no
+  // topic. Nor do those with units, in which a new member that finds only one of the topics would refuse to start.
   const hasStock = ['stock', 'mixed', 'changeover'].includes(assigner)
   if (faults === 'all')
     kinds.push(...faultSteps.filter(kind => random.chance(0.3) && !((hasStock || units) && kind === 'deleteTopic')))
@@ -50,14 +50,14 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   // kafkajs notices added partitions and deleted topics only at a metadata refresh, so force one at least every 10 s.
   if (kinds.includes('grow') || kinds.includes('deleteTopic'))
     config.metadataMaxAge = Math.min(config.metadataMaxAge, 10_000)
-  // These settings avoid two bugs of stock kafkajs with racks. It keeps fetching from a dead replica until `metadataMaxAge` has
-  // passed. And it never reads a partition if `maxWaitTimeInMs` exceeds `metadataMaxAge`.
+  // These settings avoid two bugs of stock kafkajs with racks. It keeps fetching from a dead replica until
+  // `metadataMaxAge` has passed. And it never reads a partition if `maxWaitTimeInMs` exceeds `metadataMaxAge`.
   if (config.racks && hasStock) Object.assign(config, { metadataMaxAge: 3000, maxWait: 250 })
-  // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch when the handler returns early in a rebalance. That
-  // would be reported as lost records, so the option is turned off if the group has stock members.
+  // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch when the handler returns early in a rebalance.
+  // That would be reported as lost records, so the option is turned off if the group has stock members.
   if (hasStock) config.autoResolve = false
-  // A run fails if a partition that keeps its owner in a rebalance stalls for longer than this. The limit grows with the network
-  // latency, because the partition may wait for a handler that awaits a commit after each record.
+  // A run fails if a partition that keeps its owner in a rebalance stalls for longer than this. The limit grows with
+  // the network latency, because the partition may wait for a handler that awaits a commit after each record.
   if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
   const steps: Step[] = []
   let count = 0

@@ -54,9 +54,9 @@ export class GroupInvariants {
   }
 
   /**
-   * Checks that the restart of a static member causes no rebalance and moves no partition. Call this just before `member` is
-   * stopped, and call the returned function with the member that replaces it. Returns null if a rebalance would be legitimate,
-   * for example because the group is not stable.
+   * Checks that the restart of a static member causes no rebalance and moves no partition. Call this just before
+   * `member` is stopped, and call the returned function with the member that replaces it. Returns null if a rebalance
+   * would be legitimate, for example because the group is not stable.
    */
   expectNoRebalance(member: PodFacts) {
     const { clock, group, config } = this.sim
@@ -189,8 +189,8 @@ export class GroupInvariants {
   }
 
   /**
-   * Compares the current assignment with the previous one. With a sticky assignor, a member that is in both must not have lost a
-   * partition, unless the group has grown. The early returns skip the cases in which moves are legitimate.
+   * Compares the current assignment with the previous one. With a sticky assignor, a member that is in both must not
+   * have lost a partition, unless the group has grown. The early returns skip the cases in which moves are legitimate.
    */
   private checkStickiness() {
     const { cluster, config, group } = this.sim
@@ -201,8 +201,8 @@ export class GroupInvariants {
     }
     if (group.members.size !== this.sim.working().length || !this.isUniform() || this.assignmentProblem() !== null)
       return
-    // Wait until every member has sent its SyncGroup. A member that has not received its assignment cannot report it to the
-    // leader in the next rebalance, so its partitions could legitimately move.
+    // Wait until every member has sent its SyncGroup. A member that has not received its assignment cannot report it to
+    // the leader in the next rebalance, so its partitions could legitimately move.
     if (group.pendingSync.size > 0) return
     const now = this.snapshot()
     const before = this.lastAssignment
@@ -211,15 +211,15 @@ export class GroupInvariants {
     if (now.members.some(id => !before.members.includes(id))) return
     // Skip the check if a member has joined and left again since the previous assignment: its share had to move twice.
     if ([...group.removedAt].some(([id, at]) => at >= before.at && !before.members.includes(id))) return
-    // Skip the check if a member that started since the previous assignment is not in the group now. The others may already have
-    // released partitions for that member, and those partitions can end up with a different owner.
+    // Skip the check if a member that started since the previous assignment is not in the group now. The others may
+    // already have released partitions for that member, and those partitions can end up with a different owner.
     if (this.sim.members.some(m => m.startedAt >= before.at && !this.sim.inGroup(m))) return
-    // Skip the check if racks may explain the moves: to keep partitions in their consumer's rack, the planner may swap them when
-    // a member leaves, or when a broker returns and its rack is in the metadata again.
+    // Skip the check if racks may explain the moves: to keep partitions in their consumer's rack, the planner may swap
+    // them when a member leaves, or when a broker returns and its rack is in the metadata again.
     if (config.racks && (now.members.length < before.members.length || cluster.hasBrokerReturned)) return
-    // A move is excused if the leader cannot know which partitions the old or new owner had. That happens if the member was
-    // removed from the group meanwhile. It also happens if a static member restarted and the leader changed: the new process does
-    // not know its former partitions, and only the previous leader remembered them.
+    // A move is excused if the leader cannot know which partitions the old or new owner had. That happens if the member
+    // was removed from the group meanwhile. It also happens if a static member restarted and the leader changed: the
+    // new process does not know its former partitions, and only the previous leader remembered them.
     const isForgotten = (id: string) =>
       (group.removedAt.get(id) ?? -1) >= before.at ||
       (now.leader !== before.leader && this.sim.members.some(m => m.instance === id && m.startedAt >= before.at))

@@ -62,14 +62,14 @@ export class Handlers {
     const calledAt = this.sim.recorder.now()
     let last: KafkaMessage | undefined
     for (const message of batch.messages) {
-      // Leave the batch early only without eachBatchAutoResolve. With that option, stock kafkajs would resolve the whole batch
-      // after an early return, and so skip the remaining records.
+      // Leave the batch early only without eachBatchAutoResolve. With that option, stock kafkajs would resolve the
+      // whole batch after an early return, and so skip the remaining records.
       if (!autoResolve && (!isRunning() || isStale())) break
       await this.work(batch, message, calledAt)
       resolveOffset(message.offset)
       last = message
-      // heartbeat() rejects when the partition is revoked. The handler then leaves the loop instead of throwing, so that the code
-      // after the loop can still commit the records handled so far.
+      // heartbeat() rejects when the partition is revoked. The handler then leaves the loop instead of throwing, so
+      // that the code after the loop can still commit the records handled so far.
       try {
         await heartbeat()
       } catch {

@@ -298,8 +298,8 @@ export class Pod extends PodFacts {
     const status = sim.hadFault ? undefined : this.service.assignor?.status()
     if (status?.healthy === false) sim.fail('unhealthy after a stop', `${name}: ${status.reason}`, this)
     if (timers.length + open.length === 0) return
-    // After a fault or an unfinished start, kafkajs' own retries of unreachable brokers can outlast disconnect(). That is not a
-    // leak of the package, so in those cases wait 30 s and check one last time.
+    // After a fault or an unfinished start, kafkajs' own retries of unreachable brokers can outlast disconnect(). That
+    // is not a leak of the package, so in those cases wait 30 s and check one last time.
     if ((!this.ran || sim.hadFault) && !this.wasActiveAfterStop && !isLast) {
       clock.at(clock.now + 30_000, null, process.id, () => this.checkForLeaks(true))
       return

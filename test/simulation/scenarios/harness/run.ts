@@ -88,8 +88,8 @@ class GroupSimulation extends World<Pod> {
     this.producing = false
     this.log('faults end; nothing is produced any more')
     this.faultAt = Math.max(this.faultAt, clock.now)
-    // Wait until the group has converged, which means that it is stable and has handled all records. Give up only when no
-    // new records are being handled and the deadline for recovery has passed.
+    // Wait until the group has converged, which means that it is stable and has handled all records. Give up only when
+    // no new records are being handled and the deadline for recovery has passed.
     for (let before = -1; !this.converged && (recorder.distinct > before || groupInvariants.mayStillConverge()); ) {
       before = recorder.distinct
       await clock.runUntil(clock.now + config.sessionTimeout + 10_000 + config.slowMs, () => this.converged)
@@ -100,8 +100,8 @@ class GroupSimulation extends World<Pod> {
     const topics = new Set(this.working().flatMap(({ topics }) => topics))
     const { generation } = group
     await clock.runUntil(clock.now + 2500)
-    // The group has converged, so it should not rebalance again. Two more generations are tolerated, because after a coordinator
-    // failover the leader may start one more rebalance, which takes up to two rounds.
+    // The group has converged, so it should not rebalance again. Two more generations are tolerated, because after a
+    // coordinator failover the leader may start one more rebalance, which takes up to two rounds.
     if (group.generation > generation + 2)
       this.fail('endless rebalances', `${group.generation - generation} more generations in the 2.5 s after converging`)
     for (const member of this.live()) member.stop()

@@ -1,7 +1,7 @@
-// Carries out the steps of a scenario. `{ at: 5000, do: 'freeze', who: 1, ms: 200 }` calls `steps.freeze` at the virtual
-// time `at`. The function may return how long its effect lasts, in ms. Except in `start`, the parameters `who`, `part`
-// and `topic` are indexes into the running members, the partitions and the topics, and wrap around. `as` is the number
-// of a new member.
+// Carries out the steps of a scenario. `{ at: 5000, do: 'freeze', who: 1, ms: 200 }` calls `steps.freeze` at the
+// virtual time `at`. The function may return how long its effect lasts, in ms. Except in `start`, the parameters `who`,
+// `part` and `topic` are indexes into the running members, the partitions and the topics, and wrap around. `as` is the
+// number of a new member.
 import type { StopOptions } from '../../kafka/cluster'
 import type { CallbackInvariants } from './callback-invariants'
 import type { PodSpec } from './config'
