@@ -21,8 +21,8 @@ module.exports = {
       roots: ['<rootDir>/src', '<rootDir>/test', '<rootDir>/lab/model'],
       testMatch: ['**/*.test.ts'],
       testPathIgnorePatterns: ['/test/packaging/', '/test/simulation/'],
-      // Looking up a global is slow in jest's sandbox. The inner loops of the planner and of fast-check use these globals, so
-      // jest is told to pass them to each module as local variables.
+      // Looking up a global is slow in jest's sandbox. The inner loops of the planner and of fast-check use these
+      // globals, so jest is told to pass them to each module as local variables.
       sandboxInjectedGlobals: ['Array', 'JSON', 'Map', 'Math', 'Number', 'Object', 'Set'],
     },
     // Tests of the tarball that `npm pack` makes, installed into an empty project.

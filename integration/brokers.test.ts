@@ -1,7 +1,7 @@
 /**
- * Tests on a cluster of three brokers in three racks: rack-aware assignment (KIP-881), fetching from the nearest replica
- * (KIP-392), and one minute of random faults as in `npm run chaos`. The environment variable RANDOM_SEED selects other
- * faults, and FULL=1 extends the faults to ten minutes.
+ * Tests on a cluster of three brokers in three racks: rack-aware assignment (KIP-881), fetching from the nearest
+ * replica (KIP-392), and one minute of random faults as in `npm run chaos`. The environment variable RANDOM_SEED
+ * selects other faults, and FULL=1 extends the faults to ten minutes.
  */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { clusterOptions } from '../test/support/chaos/cluster'
@@ -39,8 +39,8 @@ test.each([
     'abc'[memberRacks.indexOf(racks[node - 1]!)],
   ])
   expect(Object.fromEntries(owners)).toEqual(Object.fromEntries(expected))
-  // Delete the topic, because its partitions have a single replica and would lose their leader when a later test kills a
-  // broker. kafkajs' admin client fails as long as any topic has a partition without a leader.
+  // Delete the topic, because its partitions have a single replica and would lose their leader when a later test kills
+  // a broker. kafkajs' admin client fails as long as any topic has a partition without a leader.
   await group.deleteTopic(topic)
 })
 

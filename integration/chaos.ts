@@ -37,8 +37,8 @@ async function main(args: string[]): Promise<number> {
     return 2
   }
   console.log(`Seed ${seed}`)
-  // Make Kafka give a restarted broker the leadership of its partitions back within 5 s instead of 5 minutes. Otherwise most
-  // faults would hit brokers that lead no partition, and would not affect the consumers.
+  // Make Kafka give a restarted broker the leadership of its partitions back within 5 s instead of 5 minutes. Otherwise
+  // most faults would hit brokers that lead no partition, and would not affect the consumers.
   const options = clusterOptions({ 'leader.imbalance.check.interval.seconds': '5' })
   // The brokers need no teardown: watchdog.ts removes them when this process exits.
   const kafka = await (values.secure ? startSecuredKafka : startKafka)(options)

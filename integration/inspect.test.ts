@@ -84,8 +84,8 @@ async function expectLag(group: GroupDriver, topic: string, partitions: number):
 }
 
 /**
- * Checks that the group has changed from `before` to `after` exactly as `inspect` had predicted. `inspect --add` cannot know the
- * id of the added member, so a predicted id that no running member has is taken to mean the member `newcomer`.
+ * Checks that the group has changed from `before` to `after` exactly as `inspect` had predicted. `inspect --add` cannot
+ * know the id of the added member, so a predicted id that no running member has is taken to mean the member `newcomer`.
  */
 function expectPredicted(group: GroupDriver, { members, answer }: WhatIf, before: Settled, after: Settled): void {
   for (const predicted of members) {

@@ -89,8 +89,8 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     const newcomer = await add(group, 'java', 'java', { properties: { 'group.protocol': 'consumer' } })
     await group.balanced()
     expect(ours.leader).toBeFalsy()
-    // With two members, ours revokes three of the six partitions. More would mean that the broker has mistaken the JoinGroup of
-    // `ProtocolProbe` (src/group/protocol-probe.ts) for a third member.
+    // With two members, ours revokes three of the six partitions. More would mean that the broker has mistaken the
+    // JoinGroup of `ProtocolProbe` (src/group/protocol-probe.ts) for a third member.
     const taken = ours.callbacks.flatMap(({ callback, partitions }) => partitionKeys(partitions).map(() => callback))
     expect(taken).toEqual(Array(3).fill('onPartitionsRevoked'))
     expect(await runCommand(['inspect', ...groupFlags(group)])).toMatchObject({
@@ -98,8 +98,8 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
       stderr: expect.stringContaining('KIP-848'),
     })
     await newcomer.kill()
-    // The killed Java member was the only one on the KIP-848 protocol, where the broker assigns partitions. Without it the
-    // broker returns the group to the classic protocol, so our member has to become the leader.
+    // The killed Java member was the only one on the KIP-848 protocol, where the broker assigns partitions. Without it
+    // the broker returns the group to the classic protocol, so our member has to become the leader.
     expect((await group.settled()).leader.name).toBe('ours')
     await group.everyRecordOnce()
   })

@@ -5,8 +5,8 @@ import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
 import { createTopics } from '../test/support/topics'
 
 /**
- * The source of a program that uses this package with the kafkajs release installed at `path`. It handles two partitions
- * concurrently, pauses, seeks and commits, and prints what it has observed as JSON.
+ * The source of a program that uses this package with the kafkajs release installed at `path`. It handles two
+ * partitions concurrently, pauses, seeks and commits, and prints what it has observed as JSON.
  */
 const program = `
   const [path, brokers, topic, missingMethod] = JSON.parse(process.argv[1])

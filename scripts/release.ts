@@ -1,6 +1,6 @@
-// `npx tsx scripts/release.ts https://HOST/OWNER/NAME` writes the repository URL into package.json and makes the README's links
-// absolute, so that they work on npmjs.com. Without a URL, the script only checks that both files were prepared in this way.
-// `npm publish` runs that check first (`prepublishOnly`).
+// `npx tsx scripts/release.ts https://HOST/OWNER/NAME` writes the repository URL into package.json and makes the
+// README's links absolute, so that they work on npmjs.com. Without a URL, the script only checks that both files were
+// prepared in this way. `npm publish` runs that check first (`prepublishOnly`).
 import { readFileSync, writeFileSync } from 'node:fs'
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'))

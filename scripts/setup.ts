@@ -65,8 +65,8 @@ async function ensurePrometheus() {
 }
 
 /**
- * Sets the environment variable named `variable` to the image that tests should use: the `official` image if Docker has or
- * can pull it, and otherwise a substitute that .ci/images/build.sh builds.
+ * Sets the environment variable named `variable` to the image that tests should use: the `official` image if Docker has
+ * or can pull it, and otherwise a substitute that .ci/images/build.sh builds.
  */
 async function ensureImage(variable: string, official: string, kind: 'kafka' | 'node') {
   if (process.env[variable]) return console.log(`${kind} image: ${process.env[variable]}, because ${variable} says so`)

@@ -30,8 +30,8 @@ if (isMainThread) {
 }
 
 /**
- * Decodes with one `NameTable` and keeps all results, as the leader of a group would. That catches a cache that returns the
- * wrong name, and results that are too large for the heap.
+ * Decodes with one `NameTable` and keeps all results, as the leader of a group would. That catches a cache that returns
+ * the wrong name, and results that are too large for the heap.
  */
 function decodeGroup(size: number) {
   const names = new protocol.NameTable()

@@ -49,8 +49,8 @@ export const rows: Record<string, Row> = {
     delay: { ms: 50, everyCalls: 1 },
     shows: ['recordsPerSecond'],
   },
-  // Each fetch takes 20 ms and returns 500 records, and handling them also takes 20 ms. So a client that fetches while its
-  // handler runs is faster than one that alternates.
+  // Each fetch takes 20 ms and returns 500 records, and handling them also takes 20 ms. So a client that fetches while
+  // its handler runs is faster than one that alternates.
   distant: {
     load: { ...deep, topic: 'distant', partitions: 1, records: 20_000 },
     roundTripMs: 20,

@@ -51,8 +51,8 @@ export interface Traffic {
 }
 
 /**
- * Produces one record at a time, to all partitions in turn, for as long as `measure` runs. A record's value is the time at
- * which it was sent (`now()`, in ms), from which the consumer computes the latency.
+ * Produces one record at a time, to all partitions in turn, for as long as `measure` runs. A record's value is the time
+ * at which it was sent (`now()`, in ms), from which the consumer computes the latency.
  */
 export async function withTraffic<T>({ producer }: Broker, traffic: Traffic, measure: () => Promise<T>): Promise<T> {
   const { topics, partitions, perSecond } = traffic

@@ -9,8 +9,8 @@ export function startChild<Served extends Commands>(program: string) {
   const exited = once(child, 'exit')
   return {
     /**
-     * Sends a command to the child and resolves to its result. Rejects if the child exits or does not respond within two
-     * minutes. Responses carry no id, so await each call before making the next.
+     * Sends a command to the child and resolves to its result. Rejects if the child exits or does not respond within
+     * two minutes. Responses carry no id, so await each call before making the next.
      */
     async call<Name extends keyof Served & string>(command: Name, ...[argument]: Parameters<Served[Name]>) {
       child.send({ command, argument })

@@ -11,8 +11,8 @@ export function cpuSeconds(): number {
   return (user + system) / 1e6
 }
 
-// The peak memory is found by sampling the resident set size every 50 ms. The operating system's own peak (maxRSS) would be
-// wrong, because on Linux a child process inherits that value from its parent.
+// The peak memory is found by sampling the resident set size every 50 ms. The operating system's own peak (maxRSS)
+// would be wrong, because on Linux a child process inherits that value from its parent.
 let peakBytes = 0
 setInterval(() => (peakBytes = Math.max(peakBytes, process.memoryUsage.rss())), 50)
 export const peakMegabytes = () => peakBytes / 2 ** 20

@@ -52,8 +52,8 @@ async function main(args: string[]) {
     say(name)
     const group = buildGroup(name)
     writeFileSync(groupFile, JSON.stringify(group))
-    // For a large group, tell each planner process to collect garbage before it starts the clock. Otherwise the garbage from
-    // preparing the input could be collected during the plan, and would count as planning time.
+    // For a large group, tell each planner process to collect garbage before it starts the clock. Otherwise the garbage
+    // from preparing the input could be collected during the plan, and would count as planning time.
     process.env.COLLECT_GARBAGE = group.members.flatMap(({ owned }) => partitionKeys(owned)).length > 5000 ? '1' : ''
     const timings = await timeAll([...commands.values()])
     rows.times.push([name, about, ...timings.map(({ warm }) => warm), ...timings.map(({ first }) => first)])
@@ -78,10 +78,10 @@ async function main(args: string[]) {
 }
 
 /**
- * Starts the process of one planner with the arguments GROUP_FILE MODE, and yields each JSON line that the process prints.
- * The process is killed if it prints nothing for `timeoutSeconds`. In the mode `time`, the process computes
- * cooperative-sticky plans until it is killed, and prints the milliseconds of each. In the mode `assignment`, it prints one
- * sticky plan, in the form `{ memberId: { topic: [partition ids] } }`.
+ * Starts the process of one planner with the arguments GROUP_FILE MODE, and yields each JSON line that the process
+ * prints. The process is killed if it prints nothing for `timeoutSeconds`. In the mode `time`, the process computes
+ * cooperative-sticky plans until it is killed, and prints the milliseconds of each. In the mode `assignment`, it prints
+ * one sticky plan, in the form `{ memberId: { topic: [partition ids] } }`.
  */
 async function* linesOf<Mode extends keyof Line>([program, ...args]: string[], mode: Mode): AsyncGenerator<Line[Mode]> {
   const { child, end } = spawnWatched(program!, [...args, groupFile, mode], { stdio: ['ignore', 'pipe', 'inherit'] })
@@ -130,9 +130,9 @@ async function timePlans(command: string[]) {
 }
 
 /**
- * Checks that the assignment is valid, and returns three table cells: the number of moved partitions, the lowest and highest
- * partition count of a member, and the spread (the sum of the squared partition counts of each member in each topic, which is
- * lowest when every topic is shared evenly).
+ * Checks that the assignment is valid, and returns three table cells: the number of moved partitions, the lowest and
+ * highest partition count of a member, and the spread (the sum of the squared partition counts of each member in each
+ * topic, which is lowest when every topic is shared evenly).
  */
 function qualityOf({ topics, members }: Group, assignment: Assignment | undefined) {
   if (!assignment) return ['', '', '']

@@ -46,8 +46,8 @@ async function leader() {
     global.gc?.()
     const delay = monitorEventLoopDelay({ resolution: 1 })
     delay.enable()
-    // monitorEventLoopDelay measures the gaps between its timer's ticks. Sleep before and after the plan, so that the timer
-    // ticks on both sides of the time in which the plan blocks the event loop.
+    // monitorEventLoopDelay measures the gaps between its timer's ticks. Sleep before and after the plan, so that the
+    // timer ticks on both sides of the time in which the plan blocks the event loop.
     await sleep(5)
     const start = performance.now()
     await groupLeader.plan('cooperative-sticky', members)

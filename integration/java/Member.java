@@ -161,8 +161,8 @@ public final class Member extends Thread implements ConsumerRebalanceListener {
     @Override
     public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
         commit(partitions);
-        // Forget the revoked partitions' offsets even if the commit above has failed. Committing them later could overwrite
-        // the offsets of the partitions' next owner.
+        // Forget the revoked partitions' offsets even if the commit above has failed. Committing them later could
+        // overwrite the offsets of the partitions' next owner.
         onPartitionsLost(partitions);
     }
 

@@ -56,8 +56,8 @@ export const screenshot = (name: string) =>
 export const board = (name: string) => page.locator(`[aria-label="${name}"]`)
 
 /**
- * Reads the assignment that a board shows, as a map from `topic-partition` to consumer id. `chips` is a CSS selector for the
- * partitions to read. The default leaves out partitions that are still on their way.
+ * Reads the assignment that a board shows, as a map from `topic-partition` to consumer id. `chips` is a CSS selector
+ * for the partitions to read. The default leaves out partitions that are still on their way.
  */
 export const ownersOn = (name: string, chips = '.chip:not(.coming)'): Promise<Record<string, string>> =>
   board(name)

@@ -1,7 +1,7 @@
 /**
- * Opens every built-in scenario (model/presets.ts) in a real browser, and checks at each step that the page shows the assignments
- * that `simulate` computes. Screenshots are saved in build/lab.
- * docs/lab.png is the top of the screenshot preset-deploy.png.
+ * Opens every built-in scenario (model/presets.ts) in a real browser, and checks at each step that the page shows the
+ * assignments that `simulate` computes. Screenshots are saved in build/lab. docs/lab.png is the top of the screenshot
+ * preset-deploy.png.
  */
 
 import { expect } from '@jest/globals'

@@ -30,8 +30,8 @@ test("the coordinator's broker freezes: no member loses its partitions", async (
     const { groups } = await admin.describeGroups([group.groupId])
     return groups[0]?.members.length === 3
   })
-  // Wait for longer than the session timeout. A member that had failed to find the new coordinator would be expelled by then,
-  // and the checks below would see its partitions move.
+  // Wait for longer than the session timeout. A member that had failed to find the new coordinator would be expelled by
+  // then, and the checks below would see its partitions move.
   await sleep(sessionTimeout + 1000)
   await first.resume()
   expect((await group.settled()).moved).toBe(0)
@@ -65,8 +65,8 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
       topics: { [topic]: 6 },
       notes: [`offsets of topic "${alone}" cannot be read: a partition has no leader`],
     })
-    // No real member reads the topic `alone`, only the hypothetical member of `--add`. So the topic is missing from `topics`
-    // above, but its partitions must be in the predicted assignment.
+    // No real member reads the topic `alone`, only the hypothetical member of `--add`. So the topic is missing from
+    // `topics` above, but its partitions must be in the predicted assignment.
     expect(shown.whatIf!.members.find(({ isNew }) => isNew)!.after).toEqual({ [alone]: [0, 1] })
   } finally {
     await frozen.resume()

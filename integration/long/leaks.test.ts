@@ -21,8 +21,8 @@ test.each(['sticky', 'cooperative-sticky'] as const)(
     for (const [i, after] of (await resourcesAfter(50)).entries()) {
       const before = warmedUp[i]!
       say(`${members[i]!.name}: ${JSON.stringify(before)} → ${JSON.stringify(after)}`)
-      // The limits allow a margin, because connections open on demand and close when idle. A leak of one socket or timer for
-      // each of the 50 restarts would exceed the margin.
+      // The limits allow a margin, because connections open on demand and close when idle. A leak of one socket or
+      // timer for each of the 50 restarts would exceed the margin.
       expect(after.sockets).toBeLessThan(before.sockets + 10)
       expect(after.timers).toBeLessThan(before.timers + 20)
       expect(after.heapMb).toBeLessThan(before.heapMb + 10)

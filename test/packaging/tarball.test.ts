@@ -1,7 +1,7 @@
 /**
- * Tests the package as users get it. `npm pack` runs in an unbuilt copy of the project, and npm installs the tarball into an
- * empty project. The tests use that installation from CommonJS, an ES module, TypeScript and the command line. They also
- * check the tarball with the package linters publint and "Are the types wrong?" (attw).
+ * Tests the package as users get it. `npm pack` runs in an unbuilt copy of the project, and npm installs the tarball
+ * into an empty project. The tests use that installation from CommonJS, an ES module, TypeScript and the command line.
+ * They also check the tarball with the package linters publint and "Are the types wrong?" (attw).
  */
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -107,8 +107,8 @@ describe('the types of every entry point compile, and fit the README', () => {
   // because it is the default for CommonJS before TypeScript 6, and common in NestJS projects.
   test('in CommonJS with Node10 resolution', () => {
     const project = createProject('commonjs', { module: 'CommonJS', moduleResolution: 'Node10' })
-    // TypeScript 7 has no Node10 resolution any more, but attw brings TypeScript 5 along. Its command would spend most of
-    // its time on checking Node's own types, so only the files of the project and its packages are checked.
+    // TypeScript 7 has no Node10 resolution any more, but attw brings TypeScript 5 along. Its command would spend most
+    // of its time on checking Node's own types, so only the files of the project and its packages are checked.
     const errors = node(`
       const ts = require('${packages}/@arethetypeswrong/core/node_modules/typescript')
       const { fileNames, options } = ts.getParsedCommandLineOfConfigFile('${project}/tsconfig.json', {}, ts.sys)

@@ -159,9 +159,9 @@ export class GroupDriver {
   }
 
   /**
-   * Waits until, by the members' own reports, all partitions are assigned and spread evenly. This replaces `settled()` where
-   * the broker's view cannot be compared with the members': kafkajs' admin client cannot describe a group that uses the
-   * KIP-848 protocol, and a librdkafka member does not report its member id.
+   * Waits until, by the members' own reports, all partitions are assigned and spread evenly. This replaces `settled()`
+   * where the broker's view cannot be compared with the members': kafkajs' admin client cannot describe a group that
+   * uses the KIP-848 protocol, and a librdkafka member does not report its member id.
    */
   balanced({ everyMs = 50 } = {}): Promise<Owners> {
     const isBalanced = async () => {
@@ -249,8 +249,8 @@ export class GroupDriver {
       ok(member, `${memberId} is not a running member`)
       deepEqual(partitionKeys(member.assignment), partitionKeys(assignment))
     }
-    // After a change of leader, the assignments can already match while the new leader has not reported its join yet. So the
-    // group counts as stable only once exactly one member reports that it is the leader.
+    // After a change of leader, the assignments can already match while the new leader has not reported its join yet.
+    // So the group counts as stable only once exactly one member reports that it is the leader.
     const leaders = running.filter(member => member.leader)
     ok(leaders.length === 1, `${leaders.length} members report that they lead`)
     return { owners: await this.reportedOwners(), leader: leaders[0]! }

@@ -54,8 +54,8 @@ export const childEnv = (changes?: NodeJS.ProcessEnv) => ({
 export type WatchedProcess = ReturnType<typeof spawnWatched>
 
 /**
- * Spawns a child process that is killed when this process exits. In the result, `exited` resolves to the exit status (null
- * after a signal) once all output has been read, and `end(signal)` sends a signal and returns `exited`.
+ * Spawns a child process that is killed when this process exits. In the result, `exited` resolves to the exit status
+ * (null after a signal) once all output has been read, and `end(signal)` sends a signal and returns `exited`.
  */
 export function spawnWatched(command: string, args: string[], options: SpawnOptions) {
   // The child is detached, so that Ctrl-C in the terminal signals only this process, which decides when to stop each child.

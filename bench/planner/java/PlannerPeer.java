@@ -24,8 +24,8 @@ public final class PlannerPeer {
     public static void main(String[] args) throws Exception {
         var json = new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
         Group group = json.readValue(new File(args[0]), Group.class);
-        // The JSON parser makes a new String for each mention of a topic. Intern the names, so that hashing all those copies
-        // does not add to the assignor's measured time.
+        // The JSON parser makes a new String for each mention of a topic. Intern the names, so that hashing all those
+        // copies does not add to the assignor's measured time.
         for (Member member : group.members) member.topics.replaceAll(String::intern);
         var cooperative = new CooperativeStickyAssignor();
         while (args[1].equals("time")) {

@@ -9,8 +9,8 @@ import { startGroup } from '../../../test/support/shared-kafka'
 /** Installs Confluent's client, and returns the command line of a member that uses it. */
 async function confluent(): Promise<string[]> {
   const node = await installed('node', '22.23.3')
-  // The installation compiles a native binary if it cannot download one from GitHub. These environment variables let it compile
-  // offline, with this machine's libraries and the headers in the npm package of Node 22.
+  // The installation compiles a native binary if it cannot download one from GitHub. These environment variables let it
+  // compile offline, with this machine's libraries and the headers in the npm package of Node 22.
   const client = await installed('@confluentinc/kafka-javascript', '1.11.1', {
     PATH: [join(node, 'bin'), process.env.PATH].join(delimiter),
     CKJS_LINKING: 'dynamic',

@@ -54,8 +54,8 @@ const inEachGroup = ({ services }: FaultContext, fault: (service: Service) => Pr
 
 async function member(context: FaultContext): Promise<void> {
   const { random, services, announce } = context
-  // Pods whose consumer has crashed for good are restarted here, between two member faults. A restart during a fault could
-  // replace the very process that the fault is killing or freezing.
+  // Pods whose consumer has crashed for good are restarted here, between two member faults. A restart during a fault
+  // could replace the very process that the fault is killing or freezing.
   await Promise.all(services.map(service => service.restartDeadPods()))
   const kind = random.pick(['stop', 'kill', 'freeze', 'block'])
   const name = random.pick(kind === 'block' ? nodePods : podNames)
@@ -102,8 +102,8 @@ async function link(context: FaultContext): Promise<void> {
     } else {
       for (const target of targets) target.impairment = impairments[kind]
       await sleep(ms)
-      // End the impairment, except for a single stalled connection. That one stays stalled for good, as if a firewall had
-      // silently dropped it, so the client has to time out and reconnect.
+      // End the impairment, except for a single stalled connection. That one stays stalled for good, as if a firewall
+      // had silently dropped it, so the client has to time out and reconnect.
       if (kind !== 'stall' || scope !== 'a connection') for (const target of targets) target.impairment = {}
     }
   })

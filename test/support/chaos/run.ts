@@ -1,7 +1,7 @@
 /**
- * A chaos run injects random faults while consumer groups read (docs/benchmarks.md). It runs in "rounds" of one minute each, which
- * have nothing to do with rebalance rounds. After each round the faults pause until the groups have recovered by themselves.
- * Otherwise a later fault could restart a stuck member and hide the bug.
+ * A chaos run injects random faults while consumer groups read (docs/benchmarks.md). It runs in "rounds" of one minute
+ * each, which have nothing to do with rebalance rounds. After each round the faults pause until the groups have
+ * recovered by themselves. Otherwise a later fault could restart a stuck member and hide the bug.
  */
 
 import { check } from '../checker'
@@ -70,8 +70,8 @@ export async function runChaos(kafka: RunningKafka, options: ChaosOptions) {
     for (let round = 0; round < minutes; round++) {
       const from = now()
       const end = from + Math.min(1, minutes - round) * roundMs
-      // Each kind of fault gets its own random number generator. With a shared generator, the order of draws would depend on
-      // timing, and the same seed would not give the same faults.
+      // Each kind of fault gets its own random number generator. With a shared generator, the order of draws would
+      // depend on timing, and the same seed would not give the same faults.
       const context = (kind: string) => {
         return { kafka: routed, proxies, services, end, announce, random: new Random(`${seed} ${round} ${kind}`) }
       }

@@ -89,8 +89,8 @@ export class Service {
   }
 
   /**
-   * Waits until the group is stable and balanced, and has handled all records that were produced up to one second after it
-   * became stable. Returns how long that took, or what is still wrong after `timeoutMs`.
+   * Waits until the group is stable and balanced, and has handled all records that were produced up to one second after
+   * it became stable. Returns how long that took, or what is still wrong after `timeoutMs`.
    */
   async recover(timeoutMs: number): Promise<Recovery> {
     const start = now()

@@ -6,8 +6,8 @@ import { freePort } from './ports'
 import { commonProperties, kraftProperties } from './properties'
 import type { KafkaNode, KafkaOptions, RunningKafka } from './types'
 
-// testcontainers normally starts a container named Ryuk that removes leftover containers. Ryuk's image cannot be pulled on
-// every machine, so Ryuk is disabled, and ../watchdog.ts removes the containers instead.
+// testcontainers normally starts a container named Ryuk that removes leftover containers. Ryuk's image cannot be pulled
+// on every machine, so Ryuk is disabled, and ../watchdog.ts removes the containers instead.
 process.env.TESTCONTAINERS_RYUK_DISABLED ??= 'true'
 
 const readyText = 'Kafka Server started'
@@ -16,8 +16,8 @@ const readyText = 'Kafka Server started'
 export async function docker() {
   const { dockerode } = (await getContainerRuntimeClient()).container
   if (!process.env.DOCKER_HOST) return dockerode
-  // If the engine at DOCKER_HOST does not respond, testcontainers silently connects to the default socket instead. The user
-  // has asked for one particular engine, so check that the client is connected to that engine.
+  // If the engine at DOCKER_HOST does not respond, testcontainers silently connects to the default socket instead. The
+  // user has asked for one particular engine, so check that the client is connected to that engine.
   const { socketPath, host } = dockerode.modem as { socketPath?: string; host?: string }
   const wanted = new URL(process.env.DOCKER_HOST)
   if (wanted.protocol === 'unix:' ? socketPath === wanted.pathname : host === wanted.hostname) return dockerode

@@ -33,8 +33,8 @@ export async function checkJava(): Promise<void> {
 export function fetchJars(version?: string): Promise<string> {
   return cached(`kafka/jars-${contentHash([pom])}${version ? `-${version}` : ''}`, async staging => {
     const args = ['-B', '-q', '-f', pom, copyDependencies, '-DincludeScope=runtime', `-DoutputDirectory=${staging}`]
-    // Exclude the SLF4J bindings that Kafka before 4.0 depends on. They could override the binding in pom.xml and leave the
-    // broker's log empty, and tests read that log to see when the broker has started.
+    // Exclude the SLF4J bindings that Kafka before 4.0 depends on. They could override the binding in pom.xml and leave
+    // the broker's log empty, and tests read that log to see when the broker has started.
     if (version) args.push(`-Dkafka.version=${version}`, '-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j')
     const env = { MAVEN_OPTS: shortLivedJvm.join(' '), ...process.env }
     await run('mvn', args, { env }).catch(error => {

@@ -4,8 +4,8 @@ import { createServer } from 'node:net'
 const taken = new Set<number>()
 
 /**
- * Returns a free port between 15,000 and 32,000. Linux gives outgoing connections ports from 32,768 up, so no such connection
- * can take the port of a killed broker before the broker restarts.
+ * Returns a free port between 15,000 and 32,000. Linux gives outgoing connections ports from 32,768 up, so no such
+ * connection can take the port of a killed broker before the broker restarts.
  */
 export async function freePort(): Promise<number> {
   for (;;) {

@@ -37,8 +37,8 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
       'log.dirs': join(directory, `node-${id}`),
     })
     if (!zooKeeper) await run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', config])
-    // A broker counts as started when `readyText` appears in its log. Every release logs its version at the end of its start,
-    // so waiting for the requested version also proves that the right jars were loaded.
+    // A broker counts as started when `readyText` appears in its log. Every release logs its version at the end of its
+    // start, so waiting for the requested version also proves that the right jars were loaded.
     const readyText = version ? `Kafka version: ${version}` : 'Kafka Server started'
     return { id, address, ...javaServer([...jvm, 'kafka.Kafka', config], join(directory, `node-${id}.log`), readyText) }
   }
