@@ -1,17 +1,16 @@
 /**
  * Tests on a cluster of three brokers in three racks: rack-aware assignment (KIP-881), fetching from the nearest
- * replica (KIP-392), and one minute of random faults as in `npm run chaos`. The environment variable RANDOM_SEED
- * selects other faults, and FULL=1 extends the faults to ten minutes.
+ * replica (KIP-392), and random faults as in `npm run chaos`, which runs for longer and with other seeds.
  */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import { clusterOptions } from '../test/support/chaos/cluster'
-import { problems } from '../test/support/chaos/report'
-import { runChaos } from '../test/support/chaos/run'
-import { type KafkaNode, type RunningKafka, startKafka } from '../test/support/kafka'
-import type { MemberProcess } from '../test/support/member-process'
-import { startGroup } from '../test/support/shared-kafka'
-import { createTopics } from '../test/support/topics'
-import { say, until } from '../test/support/wait'
+import { clusterOptions } from '../../test/support/chaos/cluster'
+import { problems } from '../../test/support/chaos/report'
+import { runChaos } from '../../test/support/chaos/run'
+import { type KafkaNode, type RunningKafka, startKafka } from '../../test/support/kafka'
+import type { MemberProcess } from '../../test/support/member-process'
+import { startGroup } from '../../test/support/shared-kafka'
+import { createTopics } from '../../test/support/topics'
+import { say, until } from '../../test/support/wait'
 
 const racks = ['north', 'south', 'west']
 let kafka: RunningKafka
@@ -64,9 +63,8 @@ test('records are read from the nearest replica, before and after a join', async
 })
 
 test('members, links, brokers and topics fail at random: the group breaks no rule, and recovers', async () => {
-  // Seed 55 is the default because its first minute has every kind of member and broker fault, and most kinds of network fault.
-  const seed = Number(process.env.RANDOM_SEED ?? 55)
-  const ours = await runChaos(kafka, { seed, minutes: process.env.FULL ? 10 : 1, withStock: false, onEvent: say })
+  // The first minute of seed 55 has every kind of member and broker fault, and most kinds of network fault.
+  const ours = await runChaos(kafka, { seed: 55, minutes: 10, withStock: false, onEvent: say })
   say(`timeline in ${ours.folder}\n${ours.table}`)
   expect(problems(ours).slice(0, 10)).toEqual([])
   // A run in which nothing was produced or committed would break no rule either, so check that both have happened.
