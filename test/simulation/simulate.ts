@@ -87,7 +87,7 @@ function* tasks(): Generator<Task> {
 
 async function main() {
   if (values.trace || values.shrink) {
-    // execute.ts is imported only in this branch, because importing it replaces this process' timers with the virtual clock.
+    // execute.ts is imported only in this branch, because it replaces this process' timers with the virtual clock.
     const { trace, shrink }: typeof import('./runner/execute') = require('./runner/execute')
     const task = tasks().next().value
     const hasViolation = await (values.shrink ? shrink(task, values.module, values.shrink) : trace(task, values.module))

@@ -117,7 +117,7 @@ export const delays: Allowance<Delay>[] = [
   },
 ]
 
-/** `offset` is the committed offset of one partition. `toEnd` is 0 if no record follows it, and else its distance from the end. */
+/** `offset` is a partition's committed offset. `toEnd` is 0 if no record follows it, else its distance from the end. */
 export interface OtherCommit extends Measured<{ offset: number; toEnd: number; moved: number }> {
   partition: PartitionSpec
 }

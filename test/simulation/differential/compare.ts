@@ -1,4 +1,4 @@
-// Compares two runs of one randomly generated service (`spec`, from generate.ts): with stock kafkajs, and with the package.
+// Compares two runs of one random service (`spec`, from generate.ts): with stock kafkajs, and with the package.
 import { isDeepStrictEqual as same } from 'node:util'
 import { rules } from '../../support/checker'
 import { partitionKey, recordKey } from '../../support/history'
@@ -39,7 +39,7 @@ function differs<Difference extends allowed.Measured<Record<string, number>>>(
 const mistakes = ({ violations }: Observed) =>
   violations.filter(({ rule }) => rule !== 'commitWentBack' && rule !== 'foreignCommit')
 
-/** The package may break no rule of the checker. A mistake of stock kafkajs must be a known one, or the simulation is wrong. */
+/** The package may break no checker rule. A mistake of stock kafkajs must be known, or the simulation is wrong. */
 function* records({ spec, stock, ours }: Runs): Iterable<Finding> {
   for (const { rule, detail } of ours.violations) yield { kind: rules[rule], text: detail }
   const [first] = mistakes(stock)
@@ -119,14 +119,14 @@ function* durations({ spec, stock, ours }: Runs): Iterable<Finding> {
   }
 }
 
-/** Whether a rebalance has changed the first member's partitions. If not, the package does not report that rebalance. */
+/** Whether a rebalance changed the first member's partitions. If not, the package does not report that rebalance. */
 function hasRebalanced({ sim }: Observed): boolean {
   const assignments = sim.recorder.log.filter(entry => entry.type === 'assigned')
   const own = assignments.filter(({ member, partitions }) => member === 'm0' && partitions.length > 0)
   return new Set(own.map(({ partitions }) => partitions.length)).size > 1
 }
 
-/** Checks that event payloads and handler arguments have the same fields and field types with the package as with stock kafkajs. */
+/** Checks that event payloads and handler arguments have the same fields and field types as with stock kafkajs. */
 function* payloads({ spec, stock, ours }: Runs): Iterable<Finding> {
   const shapes = ({ sim }: Observed) => {
     const last = new Map(
@@ -203,7 +203,7 @@ function* batchEvents({ spec, ours }: Runs): Iterable<Finding> {
   }
 }
 
-/** Matches the log messages of kafkajs that operators search for. If the stock run logs one, the package's run must log it too. */
+/** Matches kafkajs log messages that operators search for. If the stock run logs one, the package's run must too. */
 const searched = /^(Starting|Stopped|Consumer has joined|Error when calling|Pausing|Resuming|Crash|The group is rebal)/
 
 function* logLines({ stock, ours }: Runs): Iterable<Finding> {

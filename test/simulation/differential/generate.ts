@@ -1,4 +1,4 @@
-// Generates the `spec` of a differential test from a seed: plain data that describes a consumer service and its topics' records.
+// Generates a differential test's `spec` from a seed: plain data describing a service and its topics' records.
 import type { BatchOptions } from '../kafka/log'
 import { createRandom, mix, type Random } from '../runtime/random'
 
@@ -73,7 +73,7 @@ export function generate(seed: number) {
         back: random.int(0, 12),
       }
     }),
-    /** If set, the test waits until all records are read, and then seeks to `back` offsets before the end of the partition. */
+    /** If set, the test waits until all records are read, then seeks to `back` offsets before the partition's end. */
     rewind: !second &&
       random.chance(0.2) && { partition: random.int(0, partitions.length - 1), back: random.int(1, 10) },
     /** Records that are sent one at a time, to measure how long a new record waits until it is handled. */

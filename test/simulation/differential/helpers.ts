@@ -8,7 +8,7 @@ export const range = (length: number, from = 0) => Array.from({ length }, (_, i)
 export const sum = (list: number[]) => list.reduce((a, b) => a + b, 0)
 export const sleep = (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms))
 export const forever = () => new Promise<never>(() => {})
-/** Builds `{ topic, partition, offset }` for the test topic, as `consumer.seek()` and `consumer.commitOffsets()` take it. */
+/** Builds `{ topic, partition, offset }` for the test topic, as `seek()` and `commitOffsets()` take it. */
 export const at = (offset: number | string, partition = 0) => ({ topic, partition, offset: String(offset) })
 /** The offset to commit when the record is handled. */
 export const after = ({ partition, message }: EachMessagePayload) => at(Number(message.offset) + 1, partition)
@@ -37,7 +37,7 @@ export async function joinsInTraffic(sim: { stream(ms: number): () => void }, st
   end()
 }
 
-/** Consumer options with short timeouts. With the defaults, stock kafkajs takes several seconds to notice a rebalance or a seek. */
+/** Consumer options with short timeouts. By default, stock kafkajs takes seconds to notice a rebalance or a seek. */
 export const quick = { sessionTimeout: 6000, heartbeatInterval: 500, maxWaitTimeInMs: 500 }
 
 export const sasl = { mechanism: 'plain', username: 'alice', password: 'secret' } as const

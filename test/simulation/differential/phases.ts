@@ -20,7 +20,7 @@ export interface Observed {
 
 const lasting = (ms: number): Duration => ({ ms, idleMs: ms, calls: 0, rounds: 0 })
 
-/** Runs the service that `spec` describes in the simulation `sim`. Returns the observations that compare.ts compares. */
+/** Runs the service that `spec` describes in `sim`. Returns the observations that compare.ts compares. */
 export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   prepare(sim, spec)
   const workload = new Workload(sim, spec)
@@ -56,7 +56,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   phases.set('traffic', await measure(() => Promise.all(spec.partitions.map(sendTraffic))))
   spec.incidents = []
   await sim.until(() => workload.paused.size === 0)
-  // A resumed partition joins the next Fetch, which the package sends within 200 ms. That wait belongs to the pause too.
+  // A resumed partition joins the next Fetch, which the package sends within 200 ms. That wait is part of the pause.
   if (sim.services.some(service => service.emitted('resume', sim.now - 200).length > 0)) await sleep(200)
 
   if (spec.rewind) {
@@ -67,7 +67,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
 
   const waits: Duration[] = []
   for (const { partition, afterMs } of spec.probes) {
-    // Let the previous record's handler return first, because a handler that is still committing would delay the next record.
+    // Let the previous record's handler return first: a handler that is still committing would delay the next record.
     await sim.until(() => workload.working.size === 0)
     await sleep(afterMs)
     waits.push(await measure(() => send(spec.partitions[partition]!, { count: 1 })))
@@ -112,7 +112,7 @@ function prepare(sim: Testbed, { topics, partitions }: Spec) {
   }
 }
 
-/** Starts a second member and, if `second.replaces`, later stops the first one. Resolves when all partitions are assigned again. */
+/** Starts a second member and, if `second.replaces`, later stops the first. Resolves once all partitions are owned. */
 async function addMember(sim: Testbed, second: Exclude<Spec['second'], false>, start: () => Promise<Service>) {
   const first = sim.services[0]!
   const { partitions } = sim.cluster

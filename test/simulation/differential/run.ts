@@ -11,7 +11,7 @@ import { type Finding, judge, type Script, show } from './script'
 import { scripts } from './scripts/index'
 import { Testbed } from './testbed'
 
-/** Runs the test named `script` (see scripts/). Without it, `seed` gives a random order of `calls`, or a random service. */
+/** Runs the test `script` (see scripts/). Without it, `seed` gives a random order of `calls`, or a random service. */
 export async function runDifferential(task: DifferentialTask, modules: Modules, trace?: Trace): Promise<Result> {
   const { seed, script, calls } = task
   const name = script ?? (calls ? 'the order of calls' : 'the service')

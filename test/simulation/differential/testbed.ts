@@ -31,7 +31,7 @@ export interface Setup {
 }
 type Options = Pick<SimulationOptions, 'seed' | 'modules' | 'trace'> & { assigner: Assigner }
 
-/** What `expect()` takes: the testbed's properties that are numbers or lists of numbers, and the length of `handled`. */
+/** What `expect()` takes: testbed properties that are numbers or lists of numbers, and the length of `handled`. */
 export type Expectations = {
   [Name in keyof Testbed as Testbed[Name] extends number | number[] ? Name : never]?: Expected
 } & { handled?: Expected }
@@ -51,7 +51,7 @@ export class Testbed extends Simulation {
     const { brokers = 1, racks, partitions = 1, records, latency = 1 } = setup
     super({ ...options, brokers, racks, latency: [latency * 0.9, latency * 1.1] })
     this.assigner = assigner
-    // Turn off the network's random latency spikes. They would hit only one of the two runs whose durations the test compares.
+    // Turn off the network's random latency spikes. They would hit only one of two runs whose durations are compared.
     this.network.spikeProbability = 0
     this.cluster.logsFetches = Boolean(this.trace)
     this.createTopic(topic, partitions)
@@ -72,7 +72,7 @@ export class Testbed extends Simulation {
   get now() {
     return this.clock.now
   }
-  /** The group's committed offset for each partition, in the order of the partitions. -1 means that nothing is committed. */
+  /** The group's committed offset for each partition, in partition order. -1 means that nothing is committed. */
   get committed() {
     return this.cluster.partitions.map(({ key }) => this.group.offsets.get(key))
   }
@@ -117,11 +117,11 @@ export class Testbed extends Simulation {
   send(partition = 0, count = 1, batch?: BatchOptions) {
     this.cluster.produce(topic, partition, count, batch)
   }
-  /** Produces `batches` batches of `count` records each to every partition. `size` is the size of a record's value in bytes. */
+  /** Produces `batches` batches of `count` records to every partition. `size` is a record value's size in bytes. */
   fill(count: number, { batches = 1, size = 1 } = {}) {
     for (const { id } of this.cluster.partitions) for (const _ of range(batches)) this.send(id, count, { size })
   }
-  /** Every `ms`, produces a batch of `count` records to the next partition in turn. Returns a function that stops the producing. */
+  /** Every `ms`, produces a batch of `count` records to the next partition in turn. Returns a function to stop it. */
   stream(ms: number, count = 1, size = 1) {
     let turn = 0
     let timer: NodeJS.Timeout

@@ -1,4 +1,4 @@
-// Keeps track of the work that a random service has left, and measures how long records waited although a worker was free.
+// Tracks the work that a random service has left, and measures how long records waited although a worker was free.
 import type { Consumer } from 'kafkajs'
 import type { Partition } from '../kafka/cluster'
 import type { Spec } from './generate'
@@ -7,7 +7,7 @@ import type { Testbed } from './testbed'
 export class Workload {
   /** By `topic-partition`: the offset from which the consumer is expected to continue. */
   readonly positions = new Map<string, number>()
-  /** `working` holds the partitions for which a handler call is in progress, and `paused` those that the handler has paused. */
+  /** `working` holds the partitions with a handler call in progress, and `paused` those that the handler has paused. */
   readonly working = new Set<string>()
   readonly paused = new Set<string>()
   /** The total ms in which an unpaused partition had records waiting although the consumer had a free worker. */
@@ -32,8 +32,8 @@ export class Workload {
   }
 
   /**
-   * Adds the time since the last update to `idleMs` if a worker was free while records waited, and then calls `change()`. To keep
-   * `idleMs` exact, wrap in `update(() => ...)` everything that can start or end such a wait: new records, handler calls, pauses.
+   * Adds the time since the last update to `idleMs` if a worker was free while records waited, then calls `change()`.
+   * To keep `idleMs` exact, wrap in `update()` all that can start or end a wait: new records, handler calls, pauses.
    */
   update(change?: () => void): void {
     const { working, paused, sim } = this

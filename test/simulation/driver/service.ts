@@ -181,7 +181,7 @@ export class Service {
     const { autoCommit = true, eachBatchAutoResolve = true } = options
     this.autoCommit = autoCommit
     if (!autoCommit) sim.recorder.mayLeaveUncommitted.add(name)
-    // Without fromBeginning, a new group starts at the present end of each partition. So does each member that never commits.
+    // Without fromBeginning, a new group starts at each partition's present end. So does any member that never commits.
     const startsAtEnd = !this.fromBeginning && (!autoCommit || sim.group.generation === 0)
     for (const { key, topic, id, end } of startsAtEnd ? sim.cluster.partitions : [])
       if (sim.group.offsets.get(key) < 0) sim.recorder.add({ type: 'reset', topic, partition: id, offset: end })
@@ -197,7 +197,7 @@ export class Service {
     return this.consumer.run(Object.freeze({ ...options, ...handler }))
   }
 
-  /** Commits offsets in a transaction. A producer runs one transaction at a time, so each `id` gets its own producer. */
+  /** Commits offsets in a transaction. A producer runs one transaction at a time, so each `id` gets its own. */
   async transact({ topics }: kafkajs.Offsets, { id = '0', outcome = 'commit' }: Transaction = {}): Promise<void> {
     const createPartitioner = this.sim.modules.kafkajs.Partitioners.DefaultPartitioner
     this.calls.commits({ topics })

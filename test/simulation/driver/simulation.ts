@@ -32,7 +32,7 @@ interface Handled {
   waitMs?: number
 }
 
-/** A virtual clock, a network and a Kafka cluster with one consumer group. The base class of scenarios and differential tests. */
+/** A virtual clock, a network and a Kafka cluster with one group. Scenarios and differential tests extend it. */
 export class Simulation {
   readonly seed: number
   readonly modules: Modules

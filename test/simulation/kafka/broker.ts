@@ -10,11 +10,11 @@ export interface MetadataImage {
 }
 
 export class Broker extends Server {
-  /** The virtual time at which a restart of this broker ends. Before that time `Cluster.start` leaves the broker down. */
+  /** The virtual time at which a restart of this broker ends. Until then `Cluster.start` leaves the broker down. */
   backAt = 0
   /** If true, the controller has declared this broker dead, so Metadata responses no longer list it. */
   fenced = false
-  /** Until this virtual time the broker's Metadata responses list no topics, like those of a broker that has just started. */
+  /** Until this virtual time the broker's Metadata responses list no topics, as if it had just started. */
   emptyMetadataUntil = 0
   /** The event that ends a clean shutdown. */
   shutdownTimer?: ClockEvent

@@ -39,16 +39,16 @@ export type StopOptions = { clean?: boolean; silent?: boolean; frozen?: boolean;
 export class Cluster {
   /** For each topic name, the array of its partitions. */
   readonly topics = new Map<string, Partition[]>()
-  /** The Fetch requests that are long-polling at a broker: they wait until enough records arrive or their `maxWait` is over. */
+  /** The Fetch requests long-polling at a broker: they wait until enough records arrive or their `maxWait` is over. */
   readonly delayedFetches = new Set<PendingFetch>()
   private version = 0
-  /** By transactional id: the consumer offsets that an open transaction has sent. They take effect when the transaction commits. */
+  /** By transactional id: the offsets that an open transaction has sent. They take effect when it commits. */
   readonly transactions = new Map<string, TopicOffsets[]>()
-  /** Tests set an error code here to make brokers reject that kind of request. `group` means all requests to the coordinator. */
+  /** Tests set an error code here so brokers reject that kind of request. `group` means all coordinator requests. */
   refusals = { fetch: 0, commit: 0, group: 0, authentication: 0 }
-  /** Until this virtual time the coordinator delays its Heartbeat responses. Tests set this to simulate a slow coordinator. */
+  /** Until this virtual time the coordinator delays its Heartbeat responses. This simulates a slow coordinator. */
   heartbeatsWaitUntil = 0
-  /** The lifetime of a SASL session in ms, within which a client must authenticate again (KIP-368). 0 means unlimited. */
+  /** A SASL session's lifetime in ms, within which a client must authenticate again (KIP-368). 0 means unlimited. */
   saslLifetime = 0
   /** How the coordinator answers a JoinGroup with made-up ids, if not as Apache Kafka does: see requests.ts. */
   unknownJoin?: 'accepts' | 'closes' | 'ignores' | number | undefined
@@ -122,7 +122,7 @@ export class Cluster {
     this.publish()
   }
 
-  /** Sends the current metadata to all brokers: at once if `lag` is 0, and otherwise to each after a random 1 to 200 ms. */
+  /** Sends the current metadata to all brokers: at once if `lag` is 0, otherwise to each after a random 1 to 200 ms. */
   publish(lag?: 0) {
     const image = {
       version: ++this.version,
@@ -152,7 +152,7 @@ export class Cluster {
     if (this.brokers.length > 1) this.clock.at(this.clock.now + partition.lag, null, 37, wakeFetches)
   }
 
-  /** The log end offset at `broker` (an id). A follower is `lag` ms behind the leader, but never below the offset `synced`. */
+  /** The log end offset at `broker` (an id). A follower trails the leader by `lag` ms, but is never below `synced`. */
   endAt({ leader, lag, batches, end, synced }: Partition, broker: number) {
     if (broker === leader) return end
     const last = batches.findLast(({ at }) => at + lag <= this.clock.now)
@@ -161,9 +161,9 @@ export class Cluster {
 
   /**
    * Stops broker `id`, unless that would leave a partition without a live replica.
-   * - `clean`: other brokers take over as leader and coordinator before it stops. Otherwise they take over after `failOverMs`.
-   * - `silent`: it stops responding without closing its connections. `frozen`: like `silent`, but it accepts new connections.
-   * - `loseMs`: if the broker is the coordinator and the stop is not clean, the commits of the last `loseMs` ms are lost.
+   * - `clean`: others take over as leader and coordinator before it stops. Otherwise they do so after `failOverMs`.
+   * - `silent`: it stops responding but keeps its connections. `frozen`: like `silent`, but accepts new connections.
+   * - `loseMs`: if the broker is the coordinator and the stop is unclean, the commits of the last `loseMs` ms are lost.
    */
   stop(id: number, { clean = false, silent = false, frozen = false, failOverMs = 0, loseMs }: StopOptions) {
     const broker = this.broker(id)
@@ -216,7 +216,7 @@ export class Cluster {
     if (this.coordinator === broker.id) this.group.end()
   }
 
-  /** Kills a broker and starts it again so soon that no other broker takes over its partitions. Returns the downtime in ms. */
+  /** Kills a broker and restarts it so soon that no other one takes over its partitions. Returns the downtime in ms. */
   restart(id: number) {
     const broker = this.broker(id)
     const ms = this.random.logUniform(500, 5000)
@@ -242,7 +242,7 @@ export class Cluster {
     this.publish()
   }
 
-  /** Changes the leader. No records are lost, because setting `synced` makes every replica catch up to the end of the log. */
+  /** Changes the leader. No records are lost, as setting `synced` makes every replica catch up to the log's end. */
   private electLeader(partition: Partition, leader: number) {
     Object.assign(partition, { leader, synced: partition.end })
   }

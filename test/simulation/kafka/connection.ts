@@ -8,7 +8,7 @@ import { handlers } from './requests'
 const requestHeader = { key: int16, version: int16, correlationId: int32, clientId: string, body: raw }
 const apis = Object.entries(requests).map(([name, api]) => ({ ...api, name: name as ApiName }))
 
-/** The broker's end of a connection. As in Kafka, a request is read only after the previous one has got its response. */
+/** The broker's end of a connection. As in Kafka, a request is read only after the previous one has its response. */
 export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
   // kafkajs writes each request at once, and the network does not split it. null stands for the end of the stream.
   const queue: (Buffer | null)[] = []

@@ -17,7 +17,7 @@ beforeEach(() => {
 const advance = (ms: number) => clock.runUntil(clock.now + ms)
 
 const offer = (...names: string[]) => names.map(name => ({ name, metadata: Buffer.from(name) }))
-/** Sends a JoinGroup, and repeats it after MEMBER_ID_REQUIRED. The returned object gets the final response as `last`. */
+/** Sends a JoinGroup and repeats it after MEMBER_ID_REQUIRED. The returned object gets the final response as `last`. */
 function join(clientId: string, protocols: Offer[], more: Partial<JoinRequest> = {}) {
   const member = { last: joinError(-1) }
   const request = { clientId, memberId: '', instanceId: null, sessionTimeout: 6000, rebalanceTimeout: 6000, protocols }

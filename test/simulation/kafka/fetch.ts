@@ -45,7 +45,7 @@ export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, r
     timer ??= cluster.clock.at(cluster.clock.now + maxWait, null, link.id, () => tryComplete(true))
   }
 
-  /** Returns one partition's part of the response. `size` is the number of record bytes that are in the response already. */
+  /** Returns one partition's part of the response. `size` is the number of record bytes already in the response. */
   function read(topic: string, { partition: id, offset, maxBytes }: Wanted, size: number) {
     const refused = cluster.refusals.fetch || cluster.leaderError(broker, topic, id)
     const partition = cluster.partition(topic, id)

@@ -35,7 +35,7 @@ export interface Batch extends BatchOptions {
 }
 
 export class Log {
-  /** The batches, in order. Each spans `count` offsets from `base`. Its `offsets` are those that compaction has not removed. */
+  /** Batches, in order. Each spans `count` offsets from `base`. Its `offsets` are those that compaction has left. */
   batches: Batch[] = []
   start = 0
   end = 0
@@ -44,8 +44,8 @@ export class Log {
   readonly aborted: { producer: number; first: number; last: number }[] = []
 
   /**
-   * Appends a batch of `count` records of `size` bytes at the virtual time `at`. With a `producer` id, the batch belongs to that
-   * producer's transaction. With `marker` ('commit' or 'abort'), it is the control batch that ends the transaction.
+   * Appends a batch of `count` records of `size` bytes at the virtual time `at`. With a `producer` id, it belongs to
+   * that producer's transaction. With `marker` ('commit' or 'abort'), it is the control batch that ends it.
    */
   append({ count, at, size, producer = -1, marker }: BatchOptions & { count: number; at: number }) {
     const base = this.end
@@ -57,7 +57,7 @@ export class Log {
     if (marker) this.open.delete(producer)
   }
 
-  /** The last stable offset, where `read_committed` consumers stop: the start of the oldest open transaction, or the log's end. */
+  /** The last stable offset, where `read_committed` consumers stop: the oldest open transaction's start, or `end`. */
   get stable() {
     return Math.min(this.end, ...this.open.values())
   }
@@ -74,9 +74,9 @@ export class Log {
   }
 
   /**
-   * Serves a Fetch from `offset` up to `end`. Returns the encoded batches and the aborted transactions among them, or `{}`.
-   * As in Kafka, the bytes are cut off at `maxBytes`, even inside a batch. The exception is a first batch larger than `maxBytes`:
-   * it is sent whole if no other partition has put records into the response (`isFirst`), and otherwise not at all (KIP-74).
+   * Serves a Fetch from `offset` up to `end`. Returns encoded batches and the aborted transactions among them, or `{}`.
+   * As in Kafka, bytes are cut at `maxBytes`, even inside a batch. But a first batch larger than `maxBytes`
+   * is sent whole if no other partition has records in the response (`isFirst`), and otherwise not at all (KIP-74).
    */
   read(offset: number, end: number, maxBytes: number, isFirst: boolean) {
     const { batches } = this
@@ -97,7 +97,7 @@ export class Log {
   }
 
   /**
-   * The offset of the first record at or after `offset` that a consumer should pass to its handler; undefined if there is none.
+   * The offset of the first record at or after `offset` that a consumer's handler should get; undefined if none.
    * Skips transaction markers, compacted records and, unless `readUncommitted`, records of aborted transactions.
    */
   nextRecord(offset: number, readUncommitted?: boolean) {
@@ -125,7 +125,7 @@ function varint(value: number) {
   return [...bytes, rest]
 }
 
-/** Encodes a batch in Kafka's record batch format (magic 2). The CRC field is left at 0, because kafkajs does not check it. */
+/** Encodes a batch in Kafka's record batch format (magic 2). The CRC stays 0, because kafkajs does not check it. */
 function encodeBatch({ base, count, offsets, timestamp, size = 1, producer = -1, marker }: Batch) {
   const attributes = (producer >= 0 ? transactional : 0) | (marker ? control : 0)
   const key = marker ? [...varint(4), 0, 0, 0, marker === 'commit' ? 1 : 0] : varint(-1)
@@ -148,7 +148,7 @@ function encodeBatch({ base, count, offsets, timestamp, size = 1, producer = -1,
     sequence: -1,
     records,
   })
-  // Fill in the batch's length field (at byte 8). It counts the bytes after the first 12, which are the base offset and itself.
+  // Fill in the batch's length field (at byte 8). It counts the bytes after the first 12: the base offset and itself.
   bytes.writeInt32BE(bytes.length - 12, 8)
   return bytes
 }

@@ -95,7 +95,7 @@ export abstract class Membership {
     }
     const [error, member] = [identityError(this.all, request), this.members.get(id)]
     if (error || !member) return reply(joinError(error, id))
-    // A repeated JoinGroup gets the previous response again, except that the leader of a stable group asks to rebalance.
+    // A repeated JoinGroup gets the previous response again, except that a stable group's leader asks to rebalance.
     const mayRepeat = this.state === 'completing' || (this.state === 'stable' && id !== this.leader)
     if (mayRepeat && isDeepStrictEqual(member.protocols, protocols)) return reply(this.generationFor(id))
     Object.assign(member, terms)

@@ -4,7 +4,7 @@ import type { Clock } from '../runtime/clock'
 export type TopicOffsets = { topic: string; partitions: { partition: number; offset: number }[] }
 
 export class Offsets {
-  /** Until this virtual time, OffsetFetch responses omit a random half of the requested partitions. Scenarios inject this fault. */
+  /** Until this virtual time OffsetFetch responses omit a random half of the requested partitions. Scenarios set it. */
   incompleteUntil = -1
   /** Is told where a new reader would start now. Without `memberId`, no member has committed that offset. */
   onChange?: (record: RecordAt, memberId?: string) => void
@@ -26,7 +26,7 @@ export class Offsets {
       }
   }
 
-  /** Undoes each partition's last commit if it is less than `ms` old, as if the coordinator died before replicating it. */
+  /** Undoes each partition's last commit if it is under `ms` old, as if the coordinator died before replicating it. */
   lose(ms: number) {
     for (const [key, commits] of this.commits) {
       if ((commits.at(-1)?.at ?? -Infinity) <= this.clock.now - ms) continue

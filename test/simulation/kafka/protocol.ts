@@ -14,7 +14,7 @@ const commitResponse = { throttleMs: int32, topics: byTopic({ error: int16 }) }
 const partitionMetadata = { error: int16, id: int32, leader: int32, replicas: [int32], isr: [int32], offline: [int32] }
 const describedMember = { id: string, clientId: string, host: string, metadata: bytes, assignment: bytes }
 
-/** The key, version and request of each API. A schema omits the trailing fields that the simulated brokers do not read. */
+/** The key, version and request of each API. A schema omits the trailing fields that the simulated brokers ignore. */
 export const requests = {
   ApiVersions: api(18, 2, {}),
   SaslHandshake: api(17, 1, { mechanism: string }),
@@ -136,7 +136,7 @@ export const errorName = (code: number) =>
 
 const decodedAssignments = new WeakMap<Buffer, string[]>()
 
-/** Decodes assignment bytes into partition names such as `orders-3`. Cached, because the invariant checks call it very often. */
+/** Decodes assignment bytes into partition names such as `orders-3`. Cached, as the invariant checks call it often. */
 export function partitionsOf(assignment: Buffer): readonly string[] {
   if (assignment.length < 6) return []
   let keys = decodedAssignments.get(assignment)

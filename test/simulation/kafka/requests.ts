@@ -1,4 +1,4 @@
-// The request handlers of the simulated brokers, one for each Kafka API. protocol.ts defines the fields of requests and responses.
+// The simulated brokers' request handlers, one per Kafka API. protocol.ts defines the fields of requests and responses.
 import type { Broker } from './broker'
 import type { Cluster } from './cluster'
 import { type Context, fetch } from './fetch'
@@ -20,7 +20,7 @@ const mapPartitions = <In, Out>(
 const coordinatorError = (cluster: Cluster, broker: Broker) =>
   cluster.groupError(broker) || (cluster.group.loading ? errors.loadInProgress : 0)
 
-/** Each handler gets the decoded request and a context from connection.ts, and calls the context's `respond`, at once or later. */
+/** Each handler gets the decoded request and a context from connection.ts, and calls its `respond`, now or later. */
 export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Context<Name>) => void } = {
   ApiVersions: (_, { respond }) => respond({ apis: versionRanges }),
   SaslHandshake: ({ mechanism }, { respond }) => respond({ mechanisms: [mechanism] }),
@@ -81,7 +81,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     if (error) joined(joinError(error, memberId))
     else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
     // The package finds out a group's protocols by sending a JoinGroup with made-up ids (src/group/protocol-probe.ts).
-    // `cluster.unknownJoin` simulates non-Apache brokers that accept it, close the socket, ignore it, or return a given error.
+    // `cluster.unknownJoin` simulates non-Apache brokers that accept it, hang up, ignore it, or return a given error.
     else if (unknownJoin === 'accepts') group.join({ ...request, clientId, memberId: '' }, joined)
     else if (unknownJoin === 'closes') link.reset(false)
     else if (unknownJoin !== 'ignores') joined(joinError(unknownJoin, memberId))
@@ -136,7 +136,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
       partition,
       error: error || (cluster.topics.has(topic) ? 0 : errors.unknownTopicOrPartition),
     }))
-    // Kafka responds only after it has written the offsets to __consumer_offsets. A delay of 0.2 to 10 ms simulates that write.
+    // Kafka responds only after writing the offsets to __consumer_offsets. A delay of 0.2 to 10 ms simulates that.
     clock.at(clock.now + random.logUniform(0.2, 10), null, link.id, () => respond({ topics }))
   },
 

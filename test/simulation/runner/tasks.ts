@@ -25,7 +25,7 @@ export const seeds = (first: number, length: number) => Array.from({ length }, (
 export const randomService = (seed: number): DifferentialTask => ({ name: 'random differential tests', seed })
 export const randomCalls = (seed: number): DifferentialTask => ({ name: 'random orders of calls', seed, calls: true })
 
-/** Returns a task for each script of differential/scripts/ whose name matches the regular expression. Throws if none matches. */
+/** Returns a task for each script of differential/scripts/ whose name matches the regex. Throws if none does. */
 export function matchingScripts(pattern: string, seed = 1): DifferentialTask[] {
   const names = Object.keys(scripts).filter(name => new RegExp(pattern).test(name))
   if (names.length === 0) throw new Error(`no script matches ${pattern}`)

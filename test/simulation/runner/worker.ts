@@ -4,9 +4,9 @@ import { progress } from '../runtime/clock'
 import { execute } from './execute'
 import type { Task } from './tasks'
 
-// A watchdog thread kills this process when one simulated event has used 10 s of CPU time, which indicates an endless loop. It
-// sends SIGTERM if the event belongs to a stock kafkajs consumer, and otherwise SIGKILL. The signal tells pool.ts who is to
-// blame: stock's hangs do not fail the test. CPU time is measured because a busy machine would also reach a wall-clock limit.
+// A watchdog thread kills this process when one event has used 10 s of CPU time, a sign of an endless loop. It
+// sends SIGTERM if the event is a stock kafkajs consumer's, otherwise SIGKILL. The signal tells pool.ts who is to
+// blame: stock's hangs do not fail the test. CPU time is used because a busy machine would also hit a wall-clock limit.
 const watchdog = `
 const { workerData: progress } = require('node:worker_threads')
 const spent = () => process.cpuUsage().user / 1e6

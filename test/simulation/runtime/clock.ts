@@ -1,7 +1,7 @@
 // Virtual time, as a discrete-event simulation: the clock jumps from one scheduled callback (an event) to the next.
 // Importing this file replaces the global timers, Date and Math.random, so import it before kafkajs.
-// Each event belongs either to a simulated `Process` that runs a consumer, or to no process (network, brokers, scenario steps).
-// A fake-timer library would not do: it cannot freeze or kill the timers of one process, or order simultaneous events by a seed.
+// Each event belongs to a simulated `Process` that runs a consumer, or to none (network, brokers, scenario steps).
+// A fake-timer library cannot freeze or kill the timers of one process, or order simultaneous events by a seed.
 import { AsyncResource } from 'node:async_hooks'
 import nodeTimers from 'node:timers'
 import { countWhile } from '../../support/count-while'
@@ -16,7 +16,7 @@ const epoch = 1_800_000_000_000
  */
 export const progress = new Int32Array(new SharedArrayBuffer(8))
 
-/** Runs all pending promise callbacks and `process.nextTick` callbacks, as Node does after each timer or I/O callback. */
+/** Runs all pending promise and `process.nextTick` callbacks, as Node does after each timer or I/O callback. */
 const drainMicrotasks: () => void = Reflect.get(process, '_tickCallback').bind(process)
 
 /** The clock of the current run. */
@@ -48,9 +48,9 @@ export class Clock {
   }
 
   /**
-   * Schedules the callback `run` for the virtual `time` (ms), as an event of the simulated `process` (null for brokers and
-   * network). `stream` is an arbitrary number for the source of the event, such as one socket. Events that are due at the same
-   * time run in the order of scheduling if they have the same `stream`, and otherwise in an order that depends on the seed.
+   * Schedules `run` for the virtual `time` (ms), as an event of the simulated `process` (null for brokers and
+   * network). `stream` is an arbitrary number for the source of the event, such as one socket. Events due at the same
+   * time run in the order of scheduling if they have the same `stream`, and otherwise in an order set by the seed.
    */
   at(time: number, process: Process | null, stream: number, run: () => void): ClockEvent {
     const due = Math.max(time, this.now)
@@ -71,11 +71,11 @@ export class Clock {
     return countWhile(this.queue, other => other.time > time || (other.time === time && other.tie > tie))
   }
 
-  /** Runs events until the virtual time `until` (ms), or until `done()` is true. Rejects if time stops advancing (a livelock). */
+  /** Runs events until the virtual time `until` (ms) or until `done()` is true. Rejects if time stalls (a livelock). */
   runUntil(until: number, done: () => unknown = () => false) {
     this.eventsAtThisTime = 0
     return new Promise<void>((resolve, reject) => {
-      // After every 2000 events, yield to Node's real event loop, so that this process still receives signals and IPC messages.
+      // After every 2000 events, yield to Node's real event loop, so this process still gets signals and IPC messages.
       const runSlice = () => {
         try {
           for (let i = 0; i < 2000; i++) if (done() || !this.next(until)) return resolve()
@@ -88,7 +88,7 @@ export class Clock {
     })
   }
 
-  /** Removes the earliest event from the queue and processes it. Returns false if no event is due by the time `until`. */
+  /** Removes and processes the queue's earliest event. Returns false if no event is due by the time `until`. */
   private next(until: number) {
     const event = this.queue.at(-1)
     if (!event || event.time > until) {
@@ -98,7 +98,7 @@ export class Clock {
     this.queue.pop()
     if (event.time > this.now) this.eventsAtThisTime = 0
     else if (++this.eventsAtThisTime > 200_000) throw new Error('livelock: endless events without time advancing')
-    // Never move the clock back. It may be past the event's time, as some tests add to `clock.now` to simulate a busy CPU.
+    // Never move the clock back. It may be past the event's time, as tests add to `clock.now` to simulate a busy CPU.
     this.now = Math.max(this.now, event.time)
     const { process } = event
     if (process && !process.admits(event)) return true
@@ -118,8 +118,8 @@ export class Clock {
 }
 
 /**
- * A simulated OS process, which can be frozen, slowed down or killed. All code of the process, including its promise callbacks,
- * is triggered by clock events (timers and socket data). So delaying or dropping these events is enough to stop the process.
+ * A simulated OS process, which can be frozen, slowed down or killed. All its code, including promise callbacks,
+ * is triggered by clock events (timers and socket data). So delaying or dropping these events stops the process.
  */
 export class Process {
   dead = false
@@ -127,8 +127,8 @@ export class Process {
   private backlog: ClockEvent[] = []
   private waking = false
   /**
-   * Simulates a slow process: `[usual, rare]` in ms, or null if computing takes no time. After each event the process is busy for
-   * a random time of up to `usual`. After one event in 200 it is busy for up to `rare`, as in a garbage collection pause.
+   * Simulates slowness: `[usual, rare]` in ms, or null if computing takes no time. After each event the process is busy
+   * for a random time of up to `usual`. After one event in 200 it is busy for up to `rare`, as in a garbage collection.
    */
   cost: readonly [usual: number, rare: number] | null = null
   /** What `Date.now()` returns in this process differs from the virtual time by this many ms. */
@@ -142,7 +142,7 @@ export class Process {
     readonly name: string,
   ) {}
 
-  /** Whether this process can run the event now. If the process is frozen or busy, the event is queued in `backlog` for later. */
+  /** Whether this process can run the event now. If it is frozen or busy, the event is queued in `backlog`. */
   admits(event: ClockEvent) {
     if (this.dead) return false
     if (clock.now < this.freeAt || this.backlog.length > 0) {
@@ -186,7 +186,7 @@ export class Process {
     this.backlog = []
   }
 
-  /** Schedules the function `code` as an event of this process, so that the timers it sets freeze and die with the process. */
+  /** Schedules `code` as an event of this process, so that the timers it sets freeze and die with the process. */
   run(code: () => void) {
     clock.at(clock.now, this, this.id, code)
   }
@@ -194,7 +194,7 @@ export class Process {
 
 type Callback = (...args: unknown[]) => void
 
-/** Binds a timer callback to the current async context, so that it sees the same AsyncLocalStorage values as with real timers. */
+/** Binds a timer callback to the current async context, so it sees AsyncLocalStorage values as with real timers. */
 function inContext(run: Callback, args: unknown[]) {
   const context = new AsyncResource('Timer')
   return () => context.runInAsyncScope(run, null, ...args)
@@ -213,9 +213,9 @@ class Timer {
     ms: number,
     readonly repeat: boolean,
   ) {
-    // Two polling timers of kafkajs would make up 99% of all events, so their delay is raised to 1000 ms to speed the simulation up.
-    // One checks for throttled requests, and is recognised by its hugely negative delay (`throttledUntil - Date.now()`). The other
-    // checks for request timeouts, and is recognised as an interval of 100 ms. Any other invalid delay becomes 1 ms, as in Node.
+    // Two polling timers of kafkajs would make up 99% of all events, so their delay is raised to 1000 ms for speed.
+    // One checks for throttled requests and has a hugely negative delay (`throttledUntil - Date.now()`). The other
+    // checks for request timeouts and is an interval of 100 ms. Any other invalid delay becomes 1 ms, as in Node.
     this.ms = ms < -1e12 || (repeat && ms === 100) ? 1000 : ms >= 1 && ms <= 2 ** 31 - 1 ? Math.trunc(ms) : 1
     this.process?.timers.add(this)
     if (tracesTimers) this.origin = `origin at ${clock.now}: ${new Error().stack}`
@@ -223,8 +223,8 @@ class Timer {
   }
   private schedule(): ClockEvent {
     const { process } = this
-    // As in Node, a timer fires on a whole millisecond, and timers of equal duration fire in the order in which they were set.
-    // For that order, all timers of one process and duration pass the same `stream` number (the third argument) to `clock.at`.
+    // As in Node, a timer fires on a whole millisecond, and timers of equal duration fire in the order they were set.
+    // For that order, all timers of one process and duration pass the same `stream` number to `clock.at`.
     const due = Math.ceil(clock.now + this.ms)
     return clock.at(due, process, (process?.id ?? 0) * 1009 + this.ms, () => {
       if (!this.repeat) this.process?.timers.delete(this)
@@ -250,7 +250,7 @@ const timer =
   (run: Callback, ms: number, ...args: unknown[]) =>
     new Timer(inContext(run, args), ms, repeat)
 
-// The rest of this file replaces Node's timers, clocks and Math.random. The replacements throw until a `Clock` has been created.
+// The rest of this file replaces Node's timers, clocks and Math.random. The replacements throw until a `Clock` exists.
 const immediate = (run: Callback, ...args: unknown[]) => {
   const process = clock.running
   // Delay the callback by 0.01 ms. Otherwise a loop of setImmediate calls would keep virtual time from advancing.

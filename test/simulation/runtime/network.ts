@@ -1,4 +1,4 @@
-// A simulated TCP network in memory. Each write is delivered by a clock event, after a random latency and in the order of writing.
+// An in-memory TCP network. Each write is delivered by a clock event, after a random latency and in order.
 import { AsyncResource } from 'node:async_hooks'
 import { EventEmitter } from 'node:events'
 import type { Clock, Process } from './clock'
@@ -44,7 +44,7 @@ export class Network {
     ids = 1_000_000
   }
 
-  /** Returns the `socketFactory` option for `new Kafka()`, with which the simulated `process` connects to the simulated brokers. */
+  /** Returns the `socketFactory` option for `new Kafka()`, with which `process` connects to the simulated brokers. */
   factory(process: Client) {
     return ({ host, port, onConnect }: { host: string; port: number; onConnect?: () => void }) =>
       new Link(this, process, this.servers.get(`${host}:${port}`), onConnect).socket
@@ -53,7 +53,7 @@ export class Network {
   delay(link: Link) {
     const { clock, random } = this
     const [low, high] = this.latency
-    // The latency is capped at 400 ms each way, so that a spike alone does not exceed kafkajs' connection timeout of 1000 ms.
+    // Latency is capped at 400 ms each way, so that a spike alone stays within kafkajs' connection timeout of 1000 ms.
     const travel = Math.min(400, random.logUniform(low, high) * (random.chance(this.spikeProbability) ? 20 : 1))
     const { name } = link.process
     const cut = Math.max(this.cuts.get(name) ?? 0, this.cuts.get(`${name}-b${link.server?.id}`) ?? 0)
@@ -65,7 +65,7 @@ export class Network {
     for (const link of this.links) if (link.process === process) link.toServer(() => link.peer?.receive(null))
   }
 
-  /** Closes the connections of a dead broker. One that `isSilent` sends no FIN or RST, so the clients' sockets stay open. */
+  /** Closes the connections of a dead broker. One that `isSilent` sends no FIN or RST, so client sockets stay open. */
   brokerDied(server: Server) {
     for (const link of this.links) {
       if (link.server !== server) continue
@@ -73,13 +73,13 @@ export class Network {
       else if (link.peer) link.peer.closed = true
     }
   }
-  /** Called when an unreachable broker is back. Resets the connections that clients still have from before its failure. */
+  /** Called when an unreachable broker is back. Resets the connections that clients kept from before its failure. */
   hostReturned(server: Server) {
     for (const link of this.links) if (link.server === server && link.peer?.closed !== false) link.reset(true)
   }
 }
 
-/** One TCP connection. `socket` is the client's end. `peer` is the broker's end, and is null until the broker has accepted it. */
+/** One TCP connection. `socket` is the client's end. `peer` is the broker's, or null until the broker accepts it. */
 export class Link {
   readonly id = ids++
   readonly socket: Socket
@@ -122,7 +122,7 @@ export class Link {
     this.send(1, this.process, () => this.context.runInAsyncScope(run))
   }
 
-  /** Sends a response to the client. One response in 20 is split into two packets, to test that the client reassembles it. */
+  /** Sends a response to the client. One in 20 is sent as two packets, to test that the client reassembles it. */
   respond(bytes: Buffer) {
     const { random } = this.network
     const cut = bytes.length > 8 && random.chance(0.05) ? random.int(1, bytes.length - 1) : 0

@@ -25,7 +25,7 @@ export function createRandom(seed: number) {
     next,
     between,
     int: (a: number, b: number) => Math.floor(between(a, b + 1)),
-    /** A number between `a` and `b` whose logarithm is uniform: for 1 to 100, results below 10 are as likely as those above. */
+    /** A number from `a` to `b` with a uniform logarithm: for 1 to 100, half of the results are below 10. */
     logUniform: (a: number, b: number) => Math.exp(between(Math.log(a), Math.log(b))),
     chance: (p: number) => next() < p,
     pick: <T>(list: readonly T[]) => list[Math.floor(next() * list.length)]!,

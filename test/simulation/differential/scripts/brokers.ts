@@ -1,4 +1,4 @@
-// Tests with unusual brokers: ones that respond differently from Apache Kafka, that freeze, or that fail to store the group.
+// Tests with unusual brokers: they respond differently from Apache Kafka, freeze, or fail to store the group.
 import type { Cluster } from '../../kafka/cluster'
 import { errors } from '../../kafka/protocol'
 import { atLeast, below, quick, range, sleep } from '../helpers'
@@ -7,9 +7,9 @@ import type { Script, Scripts } from '../script'
 const invalidRequest = 42
 
 /**
- * To learn whether all members are cooperative, the package sends a JoinGroup with an unknown member id and reads the error code.
- * This builds a test with a broker that reacts to that request as `unknownJoin` says (undefined: as Apache Kafka does). No record
- * may be lost or repeated. If the broker differs from Apache Kafka, the member `first` must warn once that it is not cooperative.
+ * To learn if all members are cooperative, the package sends a JoinGroup with an unknown member id and reads the error
+ * code. In this test the broker reacts to it as `unknownJoin` says (undefined: as Apache Kafka does). No record may be
+ * lost or repeated. If the broker differs from Apache Kafka, `first` must warn once that it is not cooperative.
  */
 function treatsProbe(unknownJoin: Cluster['unknownJoin']): Script {
   return async testbed => {

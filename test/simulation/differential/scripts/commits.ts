@@ -63,8 +63,8 @@ function commitsLate({ isRevoked }: { isRevoked: boolean }): Script {
 }
 
 /**
- * Builds a test in which eachBatch resolves its offsets first, and then hangs as if in a database write. `disturb(service, sim)`
- * runs during that write, and then the process is killed. The write never finished, so nothing should be committed.
+ * Builds a test in which eachBatch resolves its offsets and then hangs as if in a database write. `disturb` runs
+ * during that write, and then the process is killed. The write never finished, so nothing should be committed.
  */
 function isKilledInWrite(disturb: (service: Service, sim: Testbed) => unknown): Script {
   return async testbed => {

@@ -13,7 +13,7 @@ function resetConnections({ network }: Testbed) {
   for (const link of [...network.links]) link.reset(true)
 }
 
-/** Produces one record, and resolves to the ms until the consumer has committed it (Infinity if it does not within a minute). */
+/** Produces one record and resolves to the ms until the consumer commits it (Infinity if not within a minute). */
 function timeToCommit(sim: Testbed) {
   sim.send()
   return sim.until(() => sim.committed[0] === sim.sent)
@@ -136,7 +136,7 @@ export default {
     const first = await sim.start({}, quick)
     await sleep(5000)
     const { generation } = sim.group
-    // Lose the JoinGroup response: the connection drops all packets once the coordinator has started the next generation.
+    // Lose the JoinGroup response: the connection drops all packets once the coordinator starts the next generation.
     const isComplete = () => sim.group.generation > generation
     first.onRequest = (api, link) => {
       if (api === 'JoinGroup' && !isComplete()) Object.defineProperty(link, 'isBlackholed', { get: isComplete })

@@ -7,7 +7,7 @@ import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
 
 /**
- * Builds a test of a common way to read a topic to its end: the service disconnects after two FETCH_START events without a batch
+ * Tests a common way to read a topic to its end: the service disconnects after two FETCH_START events without a batch
  * between them. `prepare(sim)` produces the records, and `handled` is how many the service must have handled by then.
  */
 function readsToEnd(handled: number, prepare: (sim: Testbed) => void): Script {
@@ -26,7 +26,7 @@ function readsToEnd(handled: number, prepare: (sim: Testbed) => void): Script {
 
 /**
  * Builds a test in which the handler rejects with `error` the first six times that it gets the second of three records.
- * `retry` adds to the consumer's retry options. Retries, CRASH events and error logs must be the same as with stock kafkajs.
+ * `retry` adds to the consumer's retry options. Retries, CRASH events and error logs must match those of stock kafkajs.
  */
 function crashes(error: Error, retry?: RetryOptions): Script {
   return async testbed => {
@@ -46,7 +46,7 @@ function crashes(error: Error, retry?: RetryOptions): Script {
 }
 
 /**
- * Builds a test in which the handler of partition 0 fails for 18 s. The default retries must not run out (CRASH) in that time.
+ * Builds a test in which partition 0's handler fails for 18 s. The default retries must not run out (CRASH) meanwhile.
  * With stock kafkajs they last that long, because each retry also waits for the long polls of the other two brokers.
  */
 function outlastsOutage(partitions: number): Script {

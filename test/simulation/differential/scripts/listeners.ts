@@ -1,4 +1,4 @@
-// Tests of services whose REBALANCING and GROUP_JOIN listeners rely on the moments at which stock kafkajs emits these events.
+// Tests of services whose REBALANCING and GROUP_JOIN listeners rely on when stock kafkajs emits these events.
 import type { Batch } from 'kafkajs'
 import type { EachMessage, RunOptions, Service, ServiceOptions } from '../../driver/service'
 import { at, atMost, below, joinsInTraffic, quick, sleep, topic } from '../helpers'

@@ -22,7 +22,7 @@ interface Hang extends Setup, Pick<ServiceOptions, 'assignor'> {
 }
 
 /**
- * Builds a test in which the handler of partition 0 never returns. After 320 s the consumer must report itself unhealthy.
+ * Builds a test in which partition 0's handler never returns. After 320 s the consumer must report itself unhealthy.
  * `isMember` says whether it must still be in the group. A second member joins after `secondJoinsMs`, if that is set.
  */
 function hangs(isMember: boolean, { concurrency = 1, secondJoinsMs, assignor, ...setup }: Hang): Script {

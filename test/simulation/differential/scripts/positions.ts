@@ -1,4 +1,4 @@
-// Tests of the offset at which a consumer starts or continues a partition: after retention, compaction, added partitions and seeks.
+// Tests of where a consumer starts or continues a partition: after retention, compaction, added partitions and seeks.
 import type { EachMessage, Service, ServiceOptions } from '../../driver/service'
 import { asStock, at, atMost, quick, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'

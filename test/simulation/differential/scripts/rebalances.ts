@@ -39,7 +39,7 @@ function joinsBeside(ms: Expected, setup: Setup, eachMessage: EachMessage, optio
   }
 }
 
-/** Counts how often any partition has changed its owner since the virtual time `since`, according to the GROUP_JOIN events. */
+/** Counts how often any partition changed owner since the virtual time `since`, according to the GROUP_JOIN events. */
 function moves({ services }: Testbed, since: number) {
   const joins = services.flatMap(({ name, events }) =>
     events.filter(e => e.type === 'GROUP_JOIN').map(e => ({ ...e, name })),
@@ -98,7 +98,7 @@ export default {
 
   'a hand-over that waits for a batch blocks no other partition': async testbed => {
     const sim = testbed({ partitions: 2 })
-    // When the second member joins, the planner moves the highest partition, 1. So that partition gets the batch that takes 15 s.
+    // When the second member joins, the planner moves the highest partition, 1. So it gets the batch that takes 15 s.
     const eachBatch: EachBatch = async ({ batch: { partition, messages } }) => {
       const { offset, timestamp } = messages[0]!
       sim.handled.push({ partition, offset: Number(offset), waitMs: Date.now() - Number(timestamp) })
@@ -139,7 +139,7 @@ export default {
       try {
         await oneByOne(2000, payload.heartbeat)(payload)
       } catch (error) {
-        // Simulate a database rollback of 3 s. The records are resolved but not written, so they must be delivered again.
+        // Simulate a 3 s database rollback. The records are resolved but not written, so they must be delivered again.
         await sleep(3000)
         throw error
       }

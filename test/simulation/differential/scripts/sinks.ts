@@ -1,4 +1,4 @@
-// Tests of sinks: services that buffer records, and whose listener of REBALANCING or GROUP_JOIN discards or writes the buffer.
+// Tests of sinks: services that buffer records and whose REBALANCING or GROUP_JOIN listener drops or writes the buffer.
 
 import type { EachBatch, Service, ServiceOptions } from '../../driver/service'
 import { createRandom } from '../../runtime/random'

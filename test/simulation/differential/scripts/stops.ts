@@ -147,7 +147,7 @@ export default {
   'a describeGroup() that is pending at disconnect() leaves no connection open': async testbed => {
     const sim = testbed({ brokers: 3, stockFails: true })
     const service = await sim.start({}, quick)
-    // Each describeGroup() call sends a request to a random broker, so after 20 calls there are connections to all three brokers.
+    // Each describeGroup() call goes to a random broker, so after 20 calls there are connections to all three brokers.
     for (const _ of range(20)) await service.consumer.describeGroup()
     // kafkajs emits STOP just before it closes its connections, so this describeGroup() is pending when they close.
     service.on('STOP', () => outcome(service.consumer.describeGroup()))

@@ -1,4 +1,4 @@
-// Checks the callbacks onPartitionsAssigned, onPartitionsRevoked and onPartitionsLost. A partition must be assigned before it is
+// Checks onPartitionsAssigned, onPartitionsRevoked and onPartitionsLost. A partition must be assigned before it is
 // revoked or lost, a member's callbacks must not overlap, and a partition must not be assigned to two members at once.
 import type { AssignorOptions, PartitionsEvent } from '../../../../src'
 import { partitionKey, recordKey } from '../../../support/history'
@@ -71,7 +71,7 @@ export class CallbackInvariants {
     if (!owned.has(partitionKey(call))) fail(', which is not assigned to it')
   }
 
-  /** Called after a member's disconnect(). Checks that each partition assigned to the member was also revoked or lost. */
+  /** Called after a member's disconnect(). Checks that each partition assigned to it was also revoked or lost. */
   ended(member: PodFacts) {
     const left = [...(this.owned.get(member) ?? [])]
     if (left.length) this.sim.fail('callbacks', `${member.name} has stopped; never revoked: ${left}`, member)

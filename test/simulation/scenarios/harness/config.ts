@@ -53,7 +53,7 @@ export class Config {
   cost: [usual: number, rare: number] | null = null
   /** How long onWarmUp takes; null if members have none. */
   warmUpMs: number | null = null
-  /** Whether the deploy must move each partition exactly once, to a member that has warmed up, and without a timeout. */
+  /** Whether the deploy must move each partition exactly once, to a warmed-up member, and without a timeout. */
   movesOnce?: boolean
   /** The longest pause of a partition that stays with its member. */
   maxKeptStallMs?: number

@@ -8,7 +8,7 @@ import type { World } from './world'
 /** How long a partition that is handed over may have no member, if nothing fails. */
 const maxPauseMs = 5000
 
-/** `pausesAfter`: the rollout stops after so many new pods. `hasProbe`: a pod is available only once run() has resolved. */
+/** `pausesAfter`: the rollout stops after so many new pods. `hasProbe`: a pod is available only once run() resolves. */
 export interface Rollout extends Record<'as' | 'maxSurge' | 'maxUnavailable' | 'startMs', number> {
   version: string
   hasProbe?: boolean
@@ -17,7 +17,7 @@ export interface Rollout extends Record<'as' | 'maxSurge' | 'maxUnavailable' | '
 
 export class Deploys {
   private current: Rollout | null = null
-  /** By partition: its owner at the coordinator, since when it has had none, and how often it has moved in the deploy. */
+  /** By partition: its owner at the coordinator, since when it has had none, and how often it moved in the deploy. */
   private readonly partitions = new Map<string, { owner: string; unownedAt: number | null; moves: number }>()
   private hasBegun = false
 

@@ -69,7 +69,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
       more.topics = config.topics.map(([name]) => name).filter(() => random.chance(0.6))
     if (more.topics?.length === 0) delete more.topics
     if (assigner === 'mixed') more.assigners = mixed(random)
-    // 'changeover' simulates a migration to the package or a rollback: each member is either stock kafkajs or cooperative.
+    // 'changeover' simulates a migration to the package or a rollback: each member is stock kafkajs or cooperative.
     if (assigner === 'changeover') more.assigners = [random.pick<Assigner>(['stock', 'cooperative'])]
     if (config.racks) more.rack = `rack${random.int(0, config.racks - 1)}`
     if (deploy) more.version = 'v1'
@@ -102,7 +102,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
 const deployAt = ({ initialDelay, warmUpMs, latency }: Config) =>
   2 * initialDelay + 2 * (warmUpMs ?? 0) + 3000 + 100 * latency[1]
 
-/** Draws a deploy, and sets what it needs in `config`. With faults it may be paused or rolled back, and waits may time out. */
+/** Draws a deploy and sets what it needs in `config`. With faults it may pause or roll back, and waits may time out. */
 function deploySteps(random: Random, config: Config, hasFaults: boolean): Step[] {
   config.warmUpMs = random.chance(0.5) ? null : random.logUniform(1, hasFaults ? 6000 : 2000)
   config.options = { ...config.options, handOverTimeoutMs: hasFaults ? random.pick([2000, 5000, 20_000]) : 40_000 }
@@ -175,7 +175,7 @@ function settings(random: Random, assigner: Config['assigner'], ms: number | und
   }
 }
 
-/** Random names for a member's `partitionAssigners`. All lists include 'stock', so that the members share a protocol. */
+/** Random names for a member's `partitionAssigners`. All lists include 'stock', so the members share a protocol. */
 function mixed(random: Random): Assigner[] {
   if (random.chance(0.3)) return ['stock']
   const ours: Assigner[] = ['cooperative', 'sticky', 'range', 'roundrobin']

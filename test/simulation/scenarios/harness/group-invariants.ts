@@ -5,7 +5,7 @@ import { partitionsOf } from '../../kafka/protocol'
 import type { GroupMember } from '../../kafka/roster'
 import type { PodFacts, World } from './world'
 
-/** A name for a group member that survives its restart if possible: the instance id of a static member, otherwise the member id. */
+/** A name that survives a member's restart if possible: a static member's instance id, otherwise the member id. */
 const nameOf = ({ id, instanceId }: GroupMember) => instanceId ?? id
 
 interface Progress {
@@ -93,13 +93,13 @@ export class GroupInvariants {
     return new Map(this.sim.group.all.flatMap(m => partitionsOf(m.assignment).map(key => [key, nameOf(m)])))
   }
 
-  /** Whether all members subscribe to the same topics. Otherwise a correct assignment can be uneven, so balance is not checked. */
+  /** Whether all members have the same topics. If not, a correct assignment can be uneven, so balance is unchecked. */
   private isUniform() {
     const sets = this.sim.working().map(m => [...m.topics].sort().join(' '))
     return new Set(sets).size === 1
   }
 
-  /** Returns a message if a partition has two owners or none, or if the assignment is unbalanced. Otherwise returns null. */
+  /** Returns a message if a partition has two owners or none, or if the assignment is unbalanced. Otherwise null. */
   private assignmentProblem() {
     const { cluster, config, group } = this.sim
     const owners = this.owners()
@@ -130,7 +130,7 @@ export class GroupInvariants {
       this.sim.fail('endless rebalances', `${group.generation - this.generation} generations without a cause`)
     for (const partition of this.sim.cluster.partitions) this.checkProgress(partition)
     this.checkStickiness()
-    // A member that has waited for handOverTimeoutMs needs one round to get its share, and only a fault can hold that up.
+    // A member that has waited handOverTimeoutMs needs one round to get its share, and only a fault can hold that up.
     const limit =
       (this.sim.config.options.handOverTimeoutMs ?? 20_000) + (this.sim.hadFault ? this.convergenceMs : 6000)
     for (const { name, handOverSince } of this.sim.live())
@@ -138,7 +138,7 @@ export class GroupInvariants {
         this.sim.fail('hand-over does not end', `${name} waits or warms up since ${Math.round(handOverSince)}`)
   }
 
-  /** Reports a violation if a partition has unhandled records, is not paused, and no handler has worked on it for too long. */
+  /** Reports a violation if an unpaused partition has unhandled records and goes too long without a handler call. */
   private checkProgress({ topic, key, end }: Partition) {
     const { clock, recorder, config, group, members, faultAt } = this.sim
     const finishers = recorder.finishedBy(key)
@@ -169,8 +169,8 @@ export class GroupInvariants {
   }
 
   /**
-   * Checks that a cooperative member goes on consuming the partitions that it keeps during a rebalance. Reports a violation if
-   * the partition `key` has had records waiting for more than `maxKeptStallMs` while no handler of the member `by` was running.
+   * Checks that a cooperative member still consumes the partitions it keeps during a rebalance. Reports a violation if
+   * the partition `key` has had records waiting for over `maxKeptStallMs` while no handler of `by` was running.
    */
   private checkKeptStall(key: string, by: PodFacts, idleSince: number) {
     const { clock, config } = this.sim
@@ -251,12 +251,12 @@ export class GroupInvariants {
       if (m.crashed && !m.crashed.restart) this.sim.fail('dead consumer', `${m.name}: ${m.crashed.error.message}`, m)
   }
 
-  /** Checks, at the end of a scenario, that the disconnect() of every member has resolved, and has not taken too long. */
+  /** Checks, at the end of a scenario, that every member's disconnect() has resolved, and has not taken too long. */
   checkStopped() {
     const { config, members } = this.sim
     for (const m of members) {
       if (m.killed) continue
-      // Unless the scenario sets a limit, disconnect() must finish within 20 s. A member that was cut off or frozen around that
+      // Unless the scenario sets a limit, disconnect() must finish in 20 s. A member cut off or frozen around that
       // time may take longer, because kafkajs waits for a Fetch to an unreachable broker until the request times out.
       const limit = config.maxStopMs ?? (m.mayBeEvictedUntil < m.stopAt ? 20_000 : Number.POSITIVE_INFINITY)
       const took = Math.round(m.stoppedAt - m.stopAt)

@@ -101,7 +101,7 @@ export class Handlers {
       }
   }
 
-  /** Simulates a producer's `transaction.sendOffsets()`: stores offsets at the coordinator without involving the consumer. */
+  /** Simulates a producer's `transaction.sendOffsets()`: stores offsets at the coordinator, bypassing the consumer. */
   private sendOffsets({ topics }: Offsets) {
     const { sim, sharedOffsets } = this
     const entry = sim.inGroup(this.member)

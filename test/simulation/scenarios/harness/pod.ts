@@ -121,7 +121,7 @@ export class Pod extends PodFacts {
     })
   }
 
-  /** If a consumer lists a third-party assigner, the package does not take over, and kafkajs runs its own consume loop. */
+  /** If a consumer lists a third-party assigner, the package does not take over, and kafkajs runs its own loop. */
   private get usesStockLoop() {
     return this.isStock || this.assigners.includes('foreign')
   }
@@ -190,8 +190,8 @@ export class Pod extends PodFacts {
   // ---- Calls of the consumer's API
 
   /**
-   * Logs `what`, and runs `code` in the member's simulated process. An error from `code` is only logged, because kafkajs'
-   * pause(), resume() and seek() throw whenever the consumer is not running, for example during a restart after a crash.
+   * Logs `what` and runs `code` in the member's simulated process. Its errors are only logged, because kafkajs'
+   * pause(), resume() and seek() throw whenever the consumer is not running, such as during a restart after a crash.
    */
   private callConsumer(what: string, code: () => void) {
     this.process.run(() => {
@@ -270,8 +270,8 @@ export class Pod extends PodFacts {
   stop() {
     if (this.stopping || this.gone) return
     this.stopAt = this.sim.clock.now
-    // kafkajs leaks sockets if disconnect() is called during connect() or subscribe(), or while a stock member joins. So a member
-    // that is still starting is not ended here. `start()` checks `stopping` after those steps, and calls `end()` itself.
+    // kafkajs leaks sockets if disconnect() comes during connect() or subscribe(), or while a stock member joins. So a
+    // member still starting is not ended here. `start()` checks `stopping` after those steps and calls `end()` itself.
     this.process.run(() => {
       if (this.isStock ? this.ran : this.runCalled) void this.end()
     })
@@ -288,7 +288,7 @@ export class Pod extends PodFacts {
     clock.at(clock.now + 10_000, null, this.process.id, () => this.checkForLeaks())
   }
 
-  /** Reports timers and sockets left after disconnect(). Kills a leaking process, so that it causes no further violations. */
+  /** Reports timers and sockets left after disconnect(). Kills a leaking process, so it causes no more violations. */
   private checkForLeaks(isLast = false): void {
     const { process, sim, name } = this
     const { network, clock } = sim

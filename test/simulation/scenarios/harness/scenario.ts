@@ -28,7 +28,7 @@ export const savedFiles = () =>
     .filter(file => file.endsWith('.json'))
     .map(file => folder + file)
 
-/** Loads `variations` versions of a scenario, each with its own seed. A step is delayed at random by up to its `within` ms. */
+/** Loads a scenario's `variations`, each with its own seed. A step is randomly delayed by up to its `within` ms. */
 export function loadScenarios(file: string): Scenario[] {
   const { seed = 1, variations = 1, config, steps, reaches }: ScenarioFile = JSON.parse(readFileSync(file, 'utf8'))
   const { members = 0, ...settings } = config

@@ -104,7 +104,7 @@ const steps = {
   }),
   kill: onMember((sim, member) => sim.live().length > 1 && member.kill()),
   killAndRestart: replace('kill'),
-  /** Starts a second member with the instance id of the running member `who`. The coordinator then fences the running member. */
+  /** Starts a second member with the instance id of the running member `who`. The coordinator then fences `who`. */
   duplicateInstance: onMember((sim, old, { as }: Numbers<'as'>) => {
     if (!old.instance || !old.ran) return 0
     startMember(sim, { ...old.spec, who: as })
@@ -138,7 +138,7 @@ const steps = {
     sim.log(`a connection of ${link.process.name} to broker ${link.server?.id} breaks`)
     link.reset(true)
   },
-  /** Silently drops all packets on a member's connection if its last request was of the type `request`, such as 'SyncGroup'. */
+  /** Silently drops all packets on a member's connection if its last request was a `request`, such as 'SyncGroup'. */
   blackhole: onMember((sim, { name, process }, { request }: { request: string }) => {
     for (const link of sim.network.links) {
       if (link.process !== process || link.lastRequest !== request) continue

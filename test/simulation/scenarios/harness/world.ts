@@ -103,7 +103,7 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
     super.log(text)
   }
 
-  /** Notes the first violation of each `kind`. If a member to blame runs stock kafkajs, the run does not fail for it. */
+  /** Notes the first violation of each `kind`. If a member to blame runs stock kafkajs, the run does not fail. */
   fail(kind: string, text: string, ...blamed: (Pick<PodFacts, 'isStock'> | undefined)[]) {
     this.failAt(this.clock.now, blamed.some(member => member?.isStock) ? `stock kafkajs: ${kind}` : kind, text)
   }
@@ -141,7 +141,7 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
     return member.gone || member.mayBeEvictedUntil >= this.clock.now
   }
 
-  /** Notes that a member cannot reach the coordinator for `ms`. If it stops meanwhile, it may give up its last commit. */
+  /** Notes that a member cannot reach the coordinator for `ms`. If it stops meanwhile, it may skip its last commit. */
   trouble(member: PodFacts, ms: number) {
     member.troubledUntil = Math.max(member.troubledUntil, this.clock.now + ms)
     if (member.stopping && !member.gone) this.recorder.note('cannotCommit', member)
