@@ -1,4 +1,4 @@
-# Runs a Kafka broker, a producer, and any number of consumers that use this package. examples/README.md has a walkthrough.
+# Runs a Kafka broker, a producer and any number of consumers using this package. examples/README.md has a walkthrough.
 #   docker compose up -d --scale consumer=3
 # Needs Compose v2, or docker-compose 1.29.
 services:
@@ -45,7 +45,7 @@ services:
     command: examples/orders/topics.js
     environment: &environment
       BROKERS: kafka:19092
-      # The consumers' assignor: cooperative-sticky, sticky, range, roundrobin, or `kafkajs` for stock kafkajs' round robin.
+      # The assignor: cooperative-sticky, sticky, range, roundrobin, or `kafkajs` for stock kafkajs' round robin.
       ASSIGNOR: ${ASSIGNOR:-cooperative-sticky}
       LOG_LEVEL: ${LOG_LEVEL:-info}
     depends_on:

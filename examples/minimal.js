@@ -16,7 +16,7 @@ async function main() {
   })
 }
 
-// In a deploy, handOver() goes on consuming until the new process has taken the partitions. Ctrl-C does not wait for one.
+// In a deploy, handOver() keeps consuming until the new process has taken the partitions. Ctrl-C does not wait for one.
 process.once('SIGTERM', async () => {
   await assignor.handOver()
   await consumer.disconnect()

@@ -1,6 +1,6 @@
 'use strict'
 // A service that stores each offset together with its result, so that no record counts twice, even after a crash.
-// The store here is one file for each partition, in a folder that all members share. In a real service it is a database transaction.
+// Here the store is a file per partition, in a folder all members share. A real service uses a database transaction.
 const { mkdir, readFile, rename, writeFile } = require('node:fs/promises')
 const { tmpdir } = require('node:os')
 const { join } = require('node:path')
@@ -33,7 +33,7 @@ async function onPartitionsAssigned({ partitions }) {
 }
 
 const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
-// Nothing is committed to Kafka. Without the second option, a GROUP_JOIN listener would make kept partitions start over.
+// Nothing is committed to Kafka. Without the second option, a GROUP_JOIN listener would rewind the kept partitions.
 const assignor = cooperativeStickyAssignor({ onPartitionsAssigned, serviceKeepsUncommittedRecords: true })
 const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor] })
 

@@ -19,7 +19,7 @@ beforeAll(async () => {
 })
 afterEach(() => void jest.useRealTimers())
 
-/** Reads three records and disconnects. It uses nothing but its arguments, so that a child process can run its source. */
+/** Reads three records and disconnects. It uses only its arguments, so that a child process can run its source. */
 async function consume(
   kafkajs: typeof import('kafkajs'),
   plugin: typeof import('../src'),

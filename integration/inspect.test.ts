@@ -64,7 +64,7 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
   expectPredicted(group, leaving, joined, left)
 
   const growing = (await inspect(group, '--partitions', `${orders}=15`)).whatIf!
-  // Stop the producer and wait until all records are handled, so that the lag is 0 before `expectLag` below produces more.
+  // Stop the producer and wait until all records are handled, so the lag is 0 before `expectLag` below produces more.
   await group.nothingLost()
   await group.grow(orders, 15)
   expectPredicted(group, growing, left, await group.settled())

@@ -1,4 +1,4 @@
-/** Tests groups that mix this package's consumers with Kafka's Java consumers. Both kinds of consumer take a turn as the leader. */
+/** Tests groups that mix this package's consumers with Kafka's Java consumers. Both kinds take a turn as the leader. */
 import { describe, expect, test } from '@jest/globals'
 import { planFromJson } from '../src/tools/plan/plan-request'
 import type { GroupDriver } from '../test/support/driver'
@@ -25,7 +25,7 @@ const withJava = javaMissing ? describe.skip : describe
 
 withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
   test.each<[AssignerName, Kind, Kind]>([
-    // The cases of the eager `sticky` strategy run only with FULL=1, because unit tests cover it with bytes recorded from Java.
+    // The eager `sticky` cases run only with FULL=1, because unit tests cover it with bytes recorded from Java.
     ...(process.env.FULL ? eager : []),
     ['cooperative-sticky', 'ours', 'java'],
     ['cooperative-sticky', 'java', 'ours'],

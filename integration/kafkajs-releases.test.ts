@@ -20,7 +20,7 @@ const program = `
     const [admin, producer] = [kafka.admin(), kafka.producer({ allowAutoTopicCreation: false })]
     await admin.connect()
     await producer.connect()
-    // One request per partition: if a request wrote both partitions, a retry for one would duplicate the other's records.
+    // One request per partition: if a request wrote both, a retry for one would duplicate the other's records.
     for (const partitions of [[0, 0, 0], [1]])
       await producer.send({ topic, messages: partitions.map(partition => ({ partition, value: 'x' })), compression: CompressionTypes.GZIP })
 

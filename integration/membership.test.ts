@@ -1,4 +1,4 @@
-/** Checks how many partitions move when members join, are killed, freeze for longer than their session timeout, and shut down. */
+/** Checks how many partitions move when members join, are killed, freeze beyond their session timeout, and stop. */
 import { expect, test } from '@jest/globals'
 import { startGroup } from '../test/support/shared-kafka'
 import { changeOverAndBack } from './versions/scenarios'

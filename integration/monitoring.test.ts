@@ -1,4 +1,4 @@
-/** A real Prometheus scrapes a live group. Its metrics must match the log, and every query of the dashboard must return data. */
+/** A real Prometheus scrapes a live group. Its metrics must match the log, and every dashboard query must have data. */
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
@@ -12,7 +12,7 @@ import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 import { spawnWatched, temporaryDirectory, type WatchedProcess } from '../test/support/watchdog'
 
-/** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run verify` has unpacked them there, else the system's. */
+/** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run verify` put them there, else the system's. */
 const bin = [join(root, '.cache/prometheus/usr/bin'), '/usr/bin'].find(folder => existsSync(`${folder}/prometheus`))
 const testWithPrometheus = bin ? test : test.skip
 const groupId = 'monitored'
@@ -33,7 +33,7 @@ async function addConsumer(name: string, groupSize: number) {
   return { name, address: `127.0.0.1:${port}`, lines }
 }
 
-/** Starts a Prometheus that scrapes `targets` (host:port). Returns a function that gives the first value of a PromQL query. */
+/** Starts Prometheus to scrape `targets` (host:port). Returns a function that gives a PromQL query's first value. */
 async function startPrometheus(targets: string[]) {
   const cwd = temporaryDirectory('prometheus')
   const job = { job_name: 'consumers', scrape_interval: '1s', static_configs: [{ targets }] }

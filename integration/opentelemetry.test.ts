@@ -22,7 +22,7 @@ test.each(['eachMessage', 'eachBatch'] as const)(
     const b = await group.visit({}, traced)
 
     for (const { name, logs, events } of [a, b]) {
-      // No warning or error may be logged, except "The group is rebalancing", which stock kafkajs logs at each rebalance too.
+      // No warning or error is allowed but "The group is rebalancing", which stock kafkajs logs at each rebalance too.
       const unusual = logs.filter(({ message }) => message !== 'The group is rebalancing, re-joining')
       expect(unusual.filter(({ level }) => level === 'WARN' || level === 'ERROR')).toEqual([])
       const spans = () => events.map(({ payload }) => payload).filter(span => span.name === `process ${topic}`)
@@ -37,7 +37,7 @@ test.each(['eachMessage', 'eachBatch'] as const)(
       const isInterrupted = (error: unknown) => mode === 'eachBatch' && /The group is rebalancing/.test(String(error))
       const failed = events.filter(({ payload }) => payload.status === SpanStatusCode.ERROR)
       expect(failed.filter(({ payload }) => !isInterrupted(payload.error))).toEqual([])
-      // The instrumentation reads the cluster id from kafkajs' internals, so this checks that the package leaves those intact.
+      // The instrumentation reads the cluster id from kafkajs' internals, which the package must leave intact.
       expect(spans()[0]!['messaging.kafka.cluster.id']).toEqual(expect.any(String))
     }
   },

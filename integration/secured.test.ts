@@ -1,4 +1,4 @@
-/** Tests consumers and the `inspect` command against a broker that requires TLS, SASL, ACLs and frequent reauthentication. */
+/** Tests consumers and `inspect` on a broker that requires TLS, SASL, ACLs and frequent reauthentication. */
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import type { Report } from '../src/tools/inspect/report'
@@ -15,7 +15,7 @@ type User = keyof typeof passwords
 const properties = {
   ...fewThreads,
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-  // The broker connects to the controller without authenticating, as the user ANONYMOUS, so that user needs all permissions.
+  // The broker connects to the controller without authenticating, as user ANONYMOUS, which thus needs all permissions.
   'super.users': 'User:admin;User:ANONYMOUS',
 }
 
@@ -54,7 +54,7 @@ secured(`TLS, SASL and ACLs${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     await until('that the ACLs are known', async () => (await admin.describeAcls(acl[0]!)).resources.length > 0)
   }
 
-  /** Runs `inspect` with the credentials of `user` in environment variables. `changes` overrides some of those variables. */
+  /** Runs `inspect` with the credentials of `user` in environment variables. `changes` overrides some of them. */
   const inspectAs = (user: User, changes: NodeJS.ProcessEnv = {}, ...flags: string[]) =>
     runCommand(['inspect', ...groupFlags(group), ...flags], {
       KAFKA_SSL_CA: kafka.ca,

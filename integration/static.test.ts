@@ -1,4 +1,4 @@
-/** Tests the parts of static membership (KIP-345) that need a real broker or the Java client. test/simulation/ tests the rest. */
+/** Tests the parts of static membership (KIP-345) that need a real broker or Java. test/simulation/ tests the rest. */
 import { expect, test } from '@jest/globals'
 import { groupFlags, runCommand } from '../test/support/inspect'
 import { javaMember, javaMissing } from '../test/support/java-member'

@@ -18,7 +18,7 @@ test.each(['sticky', 'cooperative-sticky'] as const)('%s: one topic grows, the o
   await group.deleteTopic(deleted)
   const isGone = () => members.every(({ assignment }) => !assignment[deleted]?.length)
   await until('that nobody is assigned the topic', isGone, { explain: () => group.describe() })
-  // The new member subscribes only to the remaining topic, because kafkajs' subscribe() rejects a topic that does not exist.
+  // The new member subscribes only to the remaining topic, because kafkajs' subscribe() rejects a missing topic.
   await group.addWith('c', { topics: [grows] })
   const { owners } = await group.settled()
   const shares = group.running.map(({ name }) => [...owners.values()].filter(owner => owner === name).length)

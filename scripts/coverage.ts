@@ -15,7 +15,7 @@ export const jestCoverage = [
   ...['--coverage', '--coverageProvider=v8', '--coverageReporters=lcovonly', `--coverageDirectory=${folder}/unit`],
 ]
 
-/** Prints the share of lines that have run, by folder, and writes all counts to one lcov.info. Returns an exit status. */
+/** Prints the share of lines that ran, by folder, and writes all counts to one lcov.info. Returns an exit status. */
 export async function reportCoverage(): Promise<number> {
   const c8 = ['node_modules/c8/bin/c8.js', 'report', '--merge-async', '--include=dist/**', '--reporter=lcovonly']
   const status = await run(process.execPath, [

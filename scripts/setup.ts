@@ -54,7 +54,7 @@ async function install(packages: string[]) {
   await run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...packages], { env })
 }
 
-/** Downloads Debian's Prometheus package and unpacks it into `.cache/`. Installing the package would start a system service. */
+/** Downloads Debian's Prometheus package and unpacks it into `.cache/`. Installing it would start a system service. */
 async function ensurePrometheus() {
   const folder = '.cache/prometheus'
   if ([join(root, folder), ''].some(prefix => existsSync(`${prefix}/usr/bin/prometheus`)) || !has('apt-get')) return

@@ -22,7 +22,7 @@ const times: string[] = []
 async function verify(isFull: boolean) {
   console.log(`verify on node ${process.versions.node}, ${process.platform} ${process.arch}`)
   if (isFull) process.env.FULL = '1'
-  // setUp() downloads a browser and Kafka. It is not awaited yet, so that the steps that need neither can run meanwhile.
+  // setUp() downloads a browser and Kafka. It is not awaited yet, so that steps that need neither can run meanwhile.
   const ready = setUp()
   rmSync(results, { recursive: true, force: true })
   mkdirSync(results, { recursive: true })

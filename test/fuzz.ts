@@ -67,7 +67,7 @@ function decodeInEveryWay(bytes: Uint8Array, names: protocol.NameTable) {
   return [subscription, claims, assignment, sticky, cooperative]
 }
 
-/** Returns up to 256 random bytes. Half of the results are mostly 0 to 2, which decoders accept as counts and lengths. */
+/** Returns up to 256 random bytes. Half the results are mostly 0 to 2, which decoders accept as counts and lengths. */
 function randomBytes() {
   const prefersSmall = chance(0.5)
   return upTo(256, () => (prefersSmall && chance(0.75) ? int(0, 2) : int(0, 255)))

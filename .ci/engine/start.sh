@@ -7,8 +7,8 @@ ENGINE_LOG=${ENGINE_LOG:-/var/log/dockerd.log}
 
 running_version() { timeout 10 docker version --format '{{.Server.Version}}' 2>/dev/null; }
 
-# drop_stale_pid_file FILE PROGRAM: deletes the pid file unless the process that it names is running PROGRAM. After a kill -9
-# the file stays behind, and its pid may belong to a zombie or to an unrelated process. dockerd would take that process for a
+# drop_stale_pid_file FILE PROGRAM: deletes the pid file unless the process it names runs PROGRAM. After a kill -9 the
+# file stays behind, and its pid may belong to a zombie or an unrelated process. dockerd would take that process for a
 # running dockerd or containerd, and fail to start. The executable is compared, because a zombie keeps its name.
 drop_stale_pid_file() {
   local file=$1 program=$2

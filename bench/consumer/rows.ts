@@ -27,12 +27,12 @@ export interface Row {
 }
 
 export const steady = { partitions: 12, perSecond: 300, warmUpSeconds: 2, seconds: 4 }
-/** `seconds` is a multiple of a fetch's default wait (5 s), so an idle consumer's request count does not depend on timing. */
+/** `seconds` is a multiple of a fetch's default wait (5 s), so the idle request count does not depend on timing. */
 export const idle = { warmUpSeconds: 4, seconds: 5 }
 
 const deep: Backlog = { topic: 'deep', partitions: 12, records: 900_000, recordsPerBatch: 500, recordBytes: 100 }
 
-/** The same records, spread over more or fewer partitions. Commits are off, as stock kafkajs waits for one per batch. */
+/** The same records spread over more or fewer partitions. Commits are off, as stock kafkajs waits for one per batch. */
 const spread = (partitions: number): Row => ({
   load: { ...deep, topic: `spread-${partitions}`, partitions, records: 60_000, recordsPerBatch: 4 },
   run: { autoCommit: false },

@@ -1,4 +1,4 @@
-/** A real Kubernetes control plane on 127.0.0.1: etcd, the API server, and the Deployment and ReplicaSet controllers. */
+/** A real Kubernetes control plane on 127.0.0.1: etcd, the API server and the Deployment and ReplicaSet controllers. */
 import { spawnSync } from 'node:child_process'
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { openSync, readFileSync, writeFileSync } from 'node:fs'

@@ -27,7 +27,7 @@ export interface Backlog {
   recordBytes: number
 }
 
-/** Creates the backlog's topic and fills it with records. Does nothing if an earlier measurement has created the topic. */
+/** Creates the backlog's topic and fills it with records. Does nothing if an earlier measurement has created it. */
 export async function ensureBacklog({ admin, producer }: Broker, backlog: Backlog): Promise<void> {
   const { topic, partitions, records, recordsPerBatch, recordBytes } = backlog
   if ((await admin.listTopics()).includes(topic)) return

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { compile } from '../../test/support/compile'
 import type { Commands } from './measured'
 
-/** Starts a child process that runs the consumers of a benchmark, and responds to commands through `serve` in measured.ts. */
+/** Starts a child process that runs a benchmark's consumers and responds to commands through `serve` in measured.ts. */
 export function startChild<Served extends Commands>(program: string) {
   const child = fork(compile(program), { execArgv: [] })
   const exited = once(child, 'exit')

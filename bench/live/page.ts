@@ -14,10 +14,10 @@ export const table = (heads: string[], rows: Cell[][]): string =>
 export const whole = (value: number | undefined): string =>
   value === undefined ? '–' : Math.round(value).toLocaleString('en-US')
 
-/** Formats a value with three significant digits, because measurements on a real broker are not more precise than that. */
+/** Formats a value with three significant digits, because measurements on a real broker are no more precise. */
 export const figure = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
 
-/** Returns the paragraph above a result table, which names the command, commit, date, machine and versions of the measurement. */
+/** Returns the paragraph above a result table: the command, commit, date, machine and versions of the run. */
 export function origin(script: string, argv: string[]): string {
   const { version } = require('kafkajs/package.json') as { version: string }
   const kafka = /<kafka\.version>(.+?)</.exec(readFileSync(join(root, 'test/support/kafka/pom.xml'), 'utf8'))![1]

@@ -1,4 +1,4 @@
-/** The groups on which `npm run bench:planner` times the planners. Most start balanced, and then members leave or join. */
+/** The groups on which `npm run bench:planner` times the planners. Most start balanced, then members leave or join. */
 import { plan } from '../../src/planner'
 import { partitionsByTopic } from '../../src/report/topics'
 import { createRandom } from '../../test/simulation/runtime/random'
@@ -44,7 +44,7 @@ export function buildGroup(name: string) {
     topics: names.filter((_, t) => subscribes(m, t, next())),
   }))
 
-  // The start is round robin, which favours none of the planners. Only unequal subscriptions leave something to balance.
+  // The start is round robin, which favours no planner. Only unequal subscriptions leave something to balance.
   const before = isNew ? [] : all.slice(0, count)
   const dealt = plan({ strategy: 'roundrobin', topics, members: before })
   const owners = before.map(member => ({ ...member, owned: dealt.assignment(member.memberId) }))

@@ -103,7 +103,7 @@ async function firstLine<Mode extends keyof Line>(command: string[], mode: Mode)
   return undefined
 }
 
-/** Returns each planner's median times. The planners take turns, so that a busy moment of the machine does not hit only one. */
+/** Returns each planner's median times. The planners take turns, so that a busy machine does not slow only one. */
 async function timeAll(commands: string[][]) {
   const results = commands.map(command => ({ command, first: [] as number[], warm: [] as number[] }))
   for (let run = 0; run < runs; run++)
@@ -123,7 +123,7 @@ async function timePlans(command: string[]) {
   for await (const ms of linesOf(command, 'time')) {
     start ??= now()
     times.push(ms)
-    // Stop after at least seven plans and 2 s, or at once if a plan takes over 4 s, because warming up changes little then.
+    // Stop after at least seven plans and 2 s, or at once if a plan takes over 4 s, as warming up changes little then.
     if (ms > 4000 || (times.length > 6 && now() - start > 2000)) break
   }
   return times

@@ -1,5 +1,5 @@
-// Runs this package's planner for `npm run bench:planner`. `linesOf` in main.ts describes the arguments and the output. An
-// extra mode, `leader`, times all the work of a group leader: decoding subscriptions, planning and encoding assignments.
+// Runs this package's planner for `npm run bench:planner`. `linesOf` in main.ts describes arguments and output. An
+// extra mode, `leader`, times all of a group leader's work: decoding subscriptions, planning and encoding assignments.
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
@@ -23,7 +23,7 @@ async function assignment() {
 async function time() {
   for (;;) {
     const request = { ...JSON.parse(text), strategy: 'cooperative-sticky' }
-    // Collect garbage before the clock starts. Use a minor collection, because a full one makes V8 discard compiled code.
+    // Collect garbage before the clock starts. Use a minor collection, as a full one makes V8 discard compiled code.
     if (process.env.COLLECT_GARBAGE) global.gc?.({ type: 'minor' })
     const start = performance.now()
     plan(request)

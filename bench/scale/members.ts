@@ -1,4 +1,4 @@
-/** A child process that `npm run bench:scale` measures. It runs several consumers, all members of the same large group. */
+/** A child process that `npm run bench:scale` measures. It runs several consumers, all members of one large group. */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Consumer } from 'kafkajs'
 import { now } from '../../test/support/wait'
@@ -26,7 +26,7 @@ async function startMember(name: string, target: Target, topics: string[]): Prom
 
 const commands = {
   /**
-   * Until `time`, every offset lookup fails with NOT_LEADER_OR_FOLLOWER, as it does while a broker creates the logs of new
+   * Until `time`, every offset lookup fails with NOT_LEADER_OR_FOLLOWER, as while a broker creates the logs of new
    * partitions. The error is put into the decoded responses, because a real creation never takes equally long twice.
    */
   failLookupsUntil(time: number) {

@@ -28,7 +28,7 @@ const consumer = kafka.consumer({
   partitionAssigners: assignor && [assignor],
   sessionTimeout: 6000,
   heartbeatInterval: 500,
-  // Less than the default of 5 s, because an idle stock kafkajs consumer notices a rebalance or stop() only when a fetch returns.
+  // Below the default of 5 s: an idle stock kafkajs consumer notices a rebalance or stop() only when a fetch returns.
   maxWaitTimeInMs: 500,
 })
 

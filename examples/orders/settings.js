@@ -16,7 +16,7 @@ exports.partitions = Number(env.PARTITIONS ?? 12)
 exports.kafka = new Kafka({
   clientId: name,
   brokers: (env.BROKERS ?? '127.0.0.1:9092').split(','),
-  // kafkajs logs through pino too, but only warnings and errors: this package's own lines already describe each rebalance.
+  // kafkajs logs through pino too, but only warnings and errors: this package's lines already describe each rebalance.
   logLevel: logLevel.WARN,
   logCreator:
     () =>

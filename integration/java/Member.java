@@ -41,12 +41,12 @@ public final class Member extends Thread implements ConsumerRebalanceListener {
             }
             report("response", Map.of("id", request.get("id")));
         }
-        // stdin has closed, which means that the test process has exited. Exit too, so that no consumer is left running.
+        // stdin has closed, so the test process has exited. Exit too, so that no consumer is left running.
         Runtime.getRuntime().halt(1);
     }
 
     private static void report(String type, Map<String, ?> fields) {
-        // nanoTime reads the same monotonic clock as Node's hrtime, so the test can compare this time in ms with its own times.
+        // nanoTime reads the monotonic clock of Node's hrtime, so the test can compare this time in ms with its own.
         double at = System.nanoTime() / 1000 / 1000.0;
         ObjectNode line = json.valueToTree(fields);
         System.out.println(line.put("type", type).put("at", at));

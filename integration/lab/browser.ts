@@ -52,7 +52,7 @@ export async function open(url: string, { isMobile = false, ...media }: Options 
 export const screenshot = (name: string) =>
   page.screenshot({ path: join(root, `build/lab/${name}.png`), fullPage: true })
 
-/** Locates a board, which is the card that shows one assignment, by its label: a strategy's name, or `Members` on the live page. */
+/** Finds a board (the card showing one assignment) by its label: a strategy's name, or `Members` on the live page. */
 export const board = (name: string) => page.locator(`[aria-label="${name}"]`)
 
 /**

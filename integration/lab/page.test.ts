@@ -12,7 +12,7 @@ const menu = () => page.locator('select[aria-label=Scenario]')
 const press = (key: string) => page.keyboard.press(key)
 const untilAt = (hasText: string | RegExp) => page.locator('.player h2', { hasText }).waitFor()
 const note = () => page.locator('[role=alert]').textContent()
-/** Reads the titles of the scenario's steps from their buttons, such as `api-4 joins`. Step 0, the start, is left out. */
+/** Reads the scenario's step titles from their buttons, such as `api-4 joins`. Step 0, the start, is left out. */
 const steps = () => page.locator('.step').evaluateAll(all => all.slice(1).map(step => step.getAttribute('title')))
 
 async function click(...names: string[]): Promise<void> {

@@ -26,7 +26,7 @@ test.each([
     return output.some(line => line.includes('export BROKERS'))
   })
   const children = linesOf('pgrep', '-P', String(child.pid))
-  // `npm run kafka` starts at least three child processes: two producers, and the clean-up process of test/support/watchdog.ts.
+  // `npm run kafka` starts at least three children: two producers and the clean-up process of test/support/watchdog.ts.
   expect(children.length).toBeGreaterThanOrEqual(3)
   const commandLines = linesOf('ps', '-ww', '-o', 'args=', '-p', children.join(','))
   const directories = commandLines.flatMap(line => line.match(`${tmpdir()}/kafka-\\w+`) ?? [])

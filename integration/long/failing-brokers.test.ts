@@ -1,4 +1,4 @@
-/** Tests a group while one of three brokers is killed, or is frozen with SIGSTOP so that its connections stay open but silent. */
+/** Tests a group while one of three brokers is killed, or frozen by SIGSTOP so its connections stay open but silent. */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { askUntil } from '../../test/support/broker-view'
 import { clusterOptions, coordinatorOf, inSync } from '../../test/support/chaos/cluster'
@@ -47,7 +47,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   const others = kafka.nodes.filter(node => node !== frozen)
   await createTopics(group.admin, { [alone]: 2 }, [frozen.id, others[0]!.id])
   const flags = (nodes: KafkaNode[]) => ['--brokers', nodes.map(({ address }) => address).join(',')]
-  // Freeze a broker that is not the coordinator, and list it first in `--brokers`. The cluster does not know of the freeze yet.
+  // Freeze a broker that is not the coordinator, and list it first in `--brokers`. The cluster has not noticed yet.
   await others[0]!.pause()
   try {
     const { group: shown } = await inspect(group, ...flags([others[0]!, frozen, others[1]!]))
@@ -57,7 +57,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   }
   await frozen.pause()
   try {
-    // Now the coordinator is frozen. It is replaced only when its broker session expires, so `inspect` gets a longer timeout.
+    // Now the coordinator is frozen. It is replaced only when its session expires, so `inspect` gets more time.
     const first = await inspect(group, ...flags([...others, frozen]), '--timeout', '30000')
     expect(first.group).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
     const shown = await inspect(group, ...flags([frozen, ...others]), '--add', `1=${alone}`)

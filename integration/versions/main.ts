@@ -28,7 +28,7 @@ async function runOn(version: string): Promise<string[]> {
   try {
     const outcomes = Object.entries(scenarios).map(async ([name, scenario]) => {
       const topic = name.replaceAll(' ', '-')
-      // The scenario `transactions` gets no background traffic, because it produces its own records and checks their offsets.
+      // `transactions` gets no background traffic, because it produces its own records and checks their offsets.
       const traffic = name === 'transactions' ? 0 : 24
       const group = await GroupDriver.start(kafka, { topics: { [topic]: 12 }, traffic })
       try {

@@ -54,7 +54,7 @@ export async function changeOverAndBack(group: GroupDriver): Promise<void> {
 export const withInstanceId = (groupInstanceId: string) => ({
   options: { groupInstanceId },
   properties: { 'group.instance.id': groupInstanceId },
-  // The session timeout is five minutes, so that a stopped member's session cannot expire while a test starts its replacement.
+  // The timeout is five minutes, so that a stopped member's session cannot expire while a test starts its replacement.
   consumer: { sessionTimeout: 300_000 },
 })
 
@@ -76,8 +76,8 @@ export async function restartStaticMember(group: GroupDriver, order = ['stays', 
 export async function transactions(group: GroupDriver, topic: string): Promise<void> {
   const producer = clientOf(group.kafka).producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
   /**
-   * Writes one record in a transaction, commits or aborts the transaction, and returns the record's offset. With `skip`, the
-   * transaction also moves the group's committed offset past the record, which takes effect only if the transaction commits.
+   * Writes one record in a transaction, commits or aborts it, and returns the record's offset. With `skip`, the
+   * transaction also moves the group's committed offset past the record, which takes effect only if it commits.
    */
   const write = async (end: 'commit' | 'abort', { skip = false } = {}) => {
     const transaction = await until('that a transaction begins', () => producer.transaction())

@@ -1,4 +1,4 @@
-# `promtool test rules test/cases/alerts.yml`: tests the alerts on groups that should trigger them and on a healthy group.
+# `promtool test rules test/cases/alerts.yml`: tests the alerts on groups that should trigger them and on a healthy one.
 rule_files: [../../examples/monitoring/prometheus/alerts.yml]
 tests:
   - interval: 1m

@@ -41,7 +41,7 @@ beforeAll(() => {
   const tracked = run('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], { cwd: root })
   for (const file of tracked.split('\0'))
     if (file !== '' && existsSync(join(root, file))) cpSync(join(root, file), join(clone, file))
-  // Each package is symlinked separately. Through a symlink to the whole folder, npm could change the real node_modules.
+  // Each package is linked separately. Through a symlink to the whole folder, npm could change the real node_modules.
   cpSync(join(packages, '.package-lock.json'), join(clone, 'node_modules/.package-lock.json'))
   for (const name of readdirSync(packages))
     if (name !== '.package-lock.json') symlinkSync(join(packages, name), join(clone, 'node_modules', name))

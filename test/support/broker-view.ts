@@ -1,6 +1,6 @@
 /**
- * Reads from the broker which member of a group owns which partition. The async functions throw while the group is not in the
- * expected state, so a test can wait for that state by passing them to `until` (wait.ts), which retries on errors.
+ * Reads from the broker which group member owns which partition. The async functions throw while the group is not in
+ * the expected state, so a test can wait for that state by passing them to `until` (wait.ts), which retries on errors.
  */
 import { ok } from 'node:assert/strict'
 import { type Admin, AssignerProtocol, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
@@ -52,7 +52,7 @@ export async function stableMembers(admin: Admin, groupId: string, size: number)
   }))
 }
 
-/** Returns the owner of each partition. Throws unless `members` have every partition of `topics` assigned exactly once. */
+/** Returns each partition's owner. Throws unless `members` have every partition of `topics` assigned exactly once. */
 export async function completeOwnership(
   admin: Admin,
   topics: string[],
@@ -79,7 +79,7 @@ export function movedBetween(before: Owners, after: Owners): string[] {
   return [...after.keys()].filter(key => before.get(key) !== after.get(key))
 }
 
-/** The fewest partitions that must move from `before` to balance `members`, if all members subscribe to the same topics. */
+/** The fewest partitions to move from `before` to balance `members`, if they all subscribe to the same topics. */
 export function fewestMoves(before: Owners, members: string[]): number {
   const owned = members.map(name => [...before.values()].filter(owner => owner === name).length).sort((a, b) => b - a)
   // A member can keep as many partitions as it gets in a balanced assignment. Where the count does not divide evenly (7

@@ -11,7 +11,7 @@ import { removeOnExit } from './watchdog'
 export const run = promisify(execFile)
 
 /**
- * Returns the directory `.cache/NAME`, and calls `build` to fill it if it does not exist yet. `build` writes into a staging
+ * Returns the directory `.cache/NAME`, and calls `build` to fill it if it is missing. `build` writes into a staging
  * directory that is renamed when complete, so neither Ctrl-C nor a parallel run leaves a half-filled cache entry.
  */
 export async function cached(name: string, build: (staging: string) => Promise<unknown>): Promise<string> {

@@ -28,7 +28,7 @@ const ofA = (type: 'expelled' | 'noticed' | 'restart' | 'cannotCommit', at: numb
 const sessionOfALost = (at: number) => [ofA('expelled', at), assigned('b', at)]
 const second = handles('a', 1, 3)
 
-/** Every history starts alike: records 0 and 1 are produced, and by second 2 member `a` has handled and committed record 0. */
+/** All histories start alike: records 0 and 1 are produced, and by second 2 `a` has handled and committed record 0. */
 function broken(later: Event[], more: Partial<History> = {}): string[] {
   const events = [assigned('a', 0), handles('a', 0, 1), commit(1, 2), ...later]
   return check({

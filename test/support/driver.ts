@@ -15,11 +15,11 @@ import { SteadyProducer } from './producer'
 import { createTopics } from './topics'
 import { now, say, seconds, Unrecoverable, until } from './wait'
 
-/** Fields inherited from MemberConfig are the defaults of every member. The default assigner is `cooperative-sticky`. */
+/** Fields inherited from MemberConfig are every member's defaults. The default assigner is `cooperative-sticky`. */
 export interface GroupOptions extends Partial<Omit<MemberConfig, 'topics'>> {
   /** Topics to create, with their partition counts. By default members subscribe to all of them. */
   topics: Record<string, number>
-  /** How many records per second are produced, over all partitions together. The default is 24; 0 starts no producer. */
+  /** How many records per second are produced, over all partitions. The default is 24; 0 starts no producer. */
   traffic?: number
   trafficEveryMs?: number
 }
@@ -54,7 +54,7 @@ export class GroupDriver {
     const { admin } = group
     try {
       await admin.connect()
-      // listTopics() is retried, because it throws while a broker that has just started lists no brokers in its metadata.
+      // listTopics() is retried, because it throws while a broker that just started lists no brokers in its metadata.
       const existing = await until('that the topics are listed', () => admin.listTopics())
       for (const topic of existing) ok(!(topic in options.topics), `another test uses the topic ${topic}`)
       await createTopics(admin, options.topics)
@@ -83,7 +83,7 @@ export class GroupDriver {
 
   /**
    * Starts a member whose configuration is the group's defaults overridden by `changes`.
-   * @param command the command line of the member's process, to run another client than kafkajs (such as `javaMember()`).
+   * @param command the member's command line, to run another client than kafkajs (such as `javaMember()`).
    */
   async addWith(name: string, changes: Partial<MemberConfig> = {}, command?: string[]): Promise<MemberProcess> {
     ok(this.member(name)?.processState !== 'running', `there is a member ${name} already`)
@@ -138,8 +138,8 @@ export class GroupDriver {
 
   /**
    * Waits until the broker reports a stable group of exactly the running members, each member reports the same
-   * assignment as the broker, and every subscribed partition has one owner. In the result, `moved` counts the partitions
-   * that have changed their owner since the previous call, and `rebalance` has the fields of the leader's log line.
+   * assignment as the broker, and every subscribed partition has one owner. In the result, `moved` counts the
+   * partitions that changed owner since the previous call, and `rebalance` has the fields of the leader's log line.
    */
   async settled({ quiet = false } = {}) {
     const start = now()
@@ -148,7 +148,7 @@ export class GroupDriver {
     const moved = movedBetween(this.lastOwners, owners).length
     const print = quiet ? () => {} : say
     print(`${this.running.map(({ name }) => name)} stable after ${seconds(now() - start)}, moved ${moved}`)
-    // Print the members' log lines about lost partitions: an expired session usually explains why more moved than a test expects.
+    // Print the members' logs of lost partitions: an expired session usually explains why more moved than expected.
     for (const { name, logs } of this.members)
       for (const { at, fields, message } of logs)
         if (fields.event === 'partitions-lost' && at > this.settledAt) print(`${name}: ${message}`)

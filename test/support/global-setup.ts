@@ -2,7 +2,7 @@ import { javaMember, javaMissing } from './java-member'
 import { containers, startKafka } from './kafka'
 import { fewThreads } from './kafka/properties'
 
-/** KIP-848 groups take their timeouts from the broker. With the defaults, a test would wait 45 s for a killed member's expiry. */
+/** KIP-848 groups take their timeouts from the broker. By default, a killed member would take 45 s to expire. */
 const properties = {
   ...fewThreads,
   'group.consumer.session.timeout.ms': '6000',

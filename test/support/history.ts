@@ -24,7 +24,7 @@ export type LogEntry = { at: number } & (
   | { type: 'expelled'; member: string }
   /** The member knows, or has to know by now, of each time that it was expelled. */
   | { type: 'noticed'; member: string }
-  /** The member may go back to the committed offsets: it has crashed, or emitted rebalance events without autoCommit. */
+  /** The member may go back to the committed offsets: it crashed, or emitted rebalance events without autoCommit. */
   | { type: 'restart'; member: string }
   /** The member may have to give up partitions without a commit, for example because it stops during an outage. */
   | { type: 'cannotCommit'; member: string }
@@ -52,7 +52,7 @@ export interface History {
   mayLeaveUncommitted?: (member: string) => boolean
   /** Lists of topics whose equal partition numbers must be on one member. */
   coPartitioned?: readonly (readonly string[])[]
-  /** The error allowed when times of different clocks are compared. Without it, no two events may have the same time. */
+  /** The error allowed in comparing times of different clocks. Without it, no two events may have the same time. */
   toleranceMs?: number
 }
 

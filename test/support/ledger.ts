@@ -1,5 +1,5 @@
 /**
- * The ledger is a test's account of which records were produced, and which member handled each record at what time. Times are
+ * The ledger is a test's account of which records were produced, and which member handled each one when. Times are
  * milliseconds of `now()` in wait.ts. checker.ts judges it by what the members report, without a request to a broker.
  */
 import { check, type Violation } from './checker'
@@ -26,10 +26,10 @@ export class Ledger {
   private readonly log: LogEntry[] = []
   private generation = 0
 
-  /** @param acked the records that the broker has acknowledged, by `recordKey`. Ledgers of several groups can share it. */
+  /** @param acked the records that the broker acknowledged, by `recordKey`. Ledgers of several groups can share it. */
   constructor(readonly acked = new Map<string, RecordAt & { at: number }>()) {}
 
-  /** Notes that a member's handler has started on a record. Pass the returned call to `ended()` when the handler returns. */
+  /** Notes that a member's handler starts on a record. Pass the returned call to `ended()` when it returns. */
   started(member: string, { topic, partition, offset }: RecordAt, start: number): Handling {
     const call = { member, topic, partition, offset, start }
     this.handlings.push(call)
@@ -69,7 +69,7 @@ export class Ledger {
     return [...this.acked.keys()].filter(key => !this.finished.has(key))
   }
 
-  /** Waits until every produced record has been handled. After the timeout it throws an error that lists unhandled records. */
+  /** Waits until every produced record has been handled. On timeout it throws an error that lists unhandled records. */
   async nothingLost(timeoutMs = 180_000): Promise<void> {
     await until('that every produced record is handled', () => this.missing().length === 0, {
       timeoutMs,

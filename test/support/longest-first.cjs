@@ -3,7 +3,7 @@
 
 const Sequencer = require('@jest/test-sequencer').default
 
-/** The slowest integration test files, slowest first. Jest starts them first, so that its workers finish at about the same time. */
+/** The slowest integration files, slowest first. Jest starts them first, so its workers finish close together. */
 const longest = ['long/three-brokers', 'java', 'secured', 'containers', 'inspect', 'membership']
 const rank = (/** @type {{ path: string }} */ { path }) => {
   const i = longest.findIndex(name => path.endsWith(`/integration/${name}.test.ts`))

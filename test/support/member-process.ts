@@ -29,7 +29,7 @@ export class MemberProcess {
   private isConsuming = false
   private readonly runningCalls: Handling[] = []
   private readonly process: WatchedProcess
-  /** One callback for each command sent to the child, indexed by command id. It settles the promise that `call()` has returned. */
+  /** One callback per command sent to the child, by command id. It settles the promise that `call()` returned. */
   private readonly onResponse: ((response: { value?: unknown; error?: string }) => void)[] = []
 
   /** @param command the command line of the child. Its program has to speak member/protocol.ts. */
@@ -42,7 +42,7 @@ export class MemberProcess {
     this.process = spawnWatched(command[0]!, command.slice(1), { stdio: ['pipe', 'pipe', 'inherit'] })
     const { child } = this.process
     createInterface({ input: child.stdout! }).on('line', line => this.receive(line))
-    // Writing a command fails if the child has just exited. Ignore that error: the 'close' listener below rejects the command.
+    // Writing a command fails if the child has just exited. Ignore that: the 'close' listener rejects the command.
     child.stdin!.on('error', () => {})
     child.once('close', code => {
       this.processState = 'exited'
@@ -73,7 +73,7 @@ export class MemberProcess {
     return this.joins.at(-1)?.assignment ?? {}
   }
 
-  /** Makes the consumer connect, subscribe and join its group, without waiting. Use `GroupDriver.settled()` to wait for the join. */
+  /** Makes the consumer connect, subscribe and join its group. To wait for the join, use `GroupDriver.settled()`. */
   run(): void {
     this.isConsuming = true
     this.call('run').catch(error => this.failures.push({ at: now(), error: String(error) }))

@@ -8,7 +8,7 @@ export type LogRecord = Record<string, unknown> & { msg?: string; time?: number;
 
 export type Program = ReturnType<typeof startProgram>
 
-/** Starts a Node program; `file` is absolute or relative to `examples/`. `onLog` gets each output line that contains JSON. */
+/** Starts a Node program; `file` is absolute or relative to `examples/`. `onLog` gets each output line with JSON. */
 export function startProgram(file: string, env: Record<string, string>, onLog?: (record: LogRecord) => void) {
   const program = spawnWatched(process.execPath, [resolve(root, 'examples', file)], { env })
   const output: string[] = []
@@ -28,7 +28,7 @@ export async function startExampleTraffic(env: Record<string, string>): Promise<
   return startProgram('orders/producer.js', env)
 }
 
-/** Parses the JSON object in a log line, if any. Skips a prefix, such as the container name from `docker compose logs`. */
+/** Parses a log line's JSON object, if any. Skips a prefix, like the container name from `docker compose logs`. */
 export function parseRecord(line: string): LogRecord | undefined {
   try {
     return JSON.parse(line.replace(/^[^{]*/, ''))

@@ -25,7 +25,7 @@ class Connection {
     private readonly broker: Socket,
   ) {}
 
-  /** Both ends get a TCP reset. After an orderly close, the broker would go on with the requests in its socket buffer. */
+  /** Both ends get a TCP reset. After an orderly close, the broker would process the requests in its socket buffer. */
   reset(): void {
     if (!this.client.destroyed) this.client.resetAndDestroy()
     if (this.broker.readyState === 'open') this.broker.resetAndDestroy()

@@ -1,4 +1,4 @@
-/** Starts brokers that require TLS and SASL PLAIN. They read a local certificate file, so they never run in containers. */
+/** Starts brokers that require TLS and SASL PLAIN. They read a local certificate, so they never run in containers. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { run } from './cache'
@@ -7,10 +7,10 @@ import { temporaryDirectory } from './watchdog'
 
 export const passwords = { admin: 'admin-pw', operator: 'operator-pw', half: 'half-pw', nobody: 'nobody-pw' }
 
-/** How long a SASL session lasts. kafkajs renews it 10 s early, so a client such as `inspect` has 6 s without a renewal. */
+/** How long a SASL session lasts. kafkajs renews it 10 s early, so a client like `inspect` has 6 s without renewal. */
 export const saslSessionMs = 16_000
 
-/** Starts the brokers. The result's `credentials` are those of the user `admin`, and `ca` is the path of the certificate. */
+/** Starts the brokers. The result's `credentials` are those of user `admin`, and `ca` is the certificate's path. */
 export async function startSecuredKafka(options: KafkaOptions): Promise<RunningKafka & { ca: string }> {
   const directory = temporaryDirectory('secured')
   const [ca, key] = [join(directory, 'ca.pem'), join(directory, 'key.pem')]

@@ -1,4 +1,4 @@
-/** What integration tests share. Importing this file registers the jest hooks that close the groups and the admin client. */
+/** What integration tests share. Importing it registers the jest hooks that close the groups and the admin client. */
 import { afterAll, afterEach, beforeAll } from '@jest/globals'
 import { adminOf } from './broker-view'
 import { GroupDriver, type GroupOptions } from './driver'

@@ -2,7 +2,7 @@ import type { Admin } from 'kafkajs'
 import { until } from './wait'
 
 /**
- * Creates topics (name → partition count), and waits until their partitions have leaders. A partition has a replica on
+ * Creates topics (name → partition count) and waits until their partitions have leaders. A partition has a replica on
  * every broker, unless `nodeOf` names its only broker.
  */
 export async function createTopics(admin: Admin, topics: Record<string, number>, nodeOf?: number[]): Promise<void> {
@@ -11,7 +11,7 @@ export async function createTopics(admin: Admin, topics: Record<string, number>,
     replicaAssignment ? { topic, replicaAssignment } : { topic, numPartitions },
   )
   if (wanted.length === 0) return
-  // CreateTopics fails until all brokers have registered with the controller, so it is retried. `waitForLeaders` is off,
+  // CreateTopics fails until all brokers have registered at the controller, so it is retried. `waitForLeaders` is off,
   // because kafkajs then throws if it asks a broker that does not know the topic yet. `areInSync` is polled instead.
   await until('that the topics are created', () =>
     admin.createTopics({ waitForLeaders: false, topics: wanted }).then(() => true),

@@ -1,11 +1,11 @@
-/** The time in ms on the machine's monotonic clock. All processes share this clock, so their timestamps can be compared. */
+/** The time in ms on the machine's monotonic clock. All processes share it, so their timestamps can be compared. */
 export const now = (): number => Number(process.hrtime.bigint() / 1000n) / 1000
 
 export const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
 
 let prefix = ''
 
-/** Makes `say` start each line with `name`, the name of the test file, because several test files print at the same time. */
+/** Makes `say` start each line with `name`, the test file's name, because several test files print at once. */
 export function sayAs(name: string): void {
   prefix = `${name}: `
 }
@@ -15,11 +15,11 @@ export function say(text: string): void {
   process.stderr.write(`    ${prefix}${text}\n`)
 }
 
-/** Throw this from the `probe` of `until` to end the wait at once, when the awaited condition can no longer come true. */
+/** Throw this from the `probe` of `until` to end the wait at once, when the condition can no longer come true. */
 export class Unrecoverable extends Error {}
 
 /**
- * Polls `probe` until it returns something other than undefined or false, and returns that. Only an `Unrecoverable` error ends
+ * Polls `probe` until it returns anything but undefined or false, and returns that. Only an `Unrecoverable` error ends
  * the polling early. A timeout throws an error with `what` and `explain()`. The default is long, for slow machines.
  */
 export async function until<T>(

@@ -28,7 +28,7 @@ function startWatchdog(): Socket {
   return (shell.stdin as Socket).on('error', () => {}).unref()
 }
 
-/** Has the watchdog remove the resource when this process exits, the newest first. Returns a function that cancels that. */
+/** Has the watchdog remove the resource when this process exits, newest first. Returns a function to cancel that. */
 export function removeOnExit(kind: keyof typeof removers, name: string): () => void {
   const quote = (text: string) => `'${text.replaceAll("'", "'\\''")}'`
   const update = () => (watchdog ??= startWatchdog()).write(`trap ${quote([...commands].reverse().join('\n'))} EXIT\n`)
@@ -58,7 +58,7 @@ export type WatchedProcess = ReturnType<typeof spawnWatched>
  * (null after a signal) once all output has been read, and `end(signal)` sends a signal and returns `exited`.
  */
 export function spawnWatched(command: string, args: string[], options: SpawnOptions) {
-  // The child is detached, so that Ctrl-C in the terminal signals only this process, which decides when to stop each child.
+  // The child is detached, so that Ctrl-C signals only this process, which decides when to stop each child.
   const child = spawn(command, args, { ...options, env: childEnv(options.env), detached: true })
   // The watchdog kills the child when this process exits. That is cancelled if the child exits first, because the
   // operating system may give the child's process id to an unrelated process.

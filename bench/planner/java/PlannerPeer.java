@@ -15,7 +15,7 @@ import org.apache.kafka.clients.consumer.StickyAssignor;
 import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
 
-/** Runs Kafka's Java assignors for `npm run bench:planner`. `linesOf` in ../main.ts describes the arguments and the output. */
+/** Runs Kafka's Java assignors for `npm run bench:planner`. `linesOf` in ../main.ts describes arguments and output. */
 public final class PlannerPeer {
     record Member(String memberId, List<String> topics, Map<String, List<Integer>> owned, int generation) {}
 

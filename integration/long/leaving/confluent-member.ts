@@ -1,4 +1,4 @@
-// A test member that consumes with @confluentinc/kafka-javascript. The command-line argument is the folder of that package.
+// A test member that consumes with @confluentinc/kafka-javascript. The command-line argument is that package's folder.
 import type { EachMessagePayload } from 'kafkajs'
 import type { Assignment } from '../../../test/support/ledger'
 import { handle, report, serve } from '../../../test/support/member/serve'

@@ -19,7 +19,7 @@ async function confluent(): Promise<string[]> {
   return [join(node, 'bin/node'), compile('integration/long/leaving/confluent-member.ts'), client]
 }
 
-/** Does a rolling deploy to `client` (by default kafkajs). Each new pod joins before the old pod leaves, as in Kubernetes. */
+/** A rolling deploy to `client` (default: kafkajs). A new pod joins before the old one leaves, as in Kubernetes. */
 async function deploy(group: GroupDriver, version: number, client?: string[]): Promise<void> {
   for (const pod of ['a', 'b', 'c']) {
     await group.addWith(`${pod}${version}`, {}, client)

@@ -9,7 +9,7 @@ import { gracePeriodMs, podNames, type Service, sessionTimeout } from './service
 /** Faults add partitions to this topic, but never delete it. */
 export const mainTopic = 'chaos'
 
-/** The consumers' `metadataMaxAge` if topic faults are on. Each topic fault waits this long, so that consumers notice it. */
+/** The consumers' `metadataMaxAge` if topic faults are on. Each topic fault waits this long, so that they notice it. */
 export const topicChangeMs = 15_000
 
 /** A seeded random number generator: the same seed gives the same choices, so a run's faults can be repeated. */
@@ -42,7 +42,7 @@ export interface FaultContext {
   announce(fault: string): void
 }
 
-/** Picks a fault's duration in ms: up to twice the session timeout, so that about half of the faults let a session expire. */
+/** Picks a fault's duration in ms: up to twice the session timeout, so about half the faults let a session expire. */
 const duration = ({ random, end }: FaultContext): number =>
   Math.max(0, Math.min(random.between(500, 2 * sessionTimeout), end - now()))
 
@@ -137,7 +137,7 @@ async function freeze({ kafka, proxies }: FaultContext, node: KafkaNode, ms: num
   await inSync(kafka, mainTopic)
 }
 
-/** Adds a partition to the main topic or deletes a temporary topic, at most once a minute so that partitions stay few. */
+/** Adds a partition to the main topic or deletes a temporary topic, at most once a minute to keep partitions few. */
 async function topic({ random, services, end, announce }: FaultContext): Promise<void> {
   const { group } = services[0]!
   const { topics } = group.producer
@@ -154,7 +154,7 @@ export const faults = { member, link, broker, topic }
 
 export const longFreezeMs = 35_000
 
-/** Freezes a broker beyond kafkajs' request timeout of 30 s. No other fault runs meanwhile, so its effect can be measured. */
+/** Freezes a broker beyond kafkajs' request timeout of 30 s. No other fault runs meanwhile, to isolate its effect. */
 export async function longFreeze(context: FaultContext): Promise<void> {
   const role = context.random.pick(roles)
   const node = await findNode(context, role)

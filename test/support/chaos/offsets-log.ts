@@ -46,7 +46,7 @@ function* decode(messages: KafkaMessage[], groupId: string, clockOffset: number)
     const at = Number(message.timestamp) + clockOffset
     const key = new Decoder(message.key)
     const type = key.readInt16()
-    // The key's type is 0 or 1 for an offset commit, and 2 for group metadata. Higher types belong to other group protocols.
+    // The key type is 0 or 1 for an offset commit and 2 for group metadata. Higher types are for other group protocols.
     if (type > 2 || key.readString() !== groupId || !message.value) continue
     if (type < 2) {
       const offset = Number(message.value.readBigInt64BE(2))

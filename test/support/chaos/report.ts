@@ -11,7 +11,7 @@ import { seconds } from '../wait'
 import { longFreezeMs, mainTopic } from './faults'
 import { type Service, sessionTimeout } from './service'
 
-/** How soon after each minute of faults a group has to be stable and balanced: the session timeout plus 10 s to rebalance. */
+/** How soon after a minute of faults a group must be stable and balanced: the session timeout + 10 s to rebalance. */
 export const stableLimitMs = sessionTimeout + 10_000
 
 export interface Timeline {
@@ -75,7 +75,7 @@ function figures({ longFreezes }: Timeline, { service, violations }: GroupResult
   }
 }
 
-/** Writes one file for each consumer group, with its events in order of time, and one for each broker's log. Returns the folder. */
+/** Writes one file per consumer group, with its events in time order, and one per broker log. Returns the folder. */
 export async function saveEvidence(kafka: RunningKafka, seed: number, timeline: Timeline, groups: GroupResult[]) {
   const directory = join(root, 'build/chaos', String(seed))
   mkdirSync(directory, { recursive: true })

@@ -29,11 +29,11 @@ export const podNames = Object.keys(workloads) as PodName[]
 
 /** How a consumer group recovered after one minute of faults. */
 export interface Recovery {
-  /** The time from the end of the last fault until the group was stable and balanced for good; Infinity if it never was. */
+  /** The time from the last fault's end until the group was stable and balanced for good; Infinity if it never was. */
   stableMs: number
   /** The time from the end of the last fault until the group had also handled its backlog; Infinity if it never had. */
   caughtUpMs: number
-  /** Says what was still wrong with the group when the wait for its recovery timed out. Undefined if the group recovered. */
+  /** What was still wrong with the group when the wait for its recovery timed out. Undefined if it recovered. */
   stuck: string | undefined
 }
 

@@ -84,7 +84,7 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
   }
 }
 
-/** Turns broker properties into the environment variables that the Kafka image reads: `node.id` becomes `KAFKA_NODE_ID`. */
+/** Turns broker properties into the Kafka image's environment variables: `node.id` becomes `KAFKA_NODE_ID`. */
 function toEnvironment(properties: Record<string, string>): Record<string, string> {
   const variable = (name: string) => `KAFKA_${name.replaceAll('.', '_').toUpperCase()}`
   return Object.fromEntries(Object.entries(properties).map(([name, value]) => [variable(name), value]))
@@ -109,7 +109,7 @@ async function controlsOf(containerId: string): Promise<Omit<KafkaNode, 'id' | '
     async start() {
       await container.start()
       const since = Date.parse((await container.inspect()).State.StartedAt) / 1000
-      // Wait for the broker to log its start. Stream the log, because polling it would take CPU time from the starting broker.
+      // Wait for the broker to log its start. Stream the log, because polling it would take CPU time from the broker.
       const stream = await container.logs({ stdout: true, stderr: true, follow: true, since })
       let text = ''
       for await (const chunk of stream) {

@@ -4,7 +4,7 @@ import { type KafkaOptions, KafkaUnavailable, type RunningKafka } from './types'
 
 export type { KafkaAddress, KafkaNode, KafkaOptions, RunningKafka } from './types'
 
-/** Returns the module container.ts. It is loaded only when needed, because its import of testcontainers takes a second. */
+/** Returns the module container.ts. It is loaded on demand, because its import of testcontainers takes a second. */
 export const containers = () => require('./container') as typeof import('./container')
 
 /**
@@ -38,7 +38,7 @@ async function chooseImage(): Promise<{ image?: string | undefined; why: string 
   const { docker, findImage } = containers()
   if (!(await docker().catch(() => false)))
     return { why: `no container engine responds${DOCKER_HOST ? ` at ${DOCKER_HOST}` : ''}` }
-  // localhost/kafka is a substitute for the official image. .ci/images/build.sh builds it where no registry can be reached.
+  // localhost/kafka stands in for the official image. .ci/images/build.sh builds it where no registry can be reached.
   const images = KAFKA_IMAGE ? [KAFKA_IMAGE] : ['apache/kafka:4.3.1', 'localhost/kafka:4.3.1']
   const image = await findImage(images)
   const why =

@@ -54,7 +54,7 @@ export async function compileJava(folder: string): Promise<string[]> {
   const classes = await cached(`java-${contentHash(sources)}`, staging =>
     run('javac', [...shortLivedJvm.map(flag => `-J${flag}`), '-proc:none', '-cp', jars, '-d', staging, ...sources]),
   )
-  // Log4j's simple logger writes only errors, and to stderr. That keeps stdout free for the JSON that the program prints.
+  // Log4j's simple logger writes only errors, and to stderr. That keeps stdout free for the program's JSON.
   const logger = '-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory'
   return [logger, '-cp', jars + delimiter + classes]
 }

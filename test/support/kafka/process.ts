@@ -89,7 +89,7 @@ function javaServer(args: string[], logFile: string, readyText: string): Omit<Ka
       await until(`"${readyText}" in ${logFile}`, async () => {
         const text = (await log()).slice(oldLength)
         if (child.exitCode === null && child.signalCode === null) return text.includes(readyText)
-        // Include the first error lines: a broker logs so much while it shuts down that the log's end rarely shows the cause.
+        // Include the first error lines: a broker logs so much at shutdown that the log's end rarely shows the cause.
         const errors = text.split('\n').filter(line => /^\S*Exception|ERROR|FATAL/.test(line))
         throw new Unrecoverable(['java has exited:', ...errors.slice(0, 5), text.slice(-1000)].join('\n'))
       })

@@ -9,7 +9,7 @@ export function commonProperties(id: number, { nodes = 1, racks, properties }: K
     'broker.heartbeat.interval.ms': '500',
     // By default an idle controller writes two empty records a second, which every node has to replay.
     'metadata.max.idle.interval.ms': '0',
-    // With a single partition of __consumer_offsets, all groups have the same coordinator, so a broker fault hits them equally.
+    // With one __consumer_offsets partition, all groups have the same coordinator, so a broker fault hits them equally.
     'offsets.topic.num.partitions': '1',
     'transaction.state.log.num.partitions': '1',
     'offsets.topic.replication.factor': replication,

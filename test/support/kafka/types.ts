@@ -2,7 +2,7 @@
 import type { KafkaConfig } from 'kafkajs'
 
 export interface KafkaOptions {
-  /** The number of nodes, by default 1. Each node is both broker and controller, and has a replica of every partition. */
+  /** The number of nodes, by default 1. Each is both broker and controller, and has a replica of every partition. */
   nodes?: 1 | 3
   /** Runs no containers, even if there is a container engine. */
   asProcesses?: boolean

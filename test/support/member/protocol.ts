@@ -18,7 +18,7 @@ export interface MemberConfig {
   observe?: ('onPartitionsRevoked' | 'onPartitionsLost')[]
   mode?: 'eachMessage' | 'eachBatch'
   handlerDelayMs?: number
-  /** How long the member needs to load a partition's state, for which `eachMessage` waits. `onWarmUp` loads it ahead. */
+  /** How long it takes to load a partition's state, for which `eachMessage` waits. `onWarmUp` loads it ahead. */
   loadMs?: number
   /** Whether the member calls `handOver()` at SIGTERM, before it disconnects. */
   handOver?: boolean

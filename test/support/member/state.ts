@@ -15,7 +15,7 @@ export class State {
     return Promise.all(keys.map(key => this.loads.get(key)))
   }
 
-  /** Starts to load the assigned partitions, and drops those that another member has got, whose state is out of date. */
+  /** Starts to load the assigned partitions and drops those that another member has got, whose state is out of date. */
   assign(assignment: Assignment): void {
     const owned = partitionKeys(assignment)
     for (const key of this.owned) if (!owned.includes(key)) this.loads.delete(key)
