@@ -29,7 +29,7 @@ export interface Service {
 type ConsumerVerb = 'join' | 'leave' | 'crash' | 'subscribe' | 'start' | 'stop'
 
 export type Action =
-  /** `start` and `stop` are the `join` and `leave` of a deploy `to` a version. Only hand-overs treat them differently. */
+  /** `start` and `stop` are the `join` and `leave` of a deploy `to` a version. Only hand-overs tell them apart. */
   | { readonly do: ConsumerVerb; readonly consumer: Consumer; readonly to?: number | undefined }
   /** `grow` also creates a topic. */
   | { readonly do: 'grow' | 'delete'; readonly topic: Topic }

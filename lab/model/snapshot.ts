@@ -1,10 +1,10 @@
-/** Functions on the snapshots of a live group that the server sends: finding what changed, and converting one to a scenario. */
+/** Functions on the server's snapshots of a live group: finding what changed, and converting one to a scenario. */
 
 import { namesOf } from '../../src/report/topics'
 import type { Snapshot } from '../../src/tools/lab/poller'
 import { enumerate, type Scenario, type Topic } from './scenario'
 
-/** Says what changed between two snapshots, if anything. A partition that moved several times in between counts once. */
+/** Says what changed between two snapshots, if anything. A partition that moved repeatedly in between counts once. */
 export function describeChange(before: Snapshot, after: Snapshot): string | undefined {
   const idsBefore = before.members.map(({ memberId }) => memberId)
   const ids = after.members.map(({ memberId }) => memberId)
@@ -25,7 +25,7 @@ export function describeChange(before: Snapshot, after: Snapshot): string | unde
 export const ownersOf = ({ members }: Snapshot): Map<string, string> =>
   new Map(members.flatMap(({ memberId, assigned }) => namesOf(assigned).map(name => [name, memberId])))
 
-/** Converts a snapshot into a scenario without steps, which starts with the live group's topics, members and assignment. */
+/** Turns a snapshot into a scenario without steps that starts with the live group's topics, members and assignment. */
 export function scenarioOf(snapshot: Snapshot): Scenario {
   const { members } = snapshot
   const isRead = (topic: string) => members.some(({ subscription }) => subscription.topics.includes(topic))
@@ -41,6 +41,6 @@ export function scenarioOf(snapshot: Snapshot): Scenario {
   return { start: { topics, consumers }, steps: [] }
 }
 
-/** Returns the group's topics with their partition counts. Topics that do not exist, which have the count 0, are left out. */
+/** Returns the group's topics with their partition counts. Topics that do not exist (count 0) are left out. */
 export const topicsOf = ({ topics }: Snapshot): Topic[] =>
   Object.entries(topics).flatMap(([topic, partitions]) => (partitions > 0 ? { topic, partitions } : []))

@@ -1,4 +1,4 @@
-/** Stores the scenario in the URL for sharing: `#preset=KEY&step=N` if it is built in, else `#group=BASE64_JSON&step=N`. */
+/** Puts the scenario in the URL to share it: `#preset=KEY&step=N` if built in, else `#group=BASE64_JSON&step=N`. */
 
 import { integer, isObject, listOf, objectOf, optional, type Reader, text, wordOf } from '../../src/tools/fields'
 import { presets } from './presets'
@@ -21,7 +21,7 @@ export function encode({ scenario, step }: Position): string {
   return `#group=${encodeURIComponent(base64)}&step=${step}`
 }
 
-/** Reads the scenario and step from a URL fragment; an empty one gives the first built-in scenario. Throws if it is invalid. */
+/** Reads scenario and step from a URL fragment; an empty one gives the first built-in scenario. Throws if invalid. */
 export function decode(hash: string): Position {
   const parameters = new URLSearchParams(hash.slice(1))
   const group = parameters.get('group')

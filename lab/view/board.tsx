@@ -1,4 +1,4 @@
-/** Draws a board for each strategy: a card that shows which consumer has which partitions, and which of them just moved. */
+/** Draws a board for each strategy: a card showing which consumer has which partitions, and which ones just moved. */
 
 import type { Setup } from '../model/setups'
 import { countsOf, type Outcome, shareOf } from '../model/simulate'

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 
-/** A button that copies the string that `text()` returns to the clipboard. The button is disabled if `text` is undefined. */
+/** A button that copies the string that `text()` returns to the clipboard. It is disabled if `text` is undefined. */
 export function CopyButton({ label, text }: { label: string; text: (() => string) | undefined }) {
   const [isCopied, setCopied] = useState(false)
   const copy = async () => {
@@ -9,7 +9,7 @@ export function CopyButton({ label, text }: { label: string; text: (() => string
       setCopied(true)
       setTimeout(setCopied, 1600, false)
     } catch {
-      // The clipboard is unavailable, for example on a remote page over plain HTTP. Open the text in a new tab for copying.
+      // The clipboard is unavailable, such as on a remote page over plain HTTP. Open the text in a new tab for copying.
       open(URL.createObjectURL(new Blob([text!()], { type: 'text/plain;charset=utf-8' })))
     }
   }

@@ -49,7 +49,7 @@ export function GroupStrip() {
   )
 }
 
-/** A button that opens or closes a form. `opens` identifies the form, and is stored in `state.editor` while the form is open. */
+/** A button that opens or closes a form. `opens` identifies the form, and is in `state.editor` while it is open. */
 const Token = ({ opens, kind, label, style }: { opens: string; kind: string; label: string; style?: string }) => (
   <button
     type="button"

@@ -1,4 +1,4 @@
-/** The entry point of live.html, which `lab --group` serves. The page shows a real group's assignment and logs its changes. */
+/** The entry point of live.html, served by `lab --group`. It shows a real group's assignment and logs its changes. */
 
 import { namesOf } from '../../src/report/topics'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
@@ -10,7 +10,7 @@ import { hueOf, Rows, topicLabel } from './rows'
 const MAX_CHANGES = 200
 
 let latest: Snapshot | undefined
-/** The latest snapshot outside a rebalance. The page draws this one, because brokers return no assignments during a rebalance. */
+/** The latest snapshot outside a rebalance. The page draws it, because brokers return no assignments during one. */
 let stable: Snapshot | undefined
 /** The changes of members and assignment that the page has seen since it was opened, the newest first. */
 let changes: { before: Snapshot; at: number; text: string }[] = []

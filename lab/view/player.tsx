@@ -1,4 +1,4 @@
-/** The controls that go through a scenario: a button for each step, back, forward and play/pause, and their keyboard shortcuts. */
+/** The controls that play a scenario: a button per step, back, forward and play/pause, and their keyboard shortcuts. */
 
 import { goTo, lastStep, state, stepTitle, togglePlayback } from './state'
 

@@ -74,7 +74,7 @@ export function Rows({ board, topics, rows, before, reasons }: RowsProps) {
 const hues = [250, 155, 55, 320, 195, 105, 285, 20]
 export const hueOf = (topicIndex: number): string => `--hue:${hues[topicIndex % hues.length]}`
 
-/** The letter in the labels of a topic's partitions: A3 is partition 3 of the first topic. Empty if there is only one topic. */
+/** The letter in a topic's partition labels: A3 is partition 3 of the first topic. Empty with only one topic. */
 const letterOf = (index: number, topics: readonly Topic[]) =>
   topics.length > 1 ? String.fromCharCode(65 + (index % 26)) : ''
 

@@ -1,4 +1,4 @@
-/** A table with bars that shows, for each strategy, how many partitions moved and how many paused up to the current step. */
+/** A bar table that shows, for each strategy, how many partitions moved and how many paused up to this step. */
 
 import { totalOf } from '../model/simulate'
 import { lastStep, runs, state } from './state'

@@ -1,4 +1,4 @@
-/** The state of the page that compares strategies, and the functions that change it: going to a step, playback and editing. */
+/** The state of the page that compares strategies, and what changes it: going to a step, playback and editing. */
 
 import { describeStep, type Scenario, type Service, type Step, servicesOf } from '../model/scenario'
 import { type Run, simulate } from '../model/simulate'
@@ -8,10 +8,10 @@ import { reducedMotion } from './draw'
 interface State extends Position {
   /** The index of the board that is shown on a narrow screen, which has room for only one. By default the last. */
   frontBoard?: number | undefined
-  /** True if the page shows the assignment after the first of the two rounds of a cooperative rebalance, not the final one. */
+  /** True if the page shows the assignment after the first round of a cooperative rebalance, not the final one. */
   showsFirstRound?: boolean
   isPlaying?: boolean
-  /** A message at the top of the page, such as why an edit was impossible. Stays until dismissed or the scenario changes. */
+  /** A message at the top of the page, such as why an edit failed. Stays until dismissed or the scenario changes. */
   note?: string | undefined
   /** The open form of group-strip.tsx: `topic-NAME`, `consumer-ID`, `new-topic`, `new-consumer` or `new-group`. */
   editor?: string | undefined
@@ -20,7 +20,7 @@ interface State extends Position {
 export let state: Readonly<State> = decode('')
 export let runs: readonly Run[] = simulate(state.scenario)
 
-/** Applies `changes`, simulates the scenario if it has changed, and fires `statechange`, on which main.tsx redraws the page. */
+/** Applies `changes`, simulates the scenario if it changed, and fires `statechange`, on which main.tsx redraws. */
 export function update(changes: Partial<State>): void {
   if (changes.scenario && changes.scenario !== state.scenario) runs = simulate(changes.scenario)
   state = { ...state, ...changes }

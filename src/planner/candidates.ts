@@ -3,8 +3,8 @@ import type { Levels } from './levels'
 
 /**
  * The topics from which `initialCounts` lets members take partitions. The terms (see also `Grid`):
- * - A *class* is a set of interchangeable members. A *row* is a topic or part of one. A *cell* pairs a class with a row.
- * - A *candidate* pairs a class with a topic. It has a cell for each row of the topic that a balanced plan can give to the class.
+ * - A *class* groups interchangeable members. A *row* is a topic or part of one. A *cell* pairs a class with a row.
+ * - A *candidate* pairs a class with a topic. It has a cell for each of the topic's rows that balance allows the class.
  * A class gets cells without a replica in its rack only if it has no others.
  */
 export interface Candidates {
@@ -13,7 +13,7 @@ export interface Candidates {
   /** The cells of candidate `i` are `cells[first[i]]` to `cells[first[i + 1] - 1]`, as indexes into `Grid`. */
   readonly first: Int32Array
   readonly cells: Int32Array
-  /** For each candidate: the index of its topic, and how many partitions a member gets if that topic is split evenly. */
+  /** For each candidate: its topic's index, and how many partitions a member gets if that topic is split evenly. */
   readonly topic: Int32Array
   readonly evenShare: Int32Array
   /** For each class of members, 1 if the members' rack has no replica of any partition that they can get. */

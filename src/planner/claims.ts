@@ -12,16 +12,16 @@ export interface Claims {
   /** For each partition, its owner: the index of the member whose claim `readClaims` accepted, or `nobody`. */
   readonly owner: Int32Array
   /**
-   * For each partition, its holder: the index of the member that may still be consuming it, even if its claim was rejected. The
-   * value is `several` if there are several holders, and `nobody` if there is none, as always in an eager group.
+   * For each partition, its holder: the index of the member that may still be consuming it, even with a rejected claim.
+   * The value is `several` if there are several, and `nobody` if there is none, as always in an eager group.
    */
   readonly holder: Int32Array
   /**
-   * For each partition, 1 if not even its owner may get it while another member is still consuming it. There are two cases: the
-   * owner has stopped consuming it, or the other member has unsubscribed from the topic but has a newer generation.
+   * For each partition, 1 if not even its owner may get it while another member is still consuming it. Either the owner
+   * has stopped consuming it, or the other member has unsubscribed from the topic but has a newer generation.
    */
   readonly ownerMustWait: Uint8Array
-  /** Maps a partition to an earlier owner that has rejoined with an outdated claim. `restoreFormerOwners` may give it back. */
+  /** Maps a partition to an earlier owner that rejoined with an outdated claim. `restoreFormerOwners` may return it. */
   readonly former: ReadonlyMap<number, number>
   readonly rejected: readonly RejectedClaims[]
 }
@@ -29,15 +29,15 @@ export interface Claims {
 /** The part of the claims that the sticky strategy reads. */
 export type Owners = Pick<Claims, 'owner' | 'former'>
 
-/** Whether partition `p`, planned for member `m`, must stay unassigned until another member has revoked it (KIP-429). */
+/** Whether partition `p`, planned for member `m`, must stay unassigned until another member revokes it (KIP-429). */
 export function isWithheld({ owner, holder, ownerMustWait }: Claims, p: number, m: number): boolean {
   if (holder[p] === nobody || holder[p] === m) return false
   return owner[p] !== m || ownerMustWait[p] === 1
 }
 
 /**
- * Validates all members' claims. Of the claims on one partition, the one with the highest generation is accepted. If several
- * share that generation, none is accepted (KIP-341, KAFKA-12984). Malformed claims are rejected without an exception.
+ * Validates all members' claims. On each partition, the claim with the highest generation is accepted. If several share
+ * that generation, none is accepted (KIP-341, KAFKA-12984). Malformed claims are rejected without an exception.
  */
 export function* readClaims(group: NumberedGroup, specs: PlanRequest['topics'], isCooperative: boolean): Work<Claims> {
   const { members, start } = group
@@ -86,7 +86,7 @@ export function* readClaims(group: NumberedGroup, specs: PlanRequest['topics'], 
     }
   }
 
-  // Read the members with the newest generation first, so that the first claim on a partition wins, unless there is a tie.
+  // Read the members with the newest generation first, so that the first claim on a partition wins, except in a tie.
   const order = group.classes.flatMap(({ topics, members }) => members.map(m => ({ m, topics })))
   order.sort((a, b) => generation[b.m]! - generation[a.m]!)
   yield* forEach(order, ({ m, topics }, i) => {
@@ -112,7 +112,7 @@ function forEachList(claims: ClaimedPartitions | undefined, act: (topic: string,
   }
 }
 
-/** Returns claims of either form as a list. Malformed entries, which `readClaims` reports, and empty ones are left out. */
+/** Lists claims of either form. Malformed entries, which `readClaims` reports, and empty ones are left out. */
 export function listsOf(claims: ClaimedPartitions | undefined): PartitionList[] {
   const lists: PartitionList[] = []
   forEachList(claims, (topic, ids) => {

@@ -5,12 +5,12 @@ import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, TopicSp
 
 /**
  * Co-partitioned topics are planned as one topic, under the first of their names. Its partition n stands for a *unit*:
- * partition n of each topic that has so many. This maps each such topic to the sorted list of those that it is planned with.
+ * partition n of each topic that has so many. This maps each such topic to the sorted list of those planned with it.
  */
 export type CoPartitioning = ReadonlyMap<string, readonly string[]>
 
 /**
- * Combines the `coPartitioned` lists of the request and of its members. Lists that share a topic are merged, as happens while a
+ * Combines the `coPartitioned` lists of the request and its members. Lists that share a topic are merged, as when a
  * deploy changes them. A list is left out if no member subscribes to all the topics that would then belong together.
  */
 export function readCoPartitioning(request: Omit<PlanRequest, 'strategy'>): CoPartitioning {
@@ -29,7 +29,7 @@ export function readCoPartitioning(request: Omit<PlanRequest, 'strategy'>): CoPa
 const subscribesToAll = (member: PlanMember, topics: readonly string[]) =>
   topics.every(topic => member.topics.includes(topic))
 
-/** Rewrites a request in units. A claim on a partition claims its unit, and only subscribers of all its topics can get it. */
+/** Puts a request in units. A claim on a partition claims its unit, and only subscribers of all its topics get it. */
 export function fold(request: PlanRequest, together: CoPartitioning): PlanRequest {
   const nameOf = (topic: string) => together.get(topic)?.[0] ?? topic
   const foldClaims = (claims: ClaimedPartitions | undefined) =>
@@ -62,7 +62,7 @@ function foldSpecs(specs: PlanRequest['topics'], topics: readonly string[]): Top
   })
 }
 
-/** Turns the outcome of a folded request into one in partitions. It withholds whole units, so none is assigned in part. */
+/** Turns the outcome of a folded request into one in partitions. It withholds whole units, never part of one. */
 export function unfold(units: Outcome, { group, claims, racks }: Input, together: CoPartitioning): Outcome {
   const firstUnit = new Map(units.group.topics.map((topic, t) => [topic, units.group.start[t]!]))
   const unitOf = new Int32Array(group.start.at(-1)!)

@@ -70,7 +70,7 @@ test('returning members get their former partitions back without extra moves', (
 })
 
 test('withholds a partition from its owner while a member that unsubscribed holds it in a newer generation', () => {
-  // Both members claim partition t-0, and B's generation is newer. But B now subscribes only to topic u, so A is the owner.
+  // Both members claim partition t-0, and B's generation is newer. But B now subscribes only to u, so A is the owner.
   const result = plan(oneLine('t=1 u=1 | A: t: t-0 @1 | B: u: t-0 @2', 'cooperative-sticky'))
   expect(text(result.assignment('A'))).toBe('')
   expect(text(result.withheld('A'))).toBe('t-0')

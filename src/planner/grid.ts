@@ -2,7 +2,7 @@ import { append, type Class, type NumberedGroup } from './numbered-group'
 import { isOffRack, type Racks } from './racks'
 
 /**
- * The input of the sticky strategy: a table of partitions against members. Interchangeable ones are grouped, to keep it small.
+ * The sticky strategy's input: a table of partitions against members. Grouping interchangeable ones keeps it small.
  *
  * - A *row* is a set of interchangeable partitions, normally a whole topic. Rack-aware planning splits a topic into
  *   several rows, by which of the members' racks hold a partition's replicas.
@@ -10,21 +10,21 @@ import { isOffRack, type Racks } from './racks'
  * - A *cell* is a pair of a class and a row. It exists only if the class subscribes to the row's topic.
  */
 export interface Grid {
-  /** All partition indexes, ascending within each row (a topic or part of one). Row `r` begins at `partitions[start[r]]`. */
+  /** All partition indexes, ascending in each row (a topic or part of it). Row `r` starts at `partitions[start[r]]`. */
   readonly partitions: Int32Array
   readonly start: Int32Array
   /** For each row of partitions, the index of its topic in `NumberedGroup.topics`. */
   readonly topic: Int32Array
   /** For each class of interchangeable members, the ascending indexes of those members in `NumberedGroup.members`. */
   readonly members: readonly (readonly number[])[]
-  /** Member class `c` has the cells from `first[c]` up to `first[c + 1]`: one per subscribed row of partitions, in order. */
+  /** Member class `c` has the cells `first[c]` up to `first[c + 1]`: one per subscribed partition row, in order. */
   readonly first: Int32Array
   /** Cell `i` stands for the partitions of `row[i]` together with the members of `class[i]`. */
   readonly row: Int32Array
   readonly class: Int32Array
-  /** For each cell (a pair of partition row and member class), 1 if the members' rack holds no replica of those partitions. */
+  /** For each cell (a pair of partition row and member class), 1 if the members' rack has no replica of the row. */
   readonly offRack: Uint8Array
-  /** For each row of partitions, the indexes of its cells: one cell for each class of members that subscribes to the row. */
+  /** For each row of partitions, the indexes of its cells: one for each class of members that subscribes to the row. */
   readonly cellsOf: readonly (readonly number[])[]
 }
 

@@ -12,7 +12,7 @@ export const affectsHandOvers = ({ leaving, waiting, version, warmsUp, incoming 
 
 /**
  * Plans a cooperative round in which leaving members give their partitions straight to new ones. Members repeat in each
- * JoinGroup what is on its way to them, so every round and every leader arrives at the same plan. docs/design.md explains it.
+ * JoinGroup what is coming to them, so every round and every leader reaches the same plan. docs/design.md explains it.
  *
  * @returns an outcome without `handOvers` if the plan is the plain sticky one.
  */
@@ -36,7 +36,7 @@ export function* planHandOvers({ group, claims, racks }: Input): Work<Outcome> {
   return { group, claims, racks, owners, handOvers: isPlain ? undefined : { target, waiting, leaving } }
 }
 
-/** Makes each member the `owner` of its incoming partitions, and notes in `readyFor` those that it has warmed up for. */
+/** Makes each member the `owner` of its incoming partitions, and notes in `readyFor` those it has warmed up for. */
 function readIncoming({ members, topics, start }: NumberedGroup, claims: Claims) {
   const find = finderOf(topics)
   const indexesOf = (member: PlanMember, lists: ClaimedPartitions | undefined) => {
@@ -49,7 +49,7 @@ function readIncoming({ members, topics, start }: NumberedGroup, claims: Claims)
   }
   const owner = claims.owner.slice()
   const readyFor = new Int32Array(owner.length).fill(nobody)
-  // A member that has missed a round may list a partition that now goes elsewhere. The newest generation is read last, and wins.
+  // A member that missed a round may list a partition now going elsewhere. The newest generation comes last and wins.
   const expecting = [...members.keys()]
     .filter(m => !members[m]!.leaving && listsOf(members[m]!.incoming).length > 0)
     .sort((a, b) => generationOf(members[a]!) - generationOf(members[b]!) || b - a)
@@ -68,7 +68,7 @@ function readIncoming({ members, topics, start }: NumberedGroup, claims: Claims)
 interface Peer extends Pick<PlanMember, 'version' | 'waiting' | 'leaving'> {
   readonly index: number
   readonly topics: ReadonlySet<number>
-  /** Members of one kind have the same subscription and, if racks matter, the same rack. They can replace each other exactly. */
+  /** Members of one kind have the same subscription and, if racks matter, the same rack. They are interchangeable. */
   readonly kind: string
   readonly share: number[]
 }
@@ -120,8 +120,8 @@ function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: I
   const takers = new Set([...able.filter(peer => !peer.version), ...able.filter(peer => peer.waiting)])
   for (const peer of [...takers].slice(0, departed)) free.delete(peer)
 
-  // A successor of another kind makes further partitions move, so a new member holds out while it may have a match. Where
-  // members own one partition each, its match may have been an idle one that is gone already: then its rack has to tell.
+  // A successor of another kind moves more partitions, so a new member holds out while it may have a match. Where
+  // members own one partition each, its match may have been an idle one that is now gone: then its rack has to tell.
   replaceLeaving(isSameKind)
   const matched = new Set(waitingFor(isSameKind))
   const isSpare = ({ waiting, version, index }: Peer, { share }: Peer) =>
@@ -131,7 +131,7 @@ function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: I
   const waiting = waitingFor(canTake)
   const planned = new Set(all.filter(peer => !peer.leaving))
   for (const peer of waiting) planned.delete(peer)
-  // If no planned member subscribes to an unowned partition, plan the waiting members that do, or else the leaving ones.
+  // If no planned member subscribes to an unowned partition, plan the waiting members that do, else the leaving ones.
   const stillOwning = leaving.filter(peer => owners.has(peer))
   for (const t of unownedTopics) {
     const subscribes = (peer: Peer) => peer.topics.has(t)

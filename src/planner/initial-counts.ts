@@ -13,12 +13,12 @@ import { forEach, type Work } from './work'
 export interface Costs {
   /** The discount for a partition that stays with its owner. It exceeds anything that a more even spread can save. */
   readonly keep: number
-  /** The extra cost of a partition without a replica in the member's rack. It exceeds anything that fewer moves can save. */
+  /** The extra cost of a partition without a replica in the member's rack. It exceeds all that fewer moves can save. */
   readonly offRack: number
 }
 
 export interface InitialCounts {
-  /** For each row (a topic or part of one, see `Grid`), the partitions left to assign. Negative if members took too many. */
+  /** For each row (a topic or part of one, see `Grid`), the partitions left. Negative if members took too many. */
   readonly surplus: Int32Array
   /** For each member, 1 if it gets one of the partitions that remain after an even division, and otherwise 0. */
   readonly extra: Uint8Array
@@ -27,8 +27,8 @@ export interface InitialCounts {
 }
 
 /**
- * Makes a first choice of how many partitions of each topic each member gets. Each member takes what is cheapest for it (see
- * `Costs`), as if no topic could run out. If members take more than a topic has, `correctCounts` repairs that afterwards.
+ * Makes a first choice of how many partitions of each topic each member gets. Each takes what is cheapest for it (see
+ * `Costs`), as if no topic could run out. If members take more than a topic has, `correctCounts` repairs that later.
  *
  * `levels` fixes each member's total to within one: a member of *level* 5 gets 4 or 5 partitions. Each such member
  * first gets 4. The remaining partitions go, one each, to the members for which a fifth costs least.
@@ -37,7 +37,7 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
   const { cellsOf, start } = grid
   const { firstShare, classOf } = shares
   const surplus = Int32Array.from(cellsOf, (_, r) => start[r + 1]! - start[r]!)
-  /** Members of *level* n get n - 1 partitions each, and some get one extra. This counts the extras left for each level. */
+  /** Members of *level* n get n - 1 partitions each, and some get one extra. This counts the extras left per level. */
   const extras = new Map<number, number>()
   for (let r = 0; r < surplus.length; r++) add(extras, levels.ofRow[r]!, surplus[r]!)
   const evenShare = findEvenShares(grid, levels)
@@ -77,7 +77,7 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
 
 const add = (sums: Map<number, number>, key: number, count: number) => sums.set(key, (sums.get(key) ?? 0) + count)
 
-/** Divides each topic's partition count by its number of subscribers, leaving out those that balance bars from the topic. */
+/** Divides each topic's partition count by its number of subscribers, leaving out those that balance bars from it. */
 function findEvenShares({ cellsOf, class: classOf, members, topic, start }: Grid, levels: Levels): Int32Array {
   const sizes = new Int32Array(cellsOf.length)
   for (let r = 0; r < sizes.length; r++) sizes[topic[r]!]! += start[r + 1]! - start[r]!

@@ -6,9 +6,9 @@ import type { Shares } from './shares'
  * Chooses how many partitions of each topic a member gets, one member at a time. Together the members may take more
  * partitions than a topic has. `correctCounts` repairs that afterwards.
  *
- * A member's *target* is the total number of partitions that it must get. A topic's *height* is how many more of its partitions
- * the member has than an even split would give it: with 5 instead of 3, the height is 2. A member above its target gives up
- * partitions where the height is greatest. A member below its target takes partitions where the height is least.
+ * A member's *target* is how many partitions it must get in all. A topic's *height* is how many more of its partitions
+ * the member has than an even split would give it: with 5 instead of 3, the height is 2. A member above its target
+ * gives up partitions where the height is greatest. A member below its target takes them where it is least.
  */
 export class MemberCounts {
   /** The member last passed to `selectMember` may get the topics from index `from` up to `to - 1` in `Candidates`. */
@@ -22,7 +22,7 @@ export class MemberCounts {
   private readonly own: Int32Array
   private readonly counts: Int32Array
   private readonly sortKeys: Float64Array
-  /** For each topic, how many partitions are expected to go to members that `choose` has not handled yet (see `reserve`). */
+  /** For each topic, how many partitions will likely go to members that `choose` has yet to handle (see `reserve`). */
   private readonly reserved: Int32Array
 
   constructor(
@@ -30,8 +30,8 @@ export class MemberCounts {
     private readonly shares: Shares,
     private readonly candidates: Candidates,
     /**
-     * For each row (a topic, or those of its partitions that share their racks), the partitions left to assign. Members choose
-     * one at a time, so together they may take more than a row has. The count is then negative until `correctCounts` mends it.
+     * For each row (a topic, or its partitions with the same racks), the partitions left to assign. Members choose in
+     * turn, so together they may take more than a row has. The count is then negative until `correctCounts` runs.
      */
     private readonly surplus: Int32Array,
   ) {
@@ -41,7 +41,7 @@ export class MemberCounts {
     this.reserved = new Int32Array(surplus.length)
   }
 
-  /** Lets member `m` keep its previous partitions, but only those that `Candidates` allows it. Returns how many it keeps. */
+  /** Lets member `m` keep its previous partitions, as far as `Candidates` allows. Returns how many it keeps. */
   keepAll(m: number): number {
     const { surplus } = this
     const { row } = this.grid
@@ -66,13 +66,13 @@ export class MemberCounts {
     return this.shares.firstShare[m]! - this.grid.first[this.shares.classOf[m]!]!
   }
 
-  /** Rates one more partition for member `m`, beyond `target`: the higher the result, the less evenly its topic is shared. */
+  /** Rates one more partition for member `m`, beyond `target`: the higher, the less evenly its topic is shared. */
   nextHeight(m: number, target: number): number {
     this.selectMember(m, target)
     return this.findHeight() + 1
   }
 
-  /** Reserves what member `m` lacks for an equal share of each topic, so that `choose` gives other members other topics. */
+  /** Reserves what `m` lacks for an equal share of each topic, so that `choose` gives the others other topics. */
   reserve(m: number, target: number): void {
     this.selectMember(m, target)
     this.changeReserved(1)
@@ -130,7 +130,7 @@ export class MemberCounts {
     return sum
   }
 
-  /** Finds how far the member can go beyond an equal share of every topic without exceeding `target` partitions in total. */
+  /** Finds how far the member can go beyond an equal share of every topic with at most `target` partitions in total. */
   private findHeight(): number {
     const { own, owned, target } = this
     const { evenShare } = this.candidates
@@ -190,7 +190,7 @@ export class MemberCounts {
     const sign = Math.sign(more)
     const step = isWhole ? more : sign
     for (let left = more; left !== 0; left -= step) {
-      // Rack-aware planning splits a topic into parts. Take from the part with the most left, or give back to the emptiest.
+      // Rack-aware planning splits topics. Take from the part with the most left, or give back to the emptiest.
       let best = -1
       for (let k = first[i]!; k < first[i + 1]!; k++) {
         const cell = cells[k]!

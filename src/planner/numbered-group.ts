@@ -1,12 +1,12 @@
 import type { PlanMember, PlanRequest } from './types'
 
-/** A set of members that subscribe to the same topics. Both lists hold ascending indexes into the lists of `NumberedGroup`. */
+/** Members that subscribe to the same topics. Both lists hold ascending indexes into the lists of `NumberedGroup`. */
 export interface Class {
   readonly topics: readonly number[]
   readonly members: readonly number[]
 }
 
-/** The planner's view of a group, in which everything has an index. `members` and `topics` are sorted by name, as in Kafka. */
+/** The planner's view of a group: everything has an index. `members` and `topics` are sorted by name, as in Kafka. */
 export interface NumberedGroup {
   readonly members: readonly PlanMember[]
   /** The names of the topics that have at least one partition and one subscriber. */
@@ -104,18 +104,18 @@ export function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item)
   else lists.set(key, [item])
 }
 
-/** Returns a topic's partition count, or 0 if it is unknown. `hasOwn` is needed because a topic may be named `__proto__`. */
+/** Returns a topic's partition count, or 0 if it is unknown. `hasOwn` is needed as a topic may be named `__proto__`. */
 export function partitionsOf(topics: PlanRequest['topics'], name: string): number {
   const spec = Object.hasOwn(topics, name) ? topics[name] : 0
   const count = Array.isArray(spec) ? spec.length : spec
   return Number.isInteger(count) && (count as number) > 0 ? (count as number) : 0
 }
 
-/** Returns a member's generation, or -1 if it is missing or invalid. Claims with -1 lose against all others (KIP-792). */
+/** Returns a member's generation, or -1 if missing or invalid. Claims with -1 lose against all others (KIP-792). */
 export const generationOf = ({ generation }: PlanMember): number =>
   Number.isInteger(generation) && generation! >= 0 ? generation! : -1
 
-/** Converts topic names to unique, ascending topic indexes. A name that `find` does not know is added to `missing` instead. */
+/** Converts topic names to unique, ascending topic indexes. A name unknown to `find` goes to `missing` instead. */
 function numbersOf(names: readonly string[], find: (name: string) => number, missing: Set<string>): number[] {
   const numbers: number[] = []
   let isAscending = true

@@ -5,7 +5,7 @@ import type { Outcome } from './report'
 import type { IncomingPartitions, PartitionList, Plan, PlanReport } from './types'
 import { forEach, runAtOnce, type Work } from './work'
 
-/** A plan that is stored as one member index per partition. A member's list with topic names is built only when requested. */
+/** A plan stored as one member index per partition. A member's list with topic names is built only when requested. */
 export class NumberedPlan implements Plan {
   readonly memberIds: readonly string[]
   private numbers: ReadonlyMap<string, number> | undefined
@@ -20,7 +20,7 @@ export class NumberedPlan implements Plan {
     this.memberIds = outcome.group.members.map(({ memberId }) => memberId)
   }
 
-  /** Groups the partitions by member in small steps, so that the first call of `assignment` need not block the event loop. */
+  /** Groups partitions by member in small steps, so that the first `assignment` call need not block the event loop. */
   *listAssignments(): Work<void> {
     const { group, owners } = this.outcome
     this.lists.set(owners, yield* listByMember(group, owners))
@@ -68,7 +68,7 @@ export class NumberedPlan implements Plan {
     return { m, partitions: m === nobody ? new Int32Array() : this.lists.get(memberOf)!(m) }
   }
 
-  /** Lists a member's partitions in `memberOf` by topic: either those that it is `assigned` in this round, or the others. */
+  /** Lists a member's partitions in `memberOf` by topic: those that it is `assigned` in this round, or the others. */
   private named(memberId: string, memberOf: Int32Array, assigned: boolean): PartitionList[] {
     const { m, partitions } = this.shareOf(memberId, memberOf)
     const { topics, start } = this.outcome.group
@@ -95,7 +95,7 @@ export class NumberedPlan implements Plan {
 
 const isAssigned = ({ owners, claims }: Outcome, p: number, m: number) => owners[p] === m && !isWithheld(claims, p, m)
 
-/** Inverts `owner`, which gives each partition's member. Returns a function that gives a member's partitions, ascending. */
+/** Inverts `owner`, which has each partition's member. The returned function gives a member's partitions, ascending. */
 function* listByMember({ members, topics, start }: NumberedGroup, owner: Int32Array): Work<(m: number) => Int32Array> {
   const end = new Int32Array(members.length + 1)
   yield* forEach(topics, (_, t) => {

@@ -35,7 +35,7 @@ export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): 
 }
 
 /**
- * Returns the order in which members take the unassigned partitions of row `r` (a topic or part of one). Each turn is encoded as
+ * Returns the order in which members take the unassigned partitions of row `r` (a topic or part of one). A turn is
  * `load * memberCount + memberIndex`, so a numeric sort puts the member with the fewest partitions (`load`) first.
  */
 function turnsOf(grid: Grid, { firstShare, planned }: Shares, r: number, load: Int32Array) {
@@ -71,7 +71,7 @@ export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Arra
   for (let r = 0; r + 1 < start.length; r++) {
     const row = partitions.subarray(start[r], start[r + 1])
     if (!row.some(p => former.has(p))) continue
-    /** The partitions that a member may swap away, because they would be new to it. Keyed by member, then by current owner. */
+    /** The partitions a member may swap away, as they would be new to it. Keyed by member, then by current owner. */
     const swappable = new Map<number, Map<number, number[]>>()
     const addIfSwappable = (p: number) => {
       const m = plan[p]!
@@ -97,7 +97,7 @@ export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Arra
   }
 }
 
-/** Pops from the lists under `keys` until a partition passes `isValid`. Earlier swaps leave outdated entries in the lists. */
+/** Pops from the lists under `keys` until a partition passes `isValid`. Earlier swaps leave stale entries in them. */
 function takeFrom(lists: Map<number, number[]>, keys: Iterable<number>, isValid: (p: number) => boolean) {
   for (const key of keys) {
     const list = lists.get(key) ?? []

@@ -153,8 +153,8 @@ test('a random group whose topics each have a co-partitioned copy gets the plan 
 })
 
 /**
- * A naive sticky planner for a single topic, against which the real planner's tie-breaking is checked. It sets each member's
- * target count, takes away what a member owns beyond it, and gives each free partition to the least loaded member with room.
+ * A naive sticky planner for one topic, to check the real planner's tie-breaking. It sets each member's target count,
+ * takes what a member owns beyond it, and gives each free partition to the least loaded member with room.
  */
 function referencePlan({ members, partitions }: OracleGroup): OracleMember[] {
   const states = members

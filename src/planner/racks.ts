@@ -8,11 +8,11 @@ export interface Racks {
   readonly rackOf: readonly string[]
   /** For each partition, the index of the set in `localRacks` that names the racks of its replicas. */
   readonly localRacksOf: Int32Array
-  /** Each set names the members' racks that hold a replica of a partition. A replica in an unknown rack counts for all racks. */
+  /** Each set names the members' racks with a replica of a partition. A replica in an unknown rack counts for all. */
   readonly localRacks: readonly ReadonlySet<string>[]
 }
 
-/** Whether member `m` has a rack and partition `p` has no replica in it, so that the member would fetch across racks. */
+/** Whether member `m` has a rack and partition `p` has no replica in it, so the member would fetch across racks. */
 export const isOffRack = ({ rackOf, localRacksOf, localRacks }: Racks, m: number, p: number): boolean =>
   rackOf[m] !== '' && !localRacks[localRacksOf[p]!]!.has(rackOf[m]!)
 
@@ -37,7 +37,7 @@ export function* readRacks(group: NumberedGroup, specs: PlanRequest['topics']): 
       listOf[p] = indexIn(distinctLists, typeof spec === 'number' ? '' : spec[p - first]!.join('\n'))
     yield
   }
-  // Each key is one partition's replica racks, joined by newlines. In the resulting lists, '' stands for an unknown rack.
+  // Each key is one partition's replica racks, joined by newlines. In the resulting lists, '' means an unknown rack.
   const lists = [...distinctLists.keys()].map(key => [...new Set(key.split('\n'))])
   if (!doRacksMatter(racks, lists)) return undefined
 

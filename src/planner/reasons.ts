@@ -3,14 +3,14 @@ import { append, countByMember, topicsByPartition } from './numbered-group'
 import { isOffRack } from './racks'
 import type { Outcome } from './report'
 
-/** In an explanation (see `reasonsFor`), a chain with more moves than this shows only its first two and its last two moves. */
+/** In an explanation (see `reasonsFor`), a chain with more moves than this shows only its first two and last two. */
 const maxMovesShown = 6
 
 /**
  * Explains in one line each partition that moves or is withheld (unassigned until another member has revoked it).
  *
- * Some moves make sense only together, and are printed as a *chain*. For example, A has too many partitions and gives one to B,
- * so that B can give one of another topic to C, which has too few. A chain can also start with a partition that has no owner.
+ * Some moves make sense only together, and are printed as a *chain*. Say A has too many partitions and gives one to B,
+ * so that B can give one of another topic to C, which has too few. A chain can also start with an unowned partition.
  */
 export function reasonsFor({ group, claims, racks, owners: plan }: Outcome): string[] {
   const { owner } = claims
@@ -55,11 +55,11 @@ export function reasonsFor({ group, claims, racks, owners: plan }: Outcome): str
 }
 
 /**
- * Pairs each partition that a member gains with one that it loses. `next` maps gained to lost, and `previous` lost to gained.
- * `chains` maps each moved partition to the sequence of moves, linked by `next`, in which A gives to B, B to C, and so on.
+ * Pairs each partition that a member gains with one it loses. `next` maps gained to lost, and `previous` lost to
+ * gained. `chains` maps each moved partition to the moves, linked by `next`, in which A gives to B, B to C, and so on.
  */
 function findChains(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
-  /** The partitions that each member gains. The lists are reversed, so that `pop` returns the lowest partition first. */
+  /** The partitions that each member gains. The lists are reversed, so `pop` returns the lowest partition first. */
   const gains = new Map<number, number[]>()
   for (const p of [...moves].reverse()) if (plan[p] !== owner[p]) append(gains, plan[p]!, p)
   const next = new Map<number, number>()
@@ -72,7 +72,7 @@ function findChains(moves: readonly number[], owner: Int32Array, plan: Int32Arra
   }
 
   const chains = new Map<number, readonly number[]>()
-  // A move that is not in `previous` is the first of its chain, so start with those. All moves left after that are in cycles.
+  // A move that is not in `previous` begins a chain, so start with those. All moves left after that are in cycles.
   for (const first of [...moves.filter(p => !previous.has(p)), ...moves]) {
     if (chains.has(first)) continue
     const chain = [first]

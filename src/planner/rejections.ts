@@ -4,14 +4,14 @@ const exampleLimit = 5
 
 type Found = Pick<RejectedClaims, 'topic' | 'reason'> & { readonly member: number; readonly claims: Set<unknown> }
 
-/** Collects the partitions that members claim to own but that the planner does not accept as theirs, for the plan's report. */
+/** Collects the partitions that members claim but the planner does not accept as theirs, for the plan's report. */
 export class Rejections {
-  /** The rejected claims by topic name, then by member and reason. One flat map would copy the topic name into each key. */
+  /** The rejected claims by topic name, then by member and reason. One flat map would copy the name into each key. */
   private readonly found = new Map<string, Map<string, Found>>()
 
   constructor(private readonly members: readonly PlanMember[]) {}
 
-  /** Records a rejected claim. `claim` is the partition id as the member sent it. The same id recorded twice counts once. */
+  /** Records a rejected claim. `claim` is the partition id as the member sent it. An id recorded twice counts once. */
   add(member: number, topic: string, reason: RejectedClaimReason, claim: unknown): void {
     const ofTopic = this.found.get(topic) ?? new Map<string, Found>()
     this.found.set(topic, ofTopic)
@@ -35,7 +35,7 @@ export class Rejections {
   }
 }
 
-/** The sort key of a partition id, which may be any value. Non-numbers sort last, because arithmetic on them can throw. */
+/** The sort key of a partition id, which may be any value. Non-numbers sort last, as arithmetic on them can throw. */
 const rank = (claim: unknown): number =>
   typeof claim === 'number' && !Number.isNaN(claim)
     ? Math.max(-Number.MAX_VALUE, Math.min(claim, Number.MAX_VALUE))

@@ -110,7 +110,7 @@ function mostKept(owned: Int32Array, counts: Int32Array): number {
   return sum(had.map((count, i) => Math.min(count, gets[i]!)))
 }
 
-/** Returns the lowest and highest partition count, ignoring members that subscribe to no existing topic or are `aside`. */
+/** Returns the range of partition counts, ignoring members that subscribe to no existing topic or are `aside`. */
 function rangeOf({ classes }: NumberedGroup, counts: Int32Array, aside?: ReadonlySet<number>) {
   let min = Number.POSITIVE_INFINITY
   let max = 0

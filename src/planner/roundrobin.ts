@@ -2,8 +2,8 @@ import { type NumberedGroup, subscribersOf } from './numbered-group'
 import type { Work } from './work'
 
 /**
- * Implements Kafka's RoundRobinAssignor: the members take turns to get the next partition, and a member that does not subscribe
- * to the partition's topic is skipped. Racks and previous owners are ignored. Returns the member index for each partition.
+ * Implements Kafka's RoundRobinAssignor: the members take turns to get the next partition, skipping those that do not
+ * subscribe to its topic. Racks and previous owners are ignored. Returns the member index for each partition.
  */
 export function* roundRobin(group: NumberedGroup): Work<Int32Array> {
   const { order, ofTopic } = subscribersOf(group)

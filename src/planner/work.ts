@@ -2,8 +2,8 @@
 export type Work<Result> = Generator<undefined, Result, undefined>
 
 /**
- * Calls `act` for each item, and yields after every eighth. Put hot loops inside `act`, not in a generator: V8 optimises short
- * functions much sooner than generators, and most assignments are computed before the planner's code has warmed up.
+ * Calls `act` for each item, and yields after every eighth. Put hot loops inside `act`, not in a generator: V8
+ * optimises short functions much sooner than generators, and most plans are computed before the planner has warmed up.
  */
 export function* forEach<Item>(items: ArrayLike<Item>, act: (item: Item, i: number) => void): Work<void> {
   for (let i = 0; i < items.length; i++) {

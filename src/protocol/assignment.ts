@@ -7,7 +7,7 @@ import { Writer } from './writer'
 
 /** What a member receives in SyncGroup: Kafka's ConsumerProtocolAssignment. */
 export interface Assignment {
-  /** The assigned partitions, with one entry per topic, sorted by name. The list is empty if its bytes were malformed. */
+  /** The assigned partitions, one entry per topic, sorted by name. The list is empty if its bytes were malformed. */
   readonly partitions: readonly PartitionList[]
   readonly extension?: AssignmentExtension
   readonly problem: Problem | null

@@ -17,7 +17,7 @@ const json = Buffer.from('{"zone":"a"}')
 
 type Case = [name: string, userData: Uint8Array | null, expected: Partial<MemberClaims>]
 
-/** Returns a test function: it builds a subscription from `fields` and a case's userData, and checks what `claimsOf` reads. */
+/** Returns a test that builds a subscription from `fields` and a case's userData, and checks what `claimsOf` reads. */
 const check =
   (strategy: string, fields: Partial<SubscriptionFields>) =>
   (...[, userData, expected]: Case) => {

@@ -21,12 +21,12 @@ const nothing: MemberClaims = { owned: [], released: [], generation: null, probl
 
 /**
  * Extracts a member's claims from its subscription, looking in the same fields as Kafka's own assignors:
- * - Under `sticky`, claims and generation come from userData only. That strategy is eager, so the claims count as `released`.
- * - Under other strategies, claims come from ownedPartitions. The generation comes from generationId, or else from userData.
+ * - Under `sticky`, claims and generation come from userData only. That strategy is eager, so claims are `released`.
+ * - Under other strategies, claims come from ownedPartitions. The generation comes from generationId, else userData.
  * - If ownedPartitions is empty, the partitions in userData count as `released`. Otherwise they are ignored, because
  *   the clients franz-go and librdkafka list partitions there that they still own.
  *
- * A malformed subscription yields no claims. A malformed extension is only left out, because the member still holds its partitions.
+ * A malformed subscription has no claims. A malformed extension is only omitted: the member still holds its partitions.
  */
 export function claimsOf(subscription: Subscription, strategy: string, names = new NameTable()): MemberClaims {
   if (subscription.problem) return { ...nothing, problem: subscription.problem }
@@ -43,7 +43,7 @@ function standardClaimsOf(subscription: Subscription, strategy: string, names: N
       generationId ?? decodeCooperativeUserData(userData) ?? decodeStickyUserData(userData, names).generation
     return { ...nothing, owned: ownedPartitions, generation }
   }
-  // userData of 4 bytes comes from Java's cooperative assignor. It holds only a generation, so there are no claims to decode.
+  // userData of 4 bytes comes from Java's cooperative assignor. It holds only a generation, so it has no claims.
   if (inOwned && userData?.length === 4) return nothing
   const { partitions, generation, problem: unread } = decodeStickyUserData(userData, names)
   // Only the sticky strategies define a layout for userData. Under any other strategy a member may put anything there,

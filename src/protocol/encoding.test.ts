@@ -10,7 +10,7 @@ const specialName = fc.constantFrom('a', 'B', '__proto__', '10', '9', '\x7f', '\
 const name = fc.oneof(specialName, fc.string({ unit: 'binary' }))
 const lists = fc.array(fc.record({ topic: name, partitions: fc.array(fc.integer({ min: -2, max: 20 })) }))
 
-/** A naive reimplementation of `canonicalPartitions`, which gives the expected order. It handles partition ids up to 20. */
+/** A naive reimplementation of `canonicalPartitions`, for the expected order. It handles partition ids up to 20. */
 function sorted(list: readonly PartitionList[]): PartitionList[] {
   const has = (topic: string, id: number) => list.some(each => each.topic === topic && each.partitions.includes(id))
   return [...new Set(list.map(({ topic }) => topic))]

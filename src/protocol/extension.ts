@@ -11,7 +11,7 @@ import { Writer } from './writer'
 const marker = 0x4b4a5341
 const version = 0
 
-/** What a member tells the leader about hand-overs and co-partitioning. `PlanMember` in the planner describes the fields. */
+/** What a member tells the leader of hand-overs and co-partitioning. The planner's `PlanMember` explains the fields. */
 export interface SubscriptionExtension {
   readonly version: string | null
   readonly waiting: boolean
@@ -59,7 +59,7 @@ interface SplitUserData {
   readonly problem: Problem | null
 }
 
-/** Splits a subscription's userData into its standard bytes and the extension. A malformed extension is null. Never throws. */
+/** Splits a subscription's userData into its standard bytes and the extension (null if malformed). Never throws. */
 export function splitUserData(userData: Uint8Array | null, names: NameTable): SplitUserData {
   const end = (userData?.length ?? 0) - 8
   const tail = new Reader(end < 0 ? null : userData?.subarray(end), names)
@@ -87,7 +87,7 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
   return { standard: userData.subarray(0, end - length), extension: problem ? null : extension, problem }
 }
 
-/** Encodes an assignment's userData. It is null if there is nothing to tell: Kafka converts only such groups to KIP-848. */
+/** Encodes an assignment's userData, or null if there is nothing to say: Kafka converts only such groups to KIP-848. */
 export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>): Uint8Array | null {
   const { added, waiting, leaving, incoming } = { ...noAssignmentExtension, ...extension }
   if (added.length + incoming.length === 0 && !waiting && !leaving) return null

@@ -7,7 +7,7 @@ interface Source {
 
 interface Name extends Source {
   readonly text: string
-  /** The name that was read directly after this one last time. `NameTable.read` tries it first, to save a hash lookup. */
+  /** The name read directly after this one last time. `NameTable.read` tries it first, to save a hash lookup. */
   next: Name | undefined
 }
 
@@ -22,7 +22,7 @@ const maxSingles = 0x4000
  * that it returns are shared, so do not modify them.
  */
 export class NameTable {
-  /** The decoded names by hash. A collision replaces the old name, so a malicious member cannot build slow collision chains. */
+  /** The decoded names by hash. A collision replaces the old name, so a malicious member cannot build slow chains. */
   private readonly byHash = new Map<number, Name>()
   private last: Name | undefined
   private lastTopics: (Source & { readonly topics: readonly string[] }) | undefined
@@ -30,7 +30,7 @@ export class NameTable {
 
   /** Returns the string that `bytes` encodes from `start` up to `end`. Invalid UTF-8 becomes U+FFFD, as in Java. */
   read(bytes: Uint8Array, start: number, end: number): string {
-    // Members mostly list their topics in the same order, so the name can usually be predicted, which saves computing a hash.
+    // Members mostly list their topics in the same order, so the name can usually be predicted, which saves a hash.
     const expected = this.last?.next
     const name = expected && matches(expected, bytes, start, end) ? expected : this.lookUp(bytes, start, end)
     if (this.last) this.last.next = name
@@ -62,7 +62,7 @@ export class NameTable {
     this.lastTopics = { bytes, start, end, topics }
   }
 
-  /** Returns `[partition]` from a cache. In a large group, sharing these arrays halves the memory of decoded subscriptions. */
+  /** Returns `[partition]` from a cache. In a large group, this sharing halves the memory of decoded subscriptions. */
   single(partition: number): readonly number[] {
     const known = this.singles.get(partition)
     if (known) return known
@@ -80,7 +80,7 @@ function matches(known: Source, bytes: Uint8Array, start: number, end: number): 
   return true
 }
 
-/** Computes the FNV-1a hash of the bytes, reduced to 16 bits so that a `NameTable` never holds more than 65,536 names. */
+/** Computes the FNV-1a hash of the bytes, cut to 16 bits so that a `NameTable` never holds more than 65,536 names. */
 function hash(bytes: Uint8Array, start: number, end: number): number {
   let h = 0x811c9dc5
   for (let i = start; i < end; i++) h = Math.imul(h ^ bytes[i]!, 0x01000193)

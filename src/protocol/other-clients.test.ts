@@ -70,7 +70,7 @@ test('cooperative userData holds a generation only if it is 4 bytes long and not
   for (const hex of ['', '0000', '00000000 00000007', 'ffffffff', 'fffffffe']) expect(read(hex)).toBeNull()
 })
 
-/** Bytes that other Kafka clients really sent, each with the result of an independent decoder. See test/cases/README.md. */
+/** Bytes that other Kafka clients really sent, each with an independent decoder's result. See test/cases/README.md. */
 const rows = readFileSync(join(__dirname, '../../test/cases/client-wire.jsonl'), 'utf8')
   .trimEnd()
   .split('\n')

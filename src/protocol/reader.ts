@@ -49,7 +49,7 @@ export class Reader {
     return this.advance(field, 4) ? int32At(this.bytes, at) : 0
   }
 
-  /** Advances the read offset by `size` bytes. Returns false instead if too few remain, or an earlier field was malformed. */
+  /** Advances the read offset by `size` bytes. Returns false if too few remain, or an earlier field was malformed. */
   private advance(field: string, size: number): boolean {
     if (size > this.remaining) this.fail(field, 'truncated', this.offset)
     if (this.problem) return false
@@ -75,7 +75,7 @@ export class Reader {
     return this.skipContent(field, at, this.int32(field)) ? this.bytes.subarray(at + 4, this.offset) : null
   }
 
-  /** Skips the `length` bytes of a string or byte field that began at `at`. Returns false if it is null (-1) or malformed. */
+  /** Skips the `length` bytes of a string or byte field that began at `at`. False if it is null (-1) or malformed. */
   private skipContent(field: string, at: number, length: number): boolean {
     if (length < -1 || length > this.remaining) this.fail(field, lengthProblem(length), at)
     return length >= 0 && this.advance(field, length)
@@ -113,7 +113,7 @@ export class Reader {
     return list
   }
 
-  /** Reads an array's item count. Records a problem and returns 0 if it is negative, or too few bytes remain for the items. */
+  /** Reads an array's item count. Records a problem and returns 0 if it is negative, or the items cannot fit. */
   private count(field: string, itemSize: number): number {
     const at = this.offset
     const count = this.int32(field)

@@ -8,11 +8,11 @@ import { Writer } from './writer'
 export type SubscriptionFields = Pick<Subscription, 'topics'> & Partial<Omit<Subscription, 'problem'>>
 
 /**
- * Decodes the subscription that a member sends in JoinGroup (Kafka's ConsumerProtocolSubscription). Versions above 3 are read
- * as version 3. Never throws. If a field after the topics is malformed, the topics are kept and the owned partitions are
- * dropped. If the version or the topics are malformed, the subscription is empty. The result's `problem` says what was wrong.
+ * Decodes a member's subscription from JoinGroup (Kafka's ConsumerProtocolSubscription). Versions above 3 are read as
+ * version 3. Never throws. If a field after the topics is malformed, the topics are kept and the owned partitions
+ * dropped. If the version or the topics are malformed, the subscription is empty. Its `problem` says what was wrong.
  *
- * @param names a cache of decoded topic names. Pass the same one for all members of a group, so that they share the strings.
+ * @param names a cache of decoded topic names. Pass the same one for all members of a group, to share the strings.
  */
 export function decodeSubscription(bytes: Uint8Array | null | undefined, names = new NameTable()): Subscription {
   const reader = new Reader(bytes, names)

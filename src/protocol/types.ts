@@ -19,7 +19,7 @@ const descriptions = {
 
 export type ProblemReason = keyof typeof descriptions
 
-/** The first error that a decoder found in a subscription, an assignment or userData. Decoders return it instead of throwing. */
+/** The first error found in a subscription, an assignment or userData. Decoders return it instead of throwing. */
 export interface Problem {
   /** Name of the field in Kafka's schema, or a path such as `userData.partitions` for a field inside userData. */
   readonly field: string
@@ -28,19 +28,19 @@ export interface Problem {
   readonly offset: number
 }
 
-/** What a member sends in JoinGroup: Kafka's ConsumerProtocolSubscription. Lists stay in the order in which they were sent. */
+/** What a member sends in JoinGroup: Kafka's ConsumerProtocolSubscription. Lists stay in the order they were sent. */
 export interface Subscription {
   /** The topics that the member subscribes to. The list is empty if the version or the topic list was malformed. */
   readonly topics: readonly string[]
   /**
-   * Bytes whose meaning depends on the strategy. They are a view of the input, not a copy. An empty field does not become null.
+   * Bytes whose meaning depends on the strategy. A view of the input, not a copy. An empty field does not become null.
    */
   readonly userData: Uint8Array | null
-  /** The partitions that the member may still be processing (KIP-429). Empty in version 0, or if any field is malformed. */
+  /** The partitions the member may still be processing (KIP-429). Empty in version 0, or if any field is malformed. */
   readonly ownedPartitions: readonly PartitionList[]
-  /** The generation in which the member got its partitions (KIP-792). Null before version 2, or if negative or malformed. */
+  /** The generation of the member's partitions (KIP-792). Null before version 2, or if negative or malformed. */
   readonly generationId: number | null
-  /** The member's rack (KIP-881), or null before version 3. For "no rack", librdkafka sends an empty string instead of null. */
+  /** The member's rack (KIP-881). Null before version 3. For "no rack", librdkafka sends an empty string, not null. */
   readonly rackId: string | null
   readonly problem: Problem | null
 }

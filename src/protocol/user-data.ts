@@ -7,7 +7,7 @@ import { Writer } from './writer'
 /** What a member of Kafka's `sticky` strategy puts into its subscription's userData: its previous assignment. */
 interface StickyUserData {
   readonly partitions: readonly PartitionList[]
-  /** The generation in which the member was assigned `partitions`. It is null if the member sent none, or a negative one. */
+  /** The generation in which the member was assigned `partitions`. Null if the member sent none, or a negative one. */
   readonly generation: number | null
   readonly problem: Problem | null
 }
@@ -31,7 +31,7 @@ export function decodeStickyUserData(bytes: Uint8Array | null | undefined, names
   return { partitions: [], generation: null, problem: { field: 'userData', reason: 'unknown-layout', offset: 0 } }
 }
 
-/** Encodes a member's previous assignment, sorted, as the userData of Java's StickyAssignor. A null generation becomes -1. */
+/** Encodes a member's previous assignment, sorted, as Java's StickyAssignor userData. A null generation becomes -1. */
 export function encodeStickyUserData(partitions: readonly PartitionList[], generation: number | null): Uint8Array {
   const writer = new Writer()
   writer.topicPartitions(canonicalPartitions(partitions))
@@ -39,7 +39,7 @@ export function encodeStickyUserData(partitions: readonly PartitionList[], gener
   return writer.written
 }
 
-/** Reads the generation that is the whole userData of Java's `cooperative-sticky`. Null if it is negative or not 4 bytes long. */
+/** Reads the generation that is the whole userData of Java's `cooperative-sticky`. Null if negative or not 4 bytes. */
 export function decodeCooperativeUserData(bytes: Uint8Array | null | undefined): number | null {
   if (bytes?.length !== 4) return null
   return generationIn(new Reader(bytes, new NameTable()))

@@ -2,7 +2,7 @@ import type { PartitionList } from './types'
 
 const utf8 = new TextEncoder()
 
-/** Writes the primitive types of Kafka's protocol (integers, strings, bytes and arrays) into a buffer that grows as needed. */
+/** Writes Kafka's primitive protocol types (integers, strings, bytes and arrays) into a buffer that grows as needed. */
 export class Writer {
   private bytes = new Uint8Array(256)
   private view = new DataView(this.bytes.buffer)

@@ -2,7 +2,7 @@ import type { RejectedClaims } from '../planner/types'
 import { list } from './log-lines'
 import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './rebalance-report'
 
-/** A round, with what the leader needs to estimate how long moved partitions had no reader (`FinishedRebalance.noReaderMs`). */
+/** A round, with what the leader needs to estimate how long moved partitions had no reader (`noReaderMs`). */
 export interface PlannedRound extends Pick<RebalanceReport, 'plan' | 'reason'> {
   /** The last time (`now()` in timing.ts) at which this member knew that no rebalance was in progress; 0 if never. */
   readonly stableAt: number
@@ -29,20 +29,20 @@ const noRounds = {
   lastRoundAt: 0,
 }
 
-/** A cooperative rebalance can take several rounds of JoinGroup and SyncGroup. The leader sums up their reports here. */
+/** A cooperative rebalance can take several rounds of JoinGroup and SyncGroup. The leader sums their reports here. */
 export class RebalanceTotals {
   private sum = noRounds
   /** True once this member has completed a round. */
   private hasJoined = false
 
-  /** Adds a round to the totals. Returns them if this member led the round and no further round has to follow, or else null. */
+  /** Adds a round to the totals. Returns them if this member led the round and no other has to follow, or else null. */
   add({ plan, reason, stableAt, sessionMs }: PlannedRound, now: number): FinishedRebalance | null {
     const { sum, hasJoined } = this
     this.sum = noRounds
     this.hasJoined = true
     if (!plan) return null
-    // Partitions that get their first owner do not count as moved. Normally these are the newly created ones. But if no member
-    // owned a partition before this member's very first round, the group is taken to be new, and nothing counts as moved.
+    // Partitions that get their first owner do not count as moved. Normally these are the new ones. But if no member
+    // owned a partition before this member's very first round, the group is taken as new, and nothing counts as moved.
     const firstAssigned = hasJoined || plan.balanceBefore.max > 0 ? plan.newPartitions : plan.moved
     const moved = Math.max(0, plan.moved - firstAssigned)
     // The moved partitions have had no reader since the previous round, if that round left them unassigned for their
@@ -58,7 +58,7 @@ export class RebalanceTotals {
       handedOver: [...new Set([...sum.handedOver, ...handingOver(plan)])],
       firstAssigned: sum.firstAssigned + firstAssigned,
       moved: sum.moved + moved,
-      // `plan.minimumMoves` includes first assignments, which are not moves, and `sum.withheld`, which is counted already.
+      // `plan.minimumMoves` includes first assignments, which are not moves, and `sum.withheld`, already counted.
       minimumMoves: sum.minimumMoves + plan.minimumMoves - firstAssigned - sum.withheld,
       noReaderMs: Math.max(sum.noReaderMs, noReaderMs),
       noReaderMsIfKilled: Math.max(sum.noReaderMsIfKilled, noReaderMs + (mayFollowKill ? sessionMs : 0)),

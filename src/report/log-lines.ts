@@ -2,7 +2,7 @@ import { now } from '../timing'
 import { type FinishedRebalance, type GroupPlanReport, type RebalanceReport, stockName } from './rebalance-report'
 import { counted, describePartitions, sizeOf } from './topics'
 
-/** The fields of a log line. Values are only strings and numbers, because some loggers, such as NestJS', throw on a BigInt. */
+/** The fields of a log line. Only strings and numbers, because some loggers, such as NestJS', throw on a BigInt. */
 export type LogFields = Record<string, string | number>
 
 /** A logger whose methods take the fields first and the message second. A pino logger can be passed as it is. */
@@ -16,7 +16,7 @@ export interface FieldsFirstLogger {
 
 export type LogLine = LogFields & { readonly event: string; readonly message: string }
 
-/** Builds the log line `rebalance`, which the leader writes when a rebalance has finished: its cause, and what moved. */
+/** Builds the log line `rebalance`, which the leader writes when a rebalance finishes: its cause, and what moved. */
 export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, finished: FinishedRebalance): LogLine {
   const { generation, strategy } = report
   const { members, partitions } = plan
@@ -27,7 +27,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   const causes = [joined && `${joined} joined`, left && `${left} left`, handedOver && `${handedOver} handed over`]
   const cause = causes.filter(Boolean).join(', ') || finished.reason
   const group = { event: 'rebalance', generation, strategy, members, partitions }
-  // Stock kafkajs members do not report their previous partitions. So moves cannot be counted, and this line leaves them out.
+  // Stock kafkajs members do not report their previous partitions, so moves cannot be counted and are left out.
   if (strategy === stockName) {
     const message = `${cause}: all partitions were paused and reassigned, because a member runs stock kafkajs`
     return { ...group, ...unlessEmpty({ joined, left }), message }
@@ -54,7 +54,7 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
   }
 }
 
-/** Builds the log line `round`. The leader writes it when partitions cannot move until they are revoked, or a member is ready. */
+/** Builds the log line `round`. The leader writes it when partitions must first be revoked, or a member is ready. */
 export function roundLine(generation: number, { moved, kept, withheld, handOver }: GroupPlanReport): LogLine {
   const { waiting = [], warming = [], leaving = [] } = handOver ?? {}
   const roles = unlessEmpty({ waiting: clients(waiting), warming: clients(warming), leaving: clients(leaving) })
@@ -76,7 +76,7 @@ export interface Arrival {
   readyAt: number | null
 }
 
-/** Builds the log line `hand-over`, which the member `memberId` writes when it gets partitions that were announced to it. */
+/** Builds the log line `hand-over`, which the member `memberId` writes when it gets partitions announced to it. */
 export function handOverLine(
   { memberId, generation }: { memberId: string; generation: number },
   arrived: readonly Arrival[],
@@ -94,8 +94,8 @@ export function handOverLine(
 }
 
 /**
- * Builds the log line `assignment`: the partitions that this member gained and gave up in a rebalance, or null if there are none.
- * Partitions that the member lost by dropping out of the group are left out, because the line `partitions-lost` reports them.
+ * Builds the log line `assignment`: the partitions that this member gained and gave up in a rebalance, or null if none.
+ * Those that it lost by dropping out of the group are left out, because the line `partitions-lost` reports them.
  */
 export function assignmentLine(report: RebalanceReport): LogLine | null {
   const { generation, assigned, gained, lostMembership, role, strategy } = report

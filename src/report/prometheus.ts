@@ -59,7 +59,7 @@ const reasons: readonly RejectedClaimReason[] = [
 const memberChanges = { joined: 'joined', left: 'left', resubscribed: 'resubscribed' } as const
 const topicChanges = { appeared: 'topicsAppeared', grown: 'topicsGrown', vanished: 'topicsVanished' } as const
 
-/** The histogram buckets for rebalance durations, in seconds. They range from a fast cooperative round to a session timeout. */
+/** The histogram buckets for rebalance durations, in seconds, from a fast cooperative round to a session timeout. */
 const rebalanceBuckets = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120]
 const planBuckets = [0.0001, 0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5]
 
@@ -78,12 +78,12 @@ const checks: Record<keyof PrometheusOptions, Check> = {
 export function prometheusMetrics(options: PrometheusOptions): RebalanceMetrics {
   validateAgainst('prometheusMetrics', options, checks)
   const { client, registry = client?.register } = options
-  // `validateAgainst` accepts undefined for any option, so check again with null to reject a missing client or registry.
+  // `validateAgainst` accepts undefined for any option, so recheck with null to reject a missing client or registry.
   validateAgainst('prometheusMetrics', { client: client ?? null, registry: registry ?? null }, checks)
   return recordingTo(metricsOn(client, registry))
 }
 
-/** Creates all metrics in the registry. Reuses those of an earlier call, because registering a name twice would throw. */
+/** Creates all metrics in the registry. Reuses those of an earlier call, as registering a name twice would throw. */
 function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
   function metric<Metric>(Type: MetricType<Metric>, name: string, help: string, labels: string[], more = {}): Metric {
     const labelNames = ['group_id', 'client_id', ...labels]
@@ -158,7 +158,7 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
   /** What the last round has left behind, by consumer: its partitions, and how many partitions its plan withheld. */
   const last = new WeakMap<object, { assigned: PartitionsByTopic; withheld: number }>()
 
-  /** Sets this consumer's share of the gauge of assigned partitions. `set()` would overwrite consumers with the same labels. */
+  /** Sets this consumer's share of the gauge of assigned partitions. `set()` would overwrite others with its labels. */
   function remember(consumer: object, labels: Labels, assigned: PartitionsByTopic, withheld = 0): void {
     const before = last.get(consumer)?.assigned ?? {}
     for (const [topic, { length }] of Object.entries(before)) metrics.assigned.inc({ ...labels, topic }, -length)

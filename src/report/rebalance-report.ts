@@ -4,11 +4,11 @@ import type { PartitionsByTopic } from './topics'
 /** The protocol name of kafkajs' own assigner. A group uses it as long as one member runs stock kafkajs. */
 export const stockName = 'RoundRobinAssigner'
 
-/** This member's role in a round: it computed the assignment (`leader`), another member did (`follower`), or the broker did. */
+/** This member's role in a round: the assignment came from it (`leader`), another member (`follower`) or the broker. */
 export type Role =
   | 'leader'
   | 'follower'
-  /** The broker computed the assignment, because the group has a member that uses the new consumer protocol (KIP-848). */
+  /** The broker computed the assignment, because a member of the group uses the new consumer protocol (KIP-848). */
   | 'broker-assigned'
 
 /**
@@ -25,7 +25,7 @@ export interface RebalanceReport {
   readonly groupId: string
   readonly memberId: string
   readonly generation: number
-  /** The strategy that the broker chose for the group: `RoundRobinAssigner` as long as a stock kafkajs member is in it. */
+  /** The strategy that the broker chose for the group: `RoundRobinAssigner` while a stock kafkajs member is in it. */
   readonly strategy: string
   readonly protocol: 'eager' | 'cooperative'
   readonly role: Role
@@ -47,22 +47,22 @@ export interface RebalanceReport {
   }
   /** This member's partitions after the round. */
   readonly assigned: PartitionsByTopic
-  /** The partitions that are new to this member. If `lostMembership` is true, all its assigned partitions count as new. */
+  /** The partitions that are new to this member. If `lostMembership` is true, all its partitions count as new. */
   readonly gained: PartitionsByTopic
-  /** The partitions that this member no longer has. If `lostMembership` is true, these are all its previous partitions. */
+  /** The partitions this member no longer has. If `lostMembership` is true, these are all its previous partitions. */
   readonly gaveUp: PartitionsByTopic
-  /** True if the member dropped out of the group since the previous round, losing its partitions with no chance to commit. */
+  /** Whether the member dropped out of the group since the last round, losing partitions with no chance to commit. */
   readonly lostMembership: boolean
   /** The report on the plan for the whole group. It is null unless this member is the leader. */
   readonly plan: GroupPlanReport | null
-  /** The totals over all rounds of the rebalance. They are null unless this member is the leader and this round is the last. */
+  /** The totals over all rounds of the rebalance. Null unless this member is the leader and this round is the last. */
   readonly finished: FinishedRebalance | null
 }
 
 /** The totals of a whole rebalance, as the leader saw it. A cooperative rebalance may consist of several rounds. */
 export interface FinishedRebalance {
   readonly rounds: number
-  /** The cause as text, such as `topics grew: orders`. Members that joined or left are named in `joined` and `left` instead. */
+  /** The cause as text, like `topics grew: orders`. Members that joined or left are in `joined` and `left` instead. */
   readonly reason: string
   /** Ids of the members that joined, and of those that left. */
   readonly joined: readonly string[]
@@ -76,7 +76,7 @@ export interface FinishedRebalance {
   readonly minimumMoves: number
   /**
    * An upper bound, in ms, on how long the moved partitions were not consumed, assuming that departed members shut down
-   * cleanly. It is null if nothing moved, or if the leader has just joined and so does not know when the rebalance began.
+   * cleanly. Null if nothing moved, or if the leader has just joined and so does not know when the rebalance began.
    */
   readonly noReaderMs: number | null
   /**
@@ -105,13 +105,13 @@ export interface GroupPlanReport extends PlanReport {
   readonly left: readonly string[]
   /** Members whose subscription changed since the previous plan. */
   readonly resubscribed: readonly string[]
-  /** Topics that this plan covers and the previous plan did not, because they were created or gained their first subscriber. */
+  /** Topics that this plan covers and the previous plan did not, because they are new or got their first subscriber. */
   readonly topicsAppeared: readonly string[]
   /** Topics that gained partitions since the previous plan. */
   readonly topicsGrown: readonly string[]
   /** Topics of the previous plan that were deleted or have no subscriber any more. */
   readonly topicsVanished: readonly string[]
-  /** How many partitions new or grown topics have added since this leader's previous plan. It is 0 in its first plan. */
+  /** How many partitions new or grown topics have added since this leader's previous plan. 0 in its first plan. */
   readonly newPartitions: number
 }
 
@@ -123,14 +123,14 @@ export interface UnreadableMember {
   readonly topicsKnown: boolean
 }
 
-/** The labels of every metric. The member id is left out, because each start of a consumer would then create new time series. */
+/** The labels of every metric. The member id is left out, because each consumer start would create new time series. */
 export interface ConsumerLabels {
   readonly group_id: string
   readonly client_id: string
 }
 
 /**
- * The type of the assignors' `metrics` option. `prometheusMetrics` in the `./metrics` entry point implements it for prom-client.
+ * The type of the assignors' `metrics` option. `prometheusMetrics` from `./metrics` implements it for prom-client.
  *
  * The parameter `consumer` is an opaque object that distinguishes consumers with the same labels. Use it only as a key
  * of a WeakMap, so that a stopped consumer can be garbage-collected.

@@ -2,7 +2,7 @@ import type { LogLine } from './log-lines'
 import type { RebalanceReport } from './rebalance-report'
 import { namesOf } from './topics'
 
-/** The thresholds for the warning `rebalance-storm`, which says that the group rebalances, or a partition moves, too often. */
+/** The thresholds for the warning `rebalance-storm`: the group rebalances, or a partition moves, too often. */
 export interface StormLimits {
   /**
    * The warning is logged if there are more rebalances than this within `windowMs`. Hand-overs do not count, and the
@@ -10,16 +10,16 @@ export interface StormLimits {
    * complete, so only the leader counts them all. Any other member counts the times that it lost its membership.
    */
   readonly rebalances?: number | undefined
-  /** The warning is also logged if this member gains or gives up one partition more often than this in `windowMs`. Default 10. */
+  /** It also warns if this member gains or gives up one partition more often than this in `windowMs`. Default 10. */
   readonly moves?: number | undefined
-  /** The length, in ms, of the sliding window in which rebalances and moves are counted. Default 600000 (ten minutes). */
+  /** The length in ms of the sliding window in which rebalances and moves are counted. Default 600000 (ten minutes). */
   readonly windowMs?: number | undefined
 }
 
 /** Detects a group that rebalances too often. */
 export class StormWatch {
   private seen: RoundSummary[] = []
-  /** Whether the previous plan had a leaving member. Its departure causes one more round, which is part of the hand-over. */
+  /** Whether the previous plan had a leaving member. Its departure causes one more round, as part of the hand-over. */
   private expectsDeparture = false
   private silentUntil = Number.NEGATIVE_INFINITY
 
@@ -43,7 +43,7 @@ export class StormWatch {
     return { event: 'rebalance-storm', rebalances, windowMs, partition, moves, cause, message }
   }
 
-  /** The partition that this member gained or gave up most often, and how often. Empty and 0 if none exceeded the limit. */
+  /** The partition this member gained or gave up most often, and how often. Empty and 0 if none exceeded the limit. */
   private mostMoved(limit: number): { partition: string; moves: number } {
     const counts = new Map<string, number>()
     let most = { partition: '', moves: 0 }
@@ -55,7 +55,7 @@ export class StormWatch {
     return most
   }
 
-  /** The likely cause of the frequent rebalances, as text for the log. It is inferred from this member's own reports only. */
+  /** The likely cause of the frequent rebalances, as text for the log. Inferred from this member's own reports only. */
   private cause(): string {
     const sum = (of: (seen: RoundSummary) => number) => this.seen.reduce((total, seen) => total + of(seen), 0)
     const losses = sum(seen => Number(seen.lostMembership))
@@ -85,7 +85,7 @@ const summarize = (
   isHandOver: boolean,
 ) => ({
   at,
-  /** Whether this round counts as a rebalance: the member is the leader and the round was the last, or it lost its membership. */
+  /** Whether the round counts as a rebalance: the member led it and it was the last, or its membership was lost. */
   isCounted: (finished !== null && !isHandOver) || lostMembership,
   changed: [gained, gaveUp].flatMap(namesOf),
   lostMembership,

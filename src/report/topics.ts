@@ -1,10 +1,10 @@
 import { listsOf } from '../planner/claims'
 import type { ClaimedPartitions, PartitionList } from '../planner/types'
 
-/** Ascending partition ids by topic. The object has no prototype, so that a topic may be named `constructor` or `__proto__`. */
+/** Ascending partition ids by topic. It has no prototype, so that a topic may be named `constructor` or `__proto__`. */
 export type PartitionsByTopic = Record<string, number[]>
 
-/** Copies a list into a new `PartitionsByTopic`, with topics and partition ids sorted. Leaves out topics without partitions. */
+/** Copies a list into a new `PartitionsByTopic`, with topics and partition ids sorted. Leaves out empty topics. */
 export function partitionsByTopic(list: readonly PartitionList[]): PartitionsByTopic {
   const byTopic = Object.create(null) as PartitionsByTopic
   for (const { topic, partitions } of list.toSorted((a, b) => (a.topic < b.topic ? -1 : 1)))

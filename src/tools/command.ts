@@ -9,14 +9,14 @@ export interface Command {
   readonly summary: string
   /** The command's `--help` text. Its first paragraph must be the usage, which is also printed after a UsageError. */
   readonly help: string
-  /** Runs the command with the arguments after its name, and returns the exit status. Throws a UsageError for invalid arguments. */
+  /** Runs the command on the arguments after its name. Returns the exit status, or throws a UsageError for bad ones. */
   run(args: string[], io: Io): Promise<number>
 }
 
-/** Thrown for invalid flags or arguments. The program prints the message and the command's usage, and exits with status 2. */
+/** Thrown for invalid flags or arguments. The program prints the message and the command's usage, and exits with 2. */
 export class UsageError extends Error {}
 
-/** Thrown for an expected failure, such as an unreachable broker. The program prints only the message, and exits with status 1. */
+/** Thrown for an expected failure, like an unreachable broker. The program prints only the message and exits with 1. */
 export class CommandError extends Error {
   constructor(
     /** A machine-readable name of the failure, such as STICKY_ERR_TIMEOUT. `inspect --format json` prints it. */

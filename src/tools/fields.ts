@@ -1,7 +1,7 @@
 /** Readers that validate JSON input. Each error names the field, the expected value and the actual value. */
 import { StickyAssignorError } from '../errors'
 
-/** Returns a valid value, and throws for any other. `field` is the value's path, which is empty for the whole request. */
+/** Returns a valid value, and throws for any other. `field` is the value's path, empty for the whole request. */
 export type Reader<T> = (value: unknown, field: string) => T
 
 const fieldError = (field: string, problem: string) =>

@@ -22,7 +22,7 @@ Options:
   --version  show the version
 `
 
-/** Runs the command that `args` names, and returns the exit status. `args` is the command line after the program's name. */
+/** Runs the command named in `args` and returns the exit status. `args` is the command line after the program name. */
 export async function runProgram(args: readonly string[], io: Io): Promise<number> {
   const [name = '', ...rest] = args
   const command = commands.get(name)
@@ -34,13 +34,13 @@ export async function runProgram(args: readonly string[], io: Io): Promise<numbe
     else throw new UsageError(name === '' ? 'the command is missing' : `unknown command ${JSON.stringify(name)}`)
     return 0
   } catch (error) {
-    // EPIPE means that the reader of stdout has stopped reading, as `head` does in `inspect … | head`. That is not a failure.
+    // EPIPE means the reader of stdout has stopped, as `head` does in `inspect … | head`. That is not a failure.
     if (codeOf((error as Error).cause) === 'EPIPE') return 0
     if (error instanceof CommandError || error instanceof StickyAssignorError) {
       io.stderr.write(`${name}: ${printable(error.message)}\n`)
       return error instanceof CommandError ? 1 : 2
     }
-    // parseArgs throws ERR_PARSE_ARGS_* for a bad flag. Any other error is a bug, so rethrow it to show its stack trace.
+    // parseArgs throws ERR_PARSE_ARGS_* for a bad flag. Any other error is a bug, so rethrow to show its stack trace.
     if (!(error instanceof UsageError) && !codeOf(error).startsWith('ERR_PARSE_ARGS_')) throw error
     // Show only a command's usage paragraph, because its whole help would scroll the error message out of sight.
     const usage = command ? `${command.help.split('\n\n')[0]}\n\n--help lists all options.\n` : help

@@ -19,8 +19,8 @@ export function planAny({ strategy, ...group }: ToolRequest): Plan {
 }
 
 /**
- * Returns the fewest moves that bring the group to the best balance. A sticky plan has that number in its report,
- * for this round of a hand-over too. Otherwise the moves of a `sticky` plan are counted, as that strategy never moves more than necessary.
+ * Returns the fewest moves that bring the group to the best balance. A sticky plan has that number in its report, for
+ * this round of a hand-over too. Otherwise a `sticky` plan's moves are counted, as they are always the fewest.
  */
 export function fewestMoves(request: ToolRequest, { report }: Plan): number {
   return report.spread.proven || report.handOver

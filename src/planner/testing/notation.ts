@@ -3,7 +3,7 @@ import type { PartitionList, Plan, PlanMember, PlanRequest, Strategy } from '../
 export type Topics = PlanRequest['topics']
 export type Members = Record<string, Partial<PlanMember>>
 
-/** Builds a plan request from members keyed by id. By default a member subscribes to all topics and has generation 1. */
+/** Builds a request from members keyed by id. By default a member subscribes to all topics and has generation 1. */
 export function group(topics: Topics, byId: Members, strategy: Strategy = 'sticky'): PlanRequest {
   const defaults = { topics: Object.keys(topics), generation: 1 }
   const members = Object.entries(byId).map(([memberId, fields]) => ({ memberId, ...defaults, ...fields }))
@@ -57,7 +57,7 @@ function readMember(text: string): [string, Partial<PlanMember>] {
   return [id.trim(), topics.trim() === '*' ? fields : { ...fields, topics: words(topics) }]
 }
 
-/** Parses a claim: `t-3` is partition 3 of topic t, `t-3..5` is partitions 3 to 5, and `t--1` is the invalid partition -1. */
+/** Parses a claim: `t-3` is partition 3 of topic t, `t-3..5` partitions 3 to 5, and `t--1` the invalid partition -1. */
 export function readClaim(text: string): PartitionList {
   const [, topic = '', first = '', last = first] = /^(.*?)-(-?\d+)(?:\.\.(\d+))?$/.exec(text) ?? []
   const count = Number(last) - Number(first) + 1

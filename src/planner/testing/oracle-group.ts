@@ -37,7 +37,7 @@ export function readOracleGroup(request: PlanRequest) {
       const newest = claimants.filter(member => claimants.every(other => other.generation <= member.generation))
       const owner = newest.length === 1 ? newest[0]! : null
       const holders = everybody.filter(member => member.held.has(name))
-      /** Whether `owner` gets the partition only in the next rebalance, because another member may still be consuming it. */
+      /** Whether `owner` gets the partition only in the next rebalance, as another member may still be consuming it. */
       const ownerMustWait = holders.some(
         holder =>
           owner && (!owner.held.has(name) || (!holder.topics.has(topic) && holder.generation > owner.generation)),
@@ -56,13 +56,13 @@ export function readOracleGroup(request: PlanRequest) {
   }
 }
 
-/** The distinct racks of each partition's replicas, sorted. An empty string stands for a replica whose rack is unknown. */
+/** The distinct racks of each partition's replicas, sorted. An empty string marks a replica whose rack is unknown. */
 function racksByPartition(spec: TopicSpec): string[][] {
   if (typeof spec === 'number') return Array(spec).fill([''])
   return spec.map(racks => (racks.length === 0 ? [''] : [...new Set(racks.map(rack => rack ?? ''))].sort()))
 }
 
-/** Whether the member would fetch the partition from another rack. False if the member's or any replica's rack is unknown. */
+/** Whether the member would fetch the partition across racks. False if its own or any replica's rack is unknown. */
 export function isMismatch(group: OracleGroup, { racks }: Partition, { rackId }: OracleMember): boolean {
   return group.racksMatter && rackId !== null && !racks.includes('') && !racks.includes(rackId)
 }

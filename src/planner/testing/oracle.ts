@@ -1,9 +1,9 @@
 /**
  * The test oracle: it checks that a plan is optimal, without sharing code with the planner.
  *
- * A plan is treated as a flow in a graph: each partition flows from its row through a cell and a member to the sink. A *row* is
- * the partitions of one topic whose replicas are in the same racks. A *cell* is one member's part of one topic. Each edge has a
- * cost, and the plan is optimal if no cycle of partition transfers lowers the total cost (Klein, 1967).
+ * A plan is a flow in a graph: each partition flows from its row through a cell and a member to the sink. A *row* is
+ * the partitions of one topic with replicas in the same racks. A *cell* is one member's part of one topic. Each edge
+ * has a cost, and the plan is optimal if no cycle of partition transfers lowers the total cost (Klein, 1967).
  */
 import { isMismatch, type OracleGroup, type OracleMember } from './oracle-group'
 
@@ -35,8 +35,8 @@ export function findFlaws(group: OracleGroup, solution: Solution): string[] {
   const nodes = new Map<string | OracleMember, number>()
   const nodeOf = (key: string | OracleMember) => nodes.get(key) ?? nodes.set(key, nodes.size).size - 1
   /**
-   * Adds two edges for a connection that carries `count` partitions, where `price(x)` is the cost of the x-th. The forward edge
-   * stands for sending one more partition. The backward edge stands for taking the last one back, which refunds its cost.
+   * Adds two edges for a connection that carries `count` partitions, where `price(x)` is the cost of the x-th. The
+   * forward edge sends one more partition. The backward edge takes the last one back, which refunds its cost.
    */
   const link = (from: number, to: number, count: number, price: (x: number) => number) => {
     edges.push({ from, to, cost: price(count + 1) })
@@ -89,7 +89,7 @@ function hasNegativeCycle(edges: readonly Edge[], nodes: number): boolean {
   return true
 }
 
-/** The measures by which plans are compared, in order of priority: balance, rack mismatches, moves, and spread of topics. */
+/** The measures by which plans are compared, by priority: balance, rack mismatches, moves, and spread of topics. */
 export function scoreOf(group: OracleGroup, solution: Solution) {
   const loads = countBy(solution)
   const subscribers = group.members.filter(({ topics }) => topics.size > 0)
@@ -105,7 +105,7 @@ type Score = ReturnType<typeof scoreOf>
 
 const sumOfSquares = (numbers: readonly number[]) => numbers.reduce((sum, n) => sum + n * n, 0)
 
-/** Negative if `a` is the better plan. Even loads have the lowest sum of squares: 2 + 2 partitions give 8, and 3 + 1 give 10. */
+/** Negative if `a` is better. Even loads have the lowest sum of squares: 2 + 2 partitions give 8, and 3 + 1 give 10. */
 export const compareScores = (a: Score, b: Score): number =>
   sumOfSquares(a.loads) - sumOfSquares(b.loads) ||
   a.rackMismatches - b.rackMismatches ||

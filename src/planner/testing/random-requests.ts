@@ -36,7 +36,7 @@ function randomRequest({ int, chance, pick }: Random, [maxTopics, maxMembers, ma
     .filter(() => chance(6 / 7))
     .map(each => (chance(1 / 7) ? { ...each, topics: subscribe() } : each))
 
-  // Members claim either what the planner gave them before the changes, or partitions that have a random subscriber or none.
+  // Members claim what the planner gave them before the changes, or partitions that have a random subscriber or none.
   const before = { strategy: 'sticky', topics: Object.fromEntries(topicsBefore), members: membersBefore } as const
   const previous = chance(0.5) ? plan(before) : null
   const dealt = topics.map(([topic, spec]) => {
@@ -62,7 +62,7 @@ function randomRequest({ int, chance, pick }: Random, [maxTopics, maxMembers, ma
 /** The seed is fixed, so that failures can be reproduced. ORACLE_SEED overrides it. */
 export const seededRandom = () => createRandom(Number(process.env.ORACLE_SEED ?? 20_261_130))
 
-/** Checks a property on random requests. Unless `limits` are given, small ones come first, so that a failure is easy to read. */
+/** Checks a property on random requests. Without `limits`, small ones come first, to keep failures easy to read. */
 export function forAllRequests(runs: number, check: (request: PlanRequest, random: Random) => void, limits?: Limits) {
   const random = seededRandom()
   for (let run = 0; run < runs; run++) {

@@ -1,4 +1,4 @@
-/** Simple reference decoders that return null for malformed bytes. Tests compare the package's lenient decoders with them. */
+/** Simple reference decoders that return null for malformed bytes. Tests compare the lenient decoders with them. */
 
 export const strictSubscription = (bytes: Uint8Array) =>
   decode(bytes, (input, version) => {

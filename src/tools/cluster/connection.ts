@@ -50,8 +50,8 @@ export class GroupConnection {
     } catch (error) {
       const failure = clusterError(error, settings)
       if (failure.code !== 'STICKY_ERR_UNREACHABLE' || settings.brokers.length === 1) throw failure
-      // A connection error can only come from bootstrap(), because later ones are retried until the timeout. bootstrap() has
-      // tried all bootstrap brokers but throws only the last error, so the message says that all of them failed.
+      // A connection error can only come from bootstrap(), as later ones are retried until the timeout. bootstrap()
+      // tries all bootstrap brokers but throws only the last error, so the message says that all of them failed.
       throw new CommandError(failure.code, `none of the brokers can be reached; the last one tried: ${failure.message}`)
     }
     const why = coordinator.lastFailure ? `: ${clusterError(coordinator.lastFailure, settings).message}` : ''
@@ -59,7 +59,7 @@ export class GroupConnection {
     throw new CommandError('STICKY_ERR_TIMEOUT', message)
   }
 
-  /** Loads the cluster's metadata unless its brokers are already known. Gives up after one attempt per bootstrap broker. */
+  /** Loads the cluster's metadata unless its brokers are known. Gives up after one attempt per bootstrap broker. */
   private async bootstrap(): Promise<void> {
     for (let attempts = 1; this.cluster.brokers.size === 0; attempts++) {
       try {

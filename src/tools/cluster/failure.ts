@@ -18,7 +18,7 @@ export function rootCause(thrown: unknown): Failure {
   return error?.name ? error : new Error(String(thrown))
 }
 
-/** Returns a short reason for a failed connection, such as `connection refused`. `tls` says whether the connection used TLS. */
+/** Returns a short reason for a failed connection, such as `connection refused`. `tls` says whether it used TLS. */
 export function connectionReason(failure: Failure, tls: boolean): string {
   const message = failure.message.replace(/^(Connection error|Failed to connect): /, '')
   const code = String(failure.code)

@@ -12,7 +12,7 @@ const rebalancing = { ...stable, protocol: '', state: 'PreparingRebalance' }
 
 afterEach(() => void jest.restoreAllMocks())
 
-/** Fakes a cluster whose DescribeGroups gives the `responses` in order, then repeats the last one. Numbers are errors. */
+/** Fakes a cluster whose DescribeGroups gives the `responses` in order, then repeats the last. Numbers are errors. */
 function responding(responses: (typeof stable | number)[], changes: Partial<Broker> = {}): Broker {
   const describeGroups = async () => {
     const response = responses.length > 1 ? responses.shift()! : responses[0]!

@@ -27,7 +27,7 @@ export function readGroup(connection: GroupConnection, extraTopics: string[], ms
 }
 
 /**
- * Brokers report the state `Dead` for a group that does not exist, but also for a short time after a coordinator failover. So
+ * Brokers report the state `Dead` for a group that does not exist, but also briefly after a coordinator failover. So
  * DescribeGroups is sent at least this many times, over about one second, before `Dead` is accepted as true.
  */
 const minAttemptsIfDead = 5
@@ -111,7 +111,7 @@ async function readDetails(connection: GroupConnection, description: GroupDescri
   }
 }
 
-/** Caps an inferred partition count. A faulty leader can assign partition two billion, which would exhaust the memory. */
+/** Caps an inferred partition count. A faulty leader can assign partition two billion, which would exhaust memory. */
 const maxInferredCount = 200_000
 
 function readMember(member: GroupDescription['members'][number], protocol: string, names: NameTable) {
@@ -126,14 +126,14 @@ function readMember(member: GroupDescription['members'][number], protocol: strin
   return { memberId, clientId, host, instanceId, metadata, subscription, claims, assignment }
 }
 
-/** Converts a response to pairs such as `['orders-3', 120]`, leaving out -1 (no offset). Throws if any partition has an error. */
+/** Turns a response into pairs like `['orders-3', 120]`, omitting -1 (no offset). Throws on any partition's error. */
 const byPartition = (response: OffsetsResponse): [string, number][] =>
   [...byName(response)].flatMap(([name, { offset, error }]) => {
     if (error) throw error
     return Number(offset) < 0 ? [] : [[name, Number(offset)]]
   })
 
-/** Asks the partition leaders for the end offsets, keyed like `orders-3`. `failures` has the reason for each failed topic. */
+/** Asks the partition leaders for the end offsets, keyed like `orders-3`. `failures` has each failed topic's reason. */
 async function readEndOffsets({ cluster }: GroupConnection, metadata: MetadataResponse | undefined) {
   const { brokers = [], topicMetadata = [] } = metadata ?? {}
   const failures = new Map<string, string>()

@@ -94,7 +94,7 @@ async function inspect(flags: Flags): Promise<Report> {
   const advice = 'perhaps waiting for running handlers: try again, or raise --timeout'
   if (!['Stable', 'Empty'].includes(group.state))
     throw new CommandError('STICKY_ERR_TIMEOUT', `the group is still rebalancing (${group.state}), ${advice}`)
-  // Without --strategy, the prediction uses the group's own assignor if the planner implements it, and else cooperative-sticky.
+  // Without --strategy, the prediction uses the group's own assignor if the planner has it, or else cooperative-sticky.
   const planned = strategy ?? strategies.find(each => each === group.protocol) ?? 'cooperative-sticky'
   const members = claims === 'joined' ? joinedMembers(group.members) : currentMembers(group.members)
   const request = { strategy: planned, topics: group.specs, members }

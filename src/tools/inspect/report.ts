@@ -7,7 +7,7 @@ import type { LiveGroup, LiveMember } from '../cluster/live-group'
 import { strategies } from '../strategies'
 import type { WhatIf } from './what-if'
 
-/** The result of the `inspect` command. `--format json` prints this object, and text.ts renders it for `--format text`. */
+/** The result of the `inspect` command. `--format json` prints it, and text.ts renders it for `--format text`. */
 export interface Report {
   /** The current state of the group. Null with `--replay`, which reads a saved request instead of a live group. */
   readonly group: GroupReport | null
@@ -21,7 +21,7 @@ export type MemberReport = ReturnType<typeof memberReport>
 
 export function reportOn(group: LiveGroup) {
   const { groupId, state, protocol, topics, lags } = group
-  // Brokers return subscriptions and assignments only for a stable group, so the assignment is judged only in that state.
+  // Brokers return subscriptions and assignments only for a stable group, so the assignment is judged only then.
   const verdict = state === 'Stable' ? verdictOn(group) : null
   const members = group.members.map(member => memberReport(member, group))
   const notes = [...group.notes, ...notesOn(group)]
@@ -57,7 +57,7 @@ function memberReport({ metadata, subscription, claims, assignment, ...ids }: Li
   } as const
 }
 
-/** Finds out whether a stable group's assignment covers every partition once, and compares it with the best possible one. */
+/** Checks whether a stable group's assignment covers every partition once, and compares it with the best possible. */
 function verdictOn({ topics: sizes, specs, ...group }: LiveGroup) {
   const members = group.members.map(({ memberId, subscription, claims: { coPartitioned }, assignment }) => {
     const subscribed = new Set(subscription.topics.filter(topic => sizes[topic]! > 0))
@@ -115,7 +115,7 @@ function notesOn({ state, protocol, members }: LiveGroup): string[] {
   return notes
 }
 
-/** Adds up the unread records of the partitions with a commit. Returns null if the offsets of any topic could not be read. */
+/** Sums the unread records of the partitions with a commit. Returns null if any topic's offsets could not be read. */
 function sumOfLags(lagsByTopic: ((number | null)[] | undefined)[]) {
   if (lagsByTopic.includes(undefined)) return null
   const lags = lagsByTopic.flat()

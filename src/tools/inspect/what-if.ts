@@ -24,12 +24,12 @@ export const changesOf = (flags: Record<'add' | 'remove' | 'partitions', string[
   ),
 })
 
-/** The prediction of `inspect`: the plan for the group after hypothetical changes, and what each member would gain or give up. */
+/** The prediction of `inspect`: the plan after hypothetical changes, and what each member would gain or give up. */
 export type WhatIf = ReturnType<typeof whatIf>
 
 const impossible = (message: string) => new CommandError('STICKY_ERR_IMPOSSIBLE_CHANGE', message)
 
-/** Plans the group as it would be after the changes. Throws a CommandError for an impossible one, such as an unknown member. */
+/** Plans the group after the changes. Throws a CommandError for impossible ones, like an unknown member. */
 export function whatIf(request: DryRunRequest, { add, remove, partitions }: ReturnType<typeof changesOf>) {
   const changes: string[] = []
   const members = [...request.members]
@@ -94,13 +94,13 @@ function resize(topics: Map<string, DryRunRequest['topics'][string]>, topic: str
     return `topic ${topic} is deleted`
   }
   if (count < before) throw impossible(`topic "${topic}" has ${before} partitions and cannot shrink to ${count}`)
-  // An array `spec` lists each partition's replica racks. Added partitions get an empty list, as their racks are unknown.
+  // An array `spec` lists each partition's replica racks. Added partitions get an empty list, as theirs are unknown.
   topics.set(topic, typeof spec === 'number' ? count : Array.from({ length: count }, (_, p) => spec[p] ?? []))
   const how = before === 0 ? 'appears with' : count === before ? 'keeps its' : `grows from ${before} to`
   return `topic ${topic} ${how} ${counted(count, 'partition')}`
 }
 
-/** Returns the set of topics that the most members subscribe to. In a tie, the set whose topic names sort first is chosen. */
+/** Returns the set of topics with the most subscribers. In a tie, the set whose topic names sort first wins. */
 function commonTopics(members: readonly PlanMember[]): readonly string[] {
   const subscribers = members.filter(({ topics }) => topics.length > 0)
   const alike = groupBy(subscribers, ({ topics }) => canonicalTopics(topics).join('\n'))
@@ -109,7 +109,7 @@ function commonTopics(members: readonly PlanMember[]): readonly string[] {
   return common[0].split('\n')
 }
 
-/** The members in the group's next rebalance, as a request of `plan` lists them. Each is taken to own its current assignment. */
+/** The members in the group's next rebalance, as in a `plan` request. Each is taken to own its current assignment. */
 export function currentMembers(members: readonly LiveMember[]): PlanMember[] {
   // DescribeGroups does not return the group's generation. The subscriptions carry the one before their last join.
   const earlier = members.flatMap(({ subscription, claims }) => [subscription.generationId, claims.generation])

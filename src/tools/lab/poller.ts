@@ -17,10 +17,10 @@ export interface PollResponse {
   readonly nextInMs: number
 }
 
-/** The timeout of every read but the first. It is short, so that waiting for a rebalance to end does not stall the page. */
+/** The timeout of every read but the first. It is short, so waiting for a rebalance to end does not stall the page. */
 const SNAPSHOT_TIMEOUT_MS = 4_000
 
-/** Reads a group on request. Each result is reused for `intervalMs`, so that more browser tabs cause no more broker requests. */
+/** Reads a group on request. Each result is reused for `intervalMs`, so more browser tabs add no broker requests. */
 export class GroupPoller {
   private connection: GroupConnection | undefined
   private last: Snapshot | undefined
@@ -31,7 +31,7 @@ export class GroupPoller {
     private readonly intervalMs: number,
   ) {}
 
-  /** Returns a recent snapshot. If reading fails, returns the previous snapshot, or throws a CommandError if there is none. */
+  /** Returns a recent snapshot. If reading fails, returns the previous one, or throws a CommandError if it has none. */
   poll(): Promise<PollResponse> {
     this.current ??= this.read().finally(() => setTimeout(() => (this.current = undefined), this.intervalMs).unref())
     return this.current

@@ -1,4 +1,4 @@
-/** The HTTP server of the `lab` command. It serves the HTML pages and, at `/live`, the state of a live group as JSON. */
+/** The HTTP server of the `lab` command. It serves the pages and, at `/live`, the state of a live group as JSON. */
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
@@ -9,13 +9,13 @@ import type { GroupPoller } from './poller'
 interface Site {
   /** The HTML of each page, by its URL path. */
   readonly pages: Readonly<Record<string, Buffer>>
-  /** Reads the live group from the cluster when a browser requests `/live`. Undefined if `lab` was started without `--group`. */
+  /** Reads the group from the cluster when a browser requests `/live`. Undefined if `lab` runs without `--group`. */
   readonly poller?: GroupPoller | undefined
   readonly host: string
   readonly port: number
 }
 
-/** The Content-Security-Policy: a page may use only its inline scripts, styles and images, and contact only this server. */
+/** The Content-Security-Policy: pages may use only inline scripts, styles and images, and contact only this server. */
 const policy = [
   "default-src 'none'",
   "script-src 'unsafe-inline'",
@@ -27,7 +27,7 @@ const policy = [
   "frame-ancestors 'none'",
 ].join('; ')
 
-/** Starts the HTTP server and resolves when it listens. Rejects with a CommandError if it cannot, as when the port is in use. */
+/** Starts the server and resolves when it listens. Rejects with a CommandError if it cannot, as on a port in use. */
 export async function serve(site: Site): Promise<Server> {
   const { host, port } = site
   const server = createServer(async (request, response) => {
