@@ -14,9 +14,9 @@ export interface Assignor {
   /** The status of the newest consumer that uses this assigner, for health probes (docs/observability.md). */
   status(): ConsumerStatus
   /**
-   * Call this at SIGTERM, before `consumer.disconnect()`. The consumer goes on until successors have taken all its partitions,
-   * for at most `handOverTimeoutMs`, and gets no further ones. `stop()` and `disconnect()` end the wait at once. Never rejects,
-   * and a second call gives the same result. If several consumers use this assigner, all of them hand over.
+   * Call this at SIGTERM, before `consumer.disconnect()`. The consumer goes on until successors have taken all its
+   * partitions, for at most `handOverTimeoutMs`, and gets no more. `stop()` and `disconnect()` end the wait at once.
+   * Never rejects, and a second call has the same result. If several consumers use this assigner, all hand over.
    */
   handOver(): Promise<HandOverResult>
 }
@@ -31,8 +31,8 @@ export interface AssignorFactory {
 }
 
 /**
- * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`. Partitions that do
- * not move are consumed throughout a rebalance. Other clients with this protocol can share the group.
+ * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`.
+ * Partitions that do not move are consumed throughout a rebalance. Any client with this protocol can share the group.
  *
  * If `partitionAssigners` lists another assigner too, the consumer rebalances eagerly: like the Java consumer, it then
  * gives up all its partitions at each rebalance.

@@ -27,7 +27,7 @@ import { hasMockTimers } from './timing'
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 
-/** Creates and connects this package's objects for one kafkajs consumer. All assigners of that consumer share one instance. */
+/** Creates and connects this package's objects for one kafkajs consumer. All assigners of that consumer share it. */
 export class Consumer {
   private readonly group: Group
   private readonly health: Health
@@ -162,7 +162,7 @@ export class Consumer {
 
 const consumers = new WeakMap<object, Consumer>()
 
-/** Returns the `Consumer` for a kafkajs consumer, creating it on first use. Each kafkajs consumer has its own `cluster`. */
+/** Returns a kafkajs consumer's `Consumer`, creating it on first use. Each kafkajs consumer has its own `cluster`. */
 export function consumerOf(config: AssignerConfig, options: AssignorOptions): Consumer {
   const cluster = config.cluster as KafkaJSCluster
   if (typeof cluster?.findGroupCoordinator !== 'function')

@@ -2,7 +2,7 @@
 export type ErrorCode =
   /** An option that is unknown, or of the wrong type or range. */
   | 'STICKY_ERR_INVALID_OPTION'
-  /** The input of the planner's `plan()` function or of the `plan` command is invalid. The message names the invalid field. */
+  /** The input of the planner's `plan()` function or of the `plan` command is invalid. The message names the field. */
   | 'STICKY_ERR_INVALID_REQUEST'
   /** The mock timers of `node:test` were enabled before this package was loaded. */
   | 'STICKY_ERR_MOCK_TIMERS'
@@ -32,7 +32,7 @@ export class StickyAssignorError extends Error {
   }
 }
 
-/** Formats any thrown value as a string for the log. Never throws, even if the value cannot be converted to a string. */
+/** Formats any thrown value as a string for the log. Never throws, even if the value cannot be turned into a string. */
 export function describeError(error: unknown): string {
   try {
     return error instanceof Error ? `${error.name}: ${error.message}` : String(error)

@@ -13,7 +13,7 @@ afterEach(() => {
   jest.restoreAllMocks()
 })
 
-/** Starts a `Health` for a member with one partition and a 10 s session timeout. `obstacleOf` says why the partition stalls. */
+/** Starts a `Health` for a member with one partition and a 10 s session timeout. `obstacleOf` says why it stalls. */
 function start(obstacleOf: () => Obstacle | null) {
   const { reporter, lines } = new ReportedGroup('sticky')
   const partitions = new Partitions()

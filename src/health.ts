@@ -72,7 +72,7 @@ export class Health {
   private failure: unknown = null
   private standstills = new Map<Partition, Standstill>()
   private timer: NodeJS.Timeout | undefined
-  /** When each reason for a stall was last logged. The key omits the text after a colon, which is a varying error message. */
+  /** When each reason for a stall was last logged. The key omits the text after a colon, a varying error message. */
   private readonly warnedAt = new Map<string, number>()
 
   constructor(private readonly reporter: Reporter) {}
@@ -134,7 +134,7 @@ export class Health {
   }
 
   /**
-   * Records which partitions are stalled, and warns of those that have been stalled for longer than the session timeout.
+   * Records which partitions are stalled, and warns of those stalled for longer than the session timeout.
    *
    * @param blockedMs how late the timer of this check fired, which is about how long the event loop was blocked
    */

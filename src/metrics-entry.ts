@@ -1,4 +1,4 @@
-/** Entry point `kafkajs-sticky-assignor/metrics`: records rebalance metrics with the application's own copy of prom-client. */
+/** Entry point `kafkajs-sticky-assignor/metrics`: records rebalance metrics with the application's own prom-client. */
 export {
   type PrometheusClient,
   type PrometheusOptions,

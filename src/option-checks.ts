@@ -1,6 +1,6 @@
 import { StickyAssignorError } from './errors'
 
-/** Checks the value of one option. Returns true if it is valid, else what was expected, such as "a non-empty string". */
+/** Checks one option's value. Returns true if it is valid, else what was expected, such as "a non-empty string". */
 export type Check = (value: unknown) => true | string
 
 /** Returns a copy of `options`. Throws a `StickyAssignorError` for the first unknown or invalid option. */

@@ -12,7 +12,7 @@ export interface PartitionsEvent {
   readonly memberId: string
   /** The latest generation in which these partitions were assigned to the member. */
   readonly generation: number
-  /** The partition ids by topic, in ascending order. The object has no prototype, so `__proto__` is safe as a topic name. */
+  /** Partition ids by topic, in ascending order. The object has no prototype, so `__proto__` is a safe topic name. */
   readonly partitions: PartitionsByTopic
 }
 
@@ -55,11 +55,11 @@ export interface AssignorOptions {
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
   /** Called instead of `onPartitionsRevoked` when the membership was lost: others may already own the partitions. */
   readonly onPartitionsLost?: PartitionsCallback | undefined
-  /** This consumer's rack, like Java's `client.rack` (KIP-881). The leader prefers to give it partitions with a replica there. */
+  /** This consumer's rack, like Java's `client.rack` (KIP-881). It preferably gets partitions with a replica there. */
   readonly rackId?: string | undefined
-  /** Records rebalance metrics: `prometheusMetrics({ client })` from `kafkajs-sticky-assignor/metrics`, or your own object. */
+  /** Records metrics: `prometheusMetrics({ client })` from `kafkajs-sticky-assignor/metrics`, or your own object. */
   readonly metrics?: RebalanceMetrics | undefined
-  /** How many rebalances or partition moves in a time window trigger the `rebalance-storm` warning. `false` disables it. */
+  /** How many rebalances or partition moves in a window trigger the `rebalance-storm` warning. `false` disables it. */
   readonly stormWatch?: StormLimits | false | undefined
   /**
    * Time between background heartbeats in ms, at least 20. A member learns of a rebalance from its next heartbeat.
@@ -82,8 +82,8 @@ export interface AssignorOptions {
    */
   readonly drainTimeoutMs?: number | undefined
   /**
-   * Set this to true if no listener of REBALANCING or GROUP_JOIN discards records or seeks. The two events then never wait
-   * for a handler, and the uncommitted records of kept partitions are not delivered again after them. Default: false.
+   * Set this if no listener of REBALANCING or GROUP_JOIN discards records or seeks. The two events then never wait for
+   * a handler, and the uncommitted records of kept partitions are not delivered again after them. Default: false.
    */
   readonly serviceKeepsUncommittedRecords?: boolean | undefined
   /**
@@ -98,20 +98,20 @@ export interface AssignorOptions {
    */
   readonly onStop?: 'default' | 'leave' | 'remain' | undefined
   /**
-   * Called with partitions that are on their way to this member while their owner still consumes them: in a deploy, and when
-   * the group grows. They move when the returned promise has resolved or rejected, or after `handOverTimeoutMs`. The owner
-   * handles further records meanwhile, so catch up in `onPartitionsAssigned`. Only a cooperative group calls it.
+   * Called with partitions that are on their way to this member while their owner still consumes them: in a deploy, and
+   * when the group grows. They move when the returned promise resolves or rejects, or after `handOverTimeoutMs`. The
+   * owner handles further records meanwhile, so catch up in `onPartitionsAssigned`. Only a cooperative group calls it.
    */
   readonly onWarmUp?: WarmUpCallback | undefined
   /**
-   * The limit, in ms, of each wait in a hand-over: of `handOver()` for a successor, of a new member for an old one to stop,
-   * and of `onWarmUp`. Default: 20000, which leaves 10 s of Kubernetes' grace period to disconnect. 0 turns hand-overs off.
+   * The limit in ms of each hand-over wait: of `handOver()` for a successor, of a new member for an old one to stop,
+   * and of `onWarmUp`. Default: 20000, leaving 10 s of Kubernetes' grace period to disconnect. 0 disables hand-overs.
    */
   readonly handOverTimeoutMs?: number | undefined
   /**
-   * The version of the application, such as a commit hash. While a member of another version has partitions, a new member waits
-   * for that one to stop instead of taking partitions from everybody. Default: in a Kubernetes pod, the pod's name without its
-   * random suffix, which differs between the ReplicaSets of a Deployment; elsewhere none, and a new member never waits.
+   * The application's version, such as a commit hash. While a member of another version has partitions, a new member
+   * waits for it to stop instead of taking partitions from everyone. Default: in a Kubernetes pod, its name without the
+   * random suffix, which differs between a Deployment's ReplicaSets; elsewhere none, and a new member never waits.
    */
   readonly version?: string | undefined
   /**
@@ -133,7 +133,7 @@ const defaults = { drainTimeoutMs: 500, handOverTimeoutMs: 20_000, onStop: 'defa
 
 export type MemberOptions = Readonly<ReturnType<typeof memberOptions>>
 
-/** Fills in the defaults of the assignor's options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
+/** Fills in the assignor's default options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
 export const memberOptions = (
   options: AssignorOptions,
   { heartbeatInterval, sessionTimeout }: { heartbeatInterval: number; sessionTimeout: number },
@@ -151,8 +151,8 @@ export const memberOptions = (
 })
 
 /**
- * Kubernetes names the pods of a Deployment NAME-TEMPLATEHASH-SUFFIX, with a random suffix of five characters. It cuts a name of
- * more than 63 characters before the suffix, which removes the last hyphen. Some images overwrite HOSTNAME with an address.
+ * Kubernetes names a Deployment's pods NAME-TEMPLATEHASH-SUFFIX, with a random five-character suffix. It cuts a name
+ * over 63 characters before the suffix, which removes the last hyphen. Some images overwrite HOSTNAME with an address.
  */
 function podVersion(): string | null {
   if (!process.env.KUBERNETES_SERVICE_HOST) return null
@@ -215,7 +215,7 @@ export function validateOptions(factory: string, options: unknown): AssignorOpti
   return options === undefined ? {} : checkPlansOnly(factory, validateAgainst(factory, options, checks))
 }
 
-/** Returns `options`. Throws if they have `plansOnly` and an option that only this package's consume loop can honour. */
+/** Returns `options`. Throws if they have `plansOnly` and an option only this package's consume loop can honour. */
 function checkPlansOnly(callee: string, options: AssignorOptions): AssignorOptions {
   const needsOwnLoop = {
     groupInstanceId: options.groupInstanceId !== undefined,

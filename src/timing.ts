@@ -5,8 +5,8 @@ import * as nodeTimers from 'node:timers'
 const unfaked = <Timer extends object>(timer: Timer, name: string): Timer => Object(timer).clock?.[`_${name}`] ?? timer
 
 /**
- * Node's real timers and clock. kafkajs consumes without timers, so it works in a test that has frozen the global ones.
- * To do the same, a consumer uses only these. jest leaves `node:timers` alone, and later fakes do not reach these copies.
+ * Node's real timers and clock. kafkajs consumes without timers, so it works in a test that froze the global ones. To
+ * do the same, a consumer uses only these. jest leaves `node:timers` alone, and later fakes do not reach these copies.
  */
 export const timers = {
   setTimeout: unfaked(nodeTimers.setTimeout, 'setTimeout'),
@@ -18,10 +18,10 @@ export const timers = {
   now: performance.now.bind(performance),
 }
 
-/** Whether the mock timers of `node:test` were enabled when this module was loaded. They hide the real ones for good. */
+/** Whether the mock timers of `node:test` were enabled when this module loaded. They hide the real ones for good. */
 export const hasMockTimers = [timers.setTimeout, timers.setImmediate].some(({ name }) => name.startsWith('bound #'))
 
-/** Monotonic time in ms. This clock stops while the machine is suspended, so it cannot tell whether a session has expired. */
+/** Monotonic time in ms. It stops while the machine is suspended, so it cannot tell whether a session has expired. */
 export const now = (): number => Math.round(timers.now())
 
 /** Converts a timestamp that was taken with `now()` to a `Date`. The timestamp 0 stands for "never", and gives null. */

@@ -12,13 +12,13 @@ import {
   topicErrors,
 } from './requests'
 
-/** If a broker has not responded after this time, it may be frozen, so `sendToAny` sends the request to a second broker too. */
+/** A broker that is silent for this long may be frozen, so `sendToAny` sends the request to a second broker too. */
 const hedgeMs = 500
-/** Metadata refreshes less than this far apart suggest a lasting problem, so `refresh` backs off for longer each time. */
+/** Metadata refreshes less than this far apart suggest a lasting problem, so `refresh` backs off longer each time. */
 const sameFailureMs = 3000
 /**
- * How long an added partition counts as new. A new partition without a committed offset is read from its first record. That has
- * to end, or an application that never commits would read the partition from the start whenever it moves to another member.
+ * How long an added partition counts as new. A new partition without a committed offset is read from its first record.
+ * That must end, or an application that never commits would read it from the start whenever it moves to another member.
  */
 const newForMs = 300_000
 
@@ -43,14 +43,14 @@ export class Cluster {
   /** When the last response from any broker arrived, by `now()`. A response with an error code counts too. */
   respondedAt = 0
   private readonly topics = new Map<string, readonly PartitionMetadata[]>()
-  /** By topic: its partition count now (`size`), its count `before` partitions were added, and when that was noticed (`at`). */
+  /** By topic: its partition count (`size`), the count `before` partitions were added and when that was seen (`at`). */
   private readonly growth = new Map<string, { size: number; before: number; at: number }>()
   /** The topics for which `refresh` requests metadata. Null before `open()` and after `close()`. */
   private subscribed: readonly string[] | null = null
   private listener: MetadataListener | undefined
   private readonly connections = new Map<string, Connection>()
   private readonly closing = new Condition()
-  /** `sendToAny` rotates through the brokers by this counter, so that a broker with stale metadata does not get every request. */
+  /** `sendToAny` rotates the brokers by this counter, so a broker with stale metadata does not get every request. */
   private nextBroker = Math.floor(Math.random() * 1000)
   private failuresInARow = 0
   /** The topics that the next Metadata request has to include. */
@@ -68,7 +68,7 @@ export class Cluster {
     readonly maxAgeMs: number,
   ) {}
 
-  /** Creates a connection whose responses update `respondedAt`. `Cluster.close()` does not close it; the caller has to. */
+  /** Creates a connection whose responses update `respondedAt`. `Cluster.close()` leaves it to the caller. */
   connect(address: Address | null, options?: ConnectionOptions): Connection {
     const connection = this.createConnection(address, options)
     return {
@@ -100,7 +100,7 @@ export class Cluster {
     this.closing.notify()
   }
 
-  /** Returns the cached metadata of a topic's partitions, indexed by partition id. The array is empty for an unknown topic. */
+  /** Returns the cached metadata of a topic's partitions, indexed by partition id. Empty for an unknown topic. */
   partitions(topic: string): readonly PartitionMetadata[] {
     return this.topics.get(topic) ?? []
   }
@@ -114,7 +114,7 @@ export class Cluster {
     return id >= (this.oldSize(topic) ?? Number.POSITIVE_INFINITY)
   }
 
-  /** Returns the topic's partition count before partitions were added; or its current count, once they are no longer new. */
+  /** A topic's partition count before partitions were added, or its current count once they are no longer new. */
   private oldSize(topic: string): number | undefined {
     const growth = this.growth.get(topic)
     return growth && (now() - growth.at > newForMs + 2 * this.maxAgeMs ? growth.size : growth.before)
@@ -150,9 +150,9 @@ export class Cluster {
     }
   }
 
-  /** Returns the next two brokers in rotation. Picked one at a time, they could be the same, as other requests rotate too. */
+  /** Returns the next two brokers in rotation. Picked singly, they could be the same, as other requests rotate too. */
   private pickTwoBrokers(): [Address | null, Address | null] {
-    // After as many failures as there are brokers, their addresses may be outdated, so a bootstrap broker (null) is tried too.
+    // After as many failures as there are brokers, the addresses may be stale, so a bootstrap broker (null) is added.
     const candidates = [...this.brokers.values(), ...(this.failuresInARow >= this.brokers.size ? [null] : [])]
     const index = this.nextBroker++
     return [candidates[index % candidates.length] ?? null, candidates[(index + 1) % candidates.length] ?? null]

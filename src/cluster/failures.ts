@@ -12,7 +12,7 @@ import { now } from '../timing'
 export type FailureKind = 'retriable' | 'unreachable' | 'denied' | 'fatal'
 
 /**
- * How long a request is retried after authentication or authorization errors. Such errors can occur briefly while brokers
+ * How long a request is retried after authentication or authorization errors. These can occur briefly while brokers
  * restart or secrets are rotated. A request is given up only after this time and at least `minDenials` such errors.
  */
 const deniedMs = 10_000
@@ -62,7 +62,7 @@ export class Backoff {
   private denials = 0
   private firstDeniedAt = 0
 
-  /** Counts a failure and returns the delay in ms before the next attempt. Throws `error` if it is not to be retried. */
+  /** Counts a failure and returns the delay in ms before the next attempt. Throws `error` if no retry is allowed. */
   failed(error: unknown): number {
     const kind = kindOf(error)
     this.error = error
@@ -80,23 +80,23 @@ export class Backoff {
   }
 }
 
-/** The back-off in ms after `failures` consecutive failures. It doubles from 50 ms up to 1 s, with 20% of random jitter. */
+/** The back-off in ms after `failures` consecutive failures. It doubles from 50 ms to 1 s, with 20% random jitter. */
 export const backoffMs = (failures: number): number =>
   Math.min(maxBackoffMs, minBackoffMs * 2 ** (failures - 1)) * (0.8 + 0.4 * Math.random())
 
-/** The name of the Kafka error code, such as `UNKNOWN_MEMBER_ID`; undefined if the error is not from a broker's response. */
+/** The name of the Kafka error code, such as `UNKNOWN_MEMBER_ID`; undefined if the error is not from a broker. */
 export const typeOf = (error: unknown): unknown => (error as KafkaError | null)?.type
 
 export const isRebalancing = (error: unknown): boolean => typeOf(error) === 'REBALANCE_IN_PROGRESS'
 
-/** Whether the member has to join with a new member id. ILLEGAL_GENERATION does not count: the id stays valid (KAFKA-13419). */
+/** Whether the member needs a new member id. ILLEGAL_GENERATION does not count: the id stays valid (KAFKA-13419). */
 export const isUnknownMember = (error: unknown): boolean => typeOf(error) === 'UNKNOWN_MEMBER_ID'
 
 /** Whether the error shows that the coordinator has removed this member, or has begun a new generation without it. */
 export const isMembershipLost = (error: unknown): boolean =>
   isUnknownMember(error) || typeOf(error) === 'ILLEGAL_GENERATION'
 
-/** Whether a JoinGroup was rejected because none of its protocols (assignor names) is offered by all members of the group. */
+/** Whether a JoinGroup was rejected because none of its protocols (assignor names) is offered by all group members. */
 export const isInconsistentProtocol = (error: unknown): boolean => typeOf(error) === 'INCONSISTENT_GROUP_PROTOCOL'
 
 /** Whether the coordinator has given this static member's `group.instance.id` to another member id (KIP-345). */

@@ -4,7 +4,7 @@
 
 import { retriableError } from './failures'
 
-/** The Kafka requests that this package sends, with their responses. `src/kafkajs/connection.ts` implements this interface. */
+/** The Kafka requests that this package sends, with their responses. `src/kafkajs/connection.ts` implements them. */
 export interface Broker {
   metadata(topics: string[]): Promise<MetadataResponse>
   findGroupCoordinator(request: { groupId: string; coordinatorType: number }): Promise<{ coordinator: Address }>
@@ -23,7 +23,7 @@ export interface Broker {
   fetch(request: FetchRequest): Promise<PartitionResults<FetchedPartition>>
 }
 
-/** A connection to one broker, which responds in the order of the requests. A request opens the socket if it is not open. */
+/** A connection to one broker, which responds in the order of the requests. A request opens the socket if needed. */
 export interface Connection {
   /** Sends a request, without retries. */
   send<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response>
@@ -31,7 +31,7 @@ export interface Connection {
   close(): void
 }
 
-/** Creates a connection to the broker at `address`. If `address` is null, it connects to one of the bootstrap brokers. */
+/** Creates a connection to the broker at `address`. If `address` is null, it connects to a bootstrap broker. */
 export type Connect = (address: Address | null, options?: ConnectionOptions) => Connection
 
 export interface ConnectionOptions {
@@ -39,7 +39,7 @@ export interface ConnectionOptions {
   readonly instanceIdOf?: (memberId: string | undefined) => string | null
   /** A socket that has been idle for this long is replaced before the next request. */
   readonly maxIdleMs?: number
-  /** If false, Metadata requests on this connection never create a topic, whatever the consumer's option of this name says. */
+  /** If false, Metadata requests on this connection never create a topic, whatever the consumer's option says. */
   readonly allowAutoTopicCreation?: false
 }
 
@@ -58,16 +58,16 @@ export interface PartitionResults<Result> {
 
 export type OffsetsResponse = PartitionResults<{ offset: string }>
 
-/** One entry of a JoinGroup's protocol list: an assignor's name, and the member's subscription as encoded for that assignor. */
+/** An entry of a JoinGroup's protocol list: an assignor's name, and the member's subscription as encoded for it. */
 export interface GroupProtocol {
   name: string
   metadata: Buffer
 }
 
-/** A member as listed in the group leader's JoinGroup response. `memberMetadata` is the member's encoded subscription. */
+/** A member as listed in the group leader's JoinGroup response. `memberMetadata` is its encoded subscription. */
 export interface GroupMember {
   memberId: string
-  /** The `group.instance.id` of a static member, sent since JoinGroup v5. kafkajs decodes it, though its own types omit it. */
+  /** The `group.instance.id` of a static member, sent since JoinGroup v5. kafkajs decodes it, but its types omit it. */
   groupInstanceId?: string | null
   memberMetadata: Buffer
 }
@@ -141,7 +141,7 @@ export interface FetchRequest extends FetchSettings {
 export interface FetchedPartition {
   partition: number
   highWatermark: bigint
-  /** The offset at which the oldest open transaction begins, or the high watermark if none is open. Negative if unknown. */
+  /** Where the oldest open transaction begins, or the high watermark if there is none. Negative if unknown. */
   lastStableOffset: bigint
   abortedTransactions: { producerId: string; firstOffset: string }[]
   /** The id of the broker from which to fetch this partition instead (KIP-392), or -1 to stay with this broker. */

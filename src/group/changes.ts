@@ -5,7 +5,7 @@ import { isOfInstance } from './coordinator'
 /** The members and topics that a plan was computed for. The leader compares two of these to report what has changed. */
 export interface PlannedGroup {
   /**
-   * Each member's topics, sorted and joined into one string. A static member's key is its instance id, which survives restarts.
+   * Each member's topics, sorted and joined. A static member's key is its instance id, which survives restarts.
    */
   readonly members: ReadonlyMap<string, string>
   /** How many partitions each topic had. */

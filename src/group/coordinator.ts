@@ -19,7 +19,7 @@ import { Condition, whileOverdue } from '../timing'
  * coordinator does not know this id, so it rejects those requests and the group is not changed.
  */
 export const probeId = 'sticky-assignor-probe'
-/** While a request on the `main` connection is unanswered, FindCoordinator is sent at this interval, in case of a failover. */
+/** While a `main` connection request is unanswered, FindCoordinator is sent at this interval in case of failover. */
 const overdueMs = 1000
 /** While a JoinGroup or SyncGroup is unanswered, a request at this interval checks that the coordinator is still up. */
 const livenessMs = 3000
@@ -47,9 +47,9 @@ export class Coordinator {
   instanceId: string | null = null
   /** The generation id from the last JoinGroup response; -1 while this consumer is not a member. */
   generation = -1
-  /** True from a JoinGroup until one succeeds. The group may have a newer `generation` meanwhile that includes this member. */
+  /** True from a JoinGroup until one succeeds. Meanwhile a newer `generation` of the group may include this member. */
   hasUnansweredJoin = false
-  /** When the last acknowledged heartbeat was sent, by `Date.now()`. The member counts its session timeout from this time. */
+  /** When the last acknowledged heartbeat was sent, by `Date.now()`. The member counts its session timeout from it. */
   lastContact = 0
   /**
    * True if the coordinator may have restarted or moved. It then forgets some of the protocols that the members offer,
@@ -59,7 +59,7 @@ export class Coordinator {
   /** The error of the last failed request. The command-line tools print it as the likely cause when they time out. */
   lastFailure: unknown = null
   private connections: Connections | null = null
-  /** True if the coordinator's address is unknown or may have changed. `send` then sends FindCoordinator before its request. */
+  /** True if the coordinator's address is unknown or may have changed. `send` then sends FindCoordinator first. */
   private needsLookup = true
   private lookup: Promise<void> | null = null
   private isClosed = true
@@ -79,7 +79,7 @@ export class Coordinator {
     this.instanceId = instanceId
   }
 
-  /** Closes both connections. The requests in flight are rejected, and so is every further request until `open()` is called. */
+  /** Closes both connections. The requests in flight are rejected, and so is every new one until `open()` is called. */
   close(): void {
     this.isClosed = true
     this.disconnect()
@@ -93,7 +93,7 @@ export class Coordinator {
     this.connections.join = this.connect(this.connections.address, 'join')
   }
 
-  /** Closes both connections, which rejects the requests in flight. The next request looks up the coordinator and reconnects. */
+  /** Closes both connections, rejecting requests in flight. The next request finds the coordinator and reconnects. */
   private disconnect(): void {
     this.connections?.main.close()
     this.connections?.join.close()
@@ -200,7 +200,7 @@ export class Coordinator {
         ? whileOverdue(response, { dueMs: overdueMs }, () => this.find().catch(() => {}))
         : whileOverdue(response, { dueMs: livenessMs }, () => this.send(this.findCoordinator).catch(() => {})))
     } catch (error) {
-      // An error from a connection that has since been replaced says nothing about the current one, so it causes no reconnect.
+      // An error from a connection that was replaced says nothing about the current one, so it causes no reconnect.
       const wasReplaced = used && used !== this.connections?.[on]
       if (!wasReplaced) this.failed(error)
       // A failure of `main` closes both connections, so that no JoinGroup keeps waiting for a dead host. A failure of
@@ -223,7 +223,7 @@ export class Coordinator {
     if (String(typeOf(error)).includes('COORDINATOR')) this.needsLookup = true
   }
 
-  /** Sends FindCoordinator, and replaces the connections if the coordinator has moved. Concurrent calls share one request. */
+  /** Sends a FindCoordinator and replaces the connections if the coordinator has moved. Concurrent calls share it. */
   private find(): Promise<void> {
     this.lookup ??= this.cluster
       .sendToAny(this.findCoordinator)
@@ -247,10 +247,10 @@ export class Coordinator {
   private connect(address: Address, which: 'main' | 'join'): Connection {
     return this.cluster.connect(address, {
       ...(which === 'join' && { maxIdleMs: joinIdleMs }),
-      // `ProtocolProbe` sends a JoinGroup only to learn from the error which protocols the members offer. A group on the new
-      // consumer protocol (KIP-848) would accept that request as a new member, so the probe sends a made-up instance id.
+      // `ProtocolProbe` sends a JoinGroup only to learn from the error which protocols the members offer. A group on
+      // the new consumer protocol (KIP-848) would accept it as a new member, so the probe sends a made-up instance id.
       instanceIdOf: memberId => (memberId?.startsWith(probeId) ? probeId : this.instanceId),
-      // The group leader requests metadata of other members' topics on this connection, and must not create those topics.
+      // The group leader requests metadata of other members' topics on this connection, and must not create them.
       allowAutoTopicCreation: false,
     })
   }
@@ -270,6 +270,6 @@ export class Coordinator {
 
 const disconnected = (): Error => connectionClosed('The connection to the coordinator was closed')
 
-/** Whether a member id belongs to this static member. Such ids consist of the instance id, a hyphen and a 36-character UUID. */
+/** Whether a member id is this static member's. Such ids are the instance id, a hyphen and a 36-character UUID. */
 export const isOfInstance = (memberId: string, instanceId: string): boolean =>
   memberId.startsWith(`${instanceId}-`) && memberId.length === instanceId.length + 37

@@ -8,7 +8,7 @@ import type { Reporter, Round } from './reporter'
 import { cooperativeName, type HandOverFields } from './subscription'
 import { WarmUps } from './warm-up'
 
-/** How long a leaving member tries to look up its leader with DescribeGroups. Without an answer, the next round tells. */
+/** How long a leaving member tries to find its leader with DescribeGroups. Without an answer, the next round tells. */
 const describeMs = 500
 
 /** What `handOver()` resolves with. */
@@ -30,7 +30,7 @@ export interface HandOverResult {
 
 /** A member's wait for its successors. */
 interface Departure {
-  /** The partitions that the member has held since the wait began: those that it still had after the last round, and the rest. */
+  /** The partitions held since the wait began: those it still had after the last round, and the rest. */
   remaining: readonly Partition[]
   handedOver: readonly Partition[]
   /** True once a JoinGroup has told the leader. */
@@ -64,7 +64,7 @@ export class HandOver {
     })
   }
 
-  /** Returns what this member tells the leader in the JoinGroup that is about to be sent; null if hand-overs are off. */
+  /** Returns what this member tells the leader in the JoinGroup about to be sent; null if hand-overs are off. */
   announce(): HandOverFields | null {
     const { options, group } = this.membership
     if (options.handOverTimeoutMs === 0) return null
@@ -175,7 +175,7 @@ export class HandOver {
     if (held.length === 0) departure.end('complete')
   }
 
-  /** Called when the membership is lost. The leader plans without this member then, so what it has announced is void. */
+  /** Called when the membership is lost. The leader plans without this member then, so what it announced is void. */
   lost(): void {
     this.warmUps.update([], [])
     this.departure?.end('stopped')

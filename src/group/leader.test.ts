@@ -4,7 +4,7 @@ import { Leader } from './leader'
 import { toBuffer } from './subscription'
 import { ReportedGroup } from './testing/reported-group'
 
-// The `jest.mock()` call must be hoisted above the imports. That works only with the global `jest`, not with an imported one.
+// `jest.mock()` must be hoisted above the imports. That works only with the global `jest`, not with an imported one.
 declare const jest: typeof import('@jest/globals').jest
 jest.mock('../planner/sticky', () => ({
   planSticky: () => {

@@ -35,7 +35,7 @@ export interface GroupPlan {
   readonly report: GroupPlanReport | null
   /** The topic metadata that the plan used, so that `TopicWatch` can detect changes. Null for an unavailable topic. */
   readonly topics: ReadonlyMap<string, TopicRacks | null>
-  /** Makes the leader remember this plan. Call it after a successful SyncGroup, because only then is the plan in effect. */
+  /** Makes the leader remember this plan. Call it after a successful SyncGroup, as only then is the plan in effect. */
   accepted(): void
 }
 
@@ -51,8 +51,8 @@ export class Leader {
   /** The members and topics of the last plan that took effect; null if none has since this member became the leader. */
   private last: PlannedGroup | null = null
   /**
-   * The topic metadata of the previous plan. If a Metadata response has an error for a topic, other than "unknown topic",
-   * the leader plans with these older metadata, so that the topic's partitions stay assigned. Null for a missing topic.
+   * The topic metadata of the previous plan. If a Metadata response has an error for a topic, other than "unknown
+   * topic", the leader plans with these older metadata, so that its partitions stay assigned. Null for a missing topic.
    */
   private knownTopics: GroupPlan['topics'] = new Map()
   private readonly unitWarnings: UnitWarnings
@@ -146,7 +146,7 @@ export class Leader {
     this.remembered.clear()
   }
 
-  /** Decodes the subscriptions. If one is malformed, only its sender suffers: it counts as owning nothing, or gets nothing. */
+  /** Decodes the subscriptions. A malformed one harms only its sender: it counts as owning nothing, or gets nothing. */
   private *readGroup(joined: readonly GroupMember[], strategy: Strategy) {
     const names = new NameTable()
     const unreadable: UnreadableMember[] = []
@@ -159,7 +159,7 @@ export class Leader {
       // Skip the loop if the topics are the previous member's. The decoder returns the same array in that case.
       if (topics !== members.at(-1)?.topics) for (const topic of topics) allTopics.add(topic)
       if (problem) unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: topics.length > 0 })
-      // A member that sent no generation has not said what it owned, so the planner is given its `remembered` assignment.
+      // A member that sent no generation has not said what it owned, so the planner gets its `remembered` assignment.
       const remembered = (claims.generation ?? -1) < 0 && this.remembered.get(instanceId ?? memberId)
       members.push({ memberId, topics, ...claims, instanceId, rackId, ...remembered })
       yield
@@ -173,8 +173,8 @@ export class Leader {
     const leaving = new Set(plan.report.handOver?.leaving)
     for (const memberId of plan.memberIds) {
       const assigned = plan.assignment(memberId)
-      // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from the start.
-      // Under `sticky` the list stays empty, because some clients would mistake it for the partitions that they own.
+      // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from
+      // the start. Under `sticky` the list stays empty, as some clients would mistake it for their own partitions.
       const added = partitionsWhere(strategy === 'sticky' ? [] : assigned, (topic, id) =>
         this.cluster.wasAdded(topic, id),
       )

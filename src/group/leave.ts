@@ -3,7 +3,7 @@ import { now, within } from '../timing'
 import type { Membership, PartitionConsumer } from './membership'
 import type { Ownership } from './ownership'
 
-/** How long a stopping member waits for its last commit. kafkajs' default `retry` settings give up after about the same time. */
+/** How long a stopping member waits for its last commit. kafkajs' default `retry` settings give up about as soon. */
 const commitTimeoutMs = 10_000
 /** How long a stopping member waits for the response to LeaveGroup or to its last heartbeat. */
 const timeoutMs = 3000
@@ -50,16 +50,16 @@ export async function leave(membership: Membership, ownership: Ownership, consum
   if (membership.lastRound) reporter.left(held.length, remains)
 }
 
-/** Sends LeaveGroup, and retries for up to `timeoutMs` so that the group need not wait for the session timeout. Never rejects. */
+/** Sends LeaveGroup, with retries for up to `timeoutMs`, to spare the group the session timeout. Never rejects. */
 export async function sendLeaveGroup({ group }: Membership): Promise<void> {
   await within(group.coordinator.leaveGroup(), timeoutMs).catch(() => {})
 }
 
-/** Whether to skip LeaveGroup and stay in the group until the session times out, as static members do by default (KIP-1092). */
+/** Whether to skip LeaveGroup and stay a member until the session ends, as static members do by default (KIP-1092). */
 const wantsToRemain = ({ options: { onStop }, group }: Membership): boolean =>
   onStop === 'remain' || (onStop === 'default' && group.coordinator.instanceId !== null)
 
-/** Sends a heartbeat to find out whether a rebalance has begun. After a timeout or transient error the group counts as stable. */
+/** Sends a heartbeat to see if a rebalance began. After a timeout or transient error the group counts as stable. */
 async function isGroupStable({ group }: Membership): Promise<boolean> {
   const isStable = group.coordinator.heartbeat().then(() => true, isTransient)
   return (await within(isStable, timeoutMs)) ?? true

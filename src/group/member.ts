@@ -18,14 +18,14 @@ import { Rounds } from './rounds'
 import { adviceFor } from './subscription'
 import { TopicWatch } from './topic-watch'
 
-/** How long `start()` waits for a second round. In a cooperative rebalance, a new member gets partitions only in that round. */
+/** How long `start()` waits for a second round. In a cooperative rebalance, a new member gets partitions only then. */
 const secondRoundMs = 2000
 /**
  * The minimum time between a SyncGroup response and the next JoinGroup. A JoinGroup starts a new round, after which the
  * coordinator would reject the SyncGroup of slower members that have not finished the previous round yet.
  */
 const betweenRoundsMs = 25
-/** A failed join is logged after this many consecutive failures, and again each time the count doubles: at 4, 8, 16, ... */
+/** A failed join is logged after this many consecutive failures, and each time the count doubles: at 4, 8, 16, ... */
 const failuresToLog = 4
 const minHeartbeatMs = 20
 
@@ -54,7 +54,7 @@ export class Member {
     this.rounds = new Rounds(membership, this.ownership, this.handOver, this.topicWatch, listener)
   }
 
-  /** Joins the group. Resolves after the first round (but see `secondRoundMs`), or when the member has stopped or failed. */
+  /** Joins the group. Resolves after the first round (but see `secondRoundMs`), or when the member stops or fails. */
   async start(): Promise<void> {
     const { membership } = this
     const { group, options } = membership
@@ -66,7 +66,7 @@ export class Member {
     await group.reporter.callbacksDone()
   }
 
-  /** Commits, releases the partitions and leaves the group. Must be called only once, after all handlers have returned. */
+  /** Commits, releases the partitions and leaves the group. Call it only once, after all handlers have returned. */
   async stop(): Promise<void> {
     if (this.membership.state === 'out') return
     this.topicWatch.stop()
@@ -90,7 +90,7 @@ export class Member {
     }
   }
 
-  /** Runs one rebalance. If a round revokes partitions, the member releases them and joins again, so that they can move. */
+  /** Runs one rebalance. If a round revokes partitions, the member releases them and joins again, so they can move. */
   private async rebalance(): Promise<void> {
     const { membership } = this
     await this.waitWhileFailing()
@@ -133,7 +133,7 @@ export class Member {
     this.membership.rejoin(groupIsRebalancing)
   }
 
-  /** Handles an error that repeating the request would not fix. Rejoins if that can help, and otherwise reports it as fatal. */
+  /** Handles an error that a retry would not fix. Rejoins if that can help, else reports it as fatal. */
   private refused(error: unknown): void {
     const { membership } = this
     if (!membership.isAlive) return
@@ -144,8 +144,8 @@ export class Member {
       this.lose(reason)
       membership.rejoin(reason)
     } else if (isFenced(error) && !membership.lastRound && !this.wasFenced) {
-      // FENCED_INSTANCE_ID normally means that a second process has this instance id. But at start-up, a coordinator that has
-      // just taken over may still map the instance id to the previous process. A join without a member id replaces that entry.
+      // FENCED_INSTANCE_ID normally means that another process has this instance id. But at start-up, a coordinator
+      // that just took over may still map it to the old process. A join without a member id replaces that entry.
       this.wasFenced = true
       membership.group.coordinator.memberId = ''
       this.lose('the new coordinator does not know this member')
@@ -210,7 +210,7 @@ export class Member {
     }
   }
 
-  /** Sends one heartbeat. Returns a back-off in ms if the heartbeat should be retried. Throws the errors that are not retried. */
+  /** Sends one heartbeat. Returns a back-off in ms if it should be retried. Throws the errors that are not retried. */
   private async heartbeat(backoff: Backoff): Promise<number | undefined> {
     const { membership, listener } = this
     const { coordinator } = membership.group
@@ -234,7 +234,7 @@ export class Member {
         // may have been lost, and the member would then wait until the long request timeout.
         coordinator.abortJoin()
       }
-      // ILLEGAL_GENERATION is no loss if the response to a JoinGroup went missing: the member is about to repeat the request.
+      // ILLEGAL_GENERATION is no loss if the response to a JoinGroup went missing: the member is about to resend it.
       if (coordinator.hasUnansweredJoin && isMembershipLost(error) && !isUnknownMember(error)) return undefined
       if (isRebalancing(error) || isMembershipLost(error)) throw error
       return backoff.failed(error)
@@ -266,8 +266,8 @@ export class Member {
 }
 
 /**
- * The time until the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A cooperative
- * rebalance is often followed by a second one at once, and the member learns of that only from a heartbeat response.
+ * The time to the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A cooperative
+ * rebalance is often followed by a second one at once, and the member learns of it only from a heartbeat.
  */
 function intervalOf({ syncedAt, options, config }: Membership): number {
   const afterRound = minHeartbeatMs + (now() - syncedAt) / 4

@@ -20,7 +20,7 @@ import { Topics } from './topics'
  */
 export type MemberState = 'out' | 'joining' | 'consuming' | 'stuck' | 'leaving'
 
-/** Creates the objects that exist once for each kafkajs consumer, and are reused by every `consumer.run()` and restart. */
+/** Creates the objects that exist once per kafkajs consumer, and are reused by every `consumer.run()` and restart. */
 export function createGroup(cluster: Cluster, reporter: Reporter) {
   const coordinator = new Coordinator(cluster, reporter.groupId)
   const topics = new Topics(coordinator)
@@ -34,7 +34,7 @@ export type Group = ReturnType<typeof createGroup>
 
 /** What the member needs from the code that consumes its partitions, which is in `src/records/`. */
 export interface PartitionConsumer {
-  /** Called after each round with the new partitions, if any. They may be consumed only once their `phase` is `active`. */
+  /** Called after each round with the new partitions, if any. They may be consumed once their `phase` is `active`. */
   assigned(partitions: readonly Partition[]): void
   /** Called when the `phase` of some partitions has changed, so that the consume loop starts or stops reading them. */
   phasesChanged(): void
@@ -45,7 +45,7 @@ export interface PartitionConsumer {
    * offsets that their handlers have resolved. Never rejects.
    */
   flush(partitions: readonly Partition[]): Promise<void>
-  /** Whether a handler has made no progress for so long that the member has to leave the group (see `maxPollIntervalMs`). */
+  /** Whether a handler has stood still for so long that the member must leave the group (see `maxPollIntervalMs`). */
   isStuck(): boolean
   /**
    * Whether all handlers seem to fail: one has thrown and is being retried, and since then none has finished a record
@@ -58,9 +58,9 @@ export interface PartitionConsumer {
 export interface MemberListener {
   /** Called just before a JoinGroup is sent. `reason` says why the member joins, in words for the log. */
   joining(reason: string): void
-  /** Called after each round. `assignedTopics` also has any topics that the member was assigned without subscribing to them. */
+  /** Called after each round. `assignedTopics` includes topics the member was assigned but did not subscribe to. */
   joined(round: Round, assignedTopics: readonly string[]): void
-  /** Called just before revoked partitions are given up. If the listener starts a commit here, the member waits for it. */
+  /** Called just before revoked partitions are given up. The member waits for a commit that the listener starts. */
   releasing(partitions: readonly Partition[]): Promise<void>
   /** Called when the coordinator has acknowledged a heartbeat, even with the response REBALANCE_IN_PROGRESS. */
   heartbeat(): void
@@ -88,18 +88,18 @@ export class Membership {
   lastRound: Round | null = null
   /** When the last round ended with a successful SyncGroup, by `now()`; 0 before the first round. */
   syncedAt = 0
-  /** When a heartbeat or SyncGroup last succeeded, by `now()`. Used to estimate how long moved partitions had no reader. */
+  /** When a heartbeat or SyncGroup last succeeded, by `now()`. Helps estimate how long moved partitions went unread. */
   stableAt = 0
   /**
-   * When the member revoked all its partitions for an eager rebalance, by `now()`; Infinity after a cooperative rebalance.
-   * The whole group waits for a running `eachBatch` then, so 3 s after this time the handler's `heartbeat()` rejects, to end it.
+   * When all partitions were revoked for an eager rebalance, by `now()`; Infinity after a cooperative one. The whole
+   * group waits for a running `eachBatch` then, so 3 s later the handler's `heartbeat()` rejects, to end it.
    */
   revokedAllAt = Number.POSITIVE_INFINITY
-  /** True if the membership was lost since the last round. The report of the next round then counts all partitions as gained. */
+  /** True if the membership was lost since the last round. The next round's report counts all partitions as gained. */
   wasLost = false
   /** Notified when `state` changes, a rejoin is requested, a handler returns or a heartbeat is acknowledged. */
   readonly changed = new Condition()
-  /** The heartbeat loop sleeps on this condition between heartbeats, so `notify()` makes it send the next heartbeat at once. */
+  /** The heartbeat loop sleeps on this between heartbeats, so `notify()` makes it send the next one at once. */
   readonly heartbeatDue = new Condition()
   /**
    * When `catchUpHeartbeat` last timed out, by `Date.now()`. `isHeartbeatLate` is false for a while after that, so that
@@ -118,7 +118,7 @@ export class Membership {
     return (this.state === 'joining' || this.state === 'consuming') && !this.failure
   }
 
-  /** Whether the member has started, and has neither stopped nor failed. Unlike `isActive`, includes `stuck` and `leaving`. */
+  /** Whether the member has started and not stopped or failed. Unlike `isActive`, includes `stuck` and `leaving`. */
   get isAlive(): boolean {
     return this.state !== 'out' && !this.failure
   }
@@ -162,7 +162,7 @@ export class Membership {
     return this.lastRound?.leaderId === this.group.coordinator.memberId
   }
 
-  /** How many partitions the last plan left for the next round, as their owners must revoke them first. 0 on a follower. */
+  /** How many partitions the last plan left for the next round, for their owners to revoke first. 0 on a follower. */
   get withheld(): number {
     return this.lastRound?.plan?.withheld ?? 0
   }

@@ -42,8 +42,8 @@ export class Ownership {
       const idle = draining.filter(partition => !busy.has(unit(partition)))
       const isLate = now() >= deadline
       if (idle.length === draining.length || (isLate && idle.length > 0)) return this.release(idle)
-      // `drainTimeoutMs` is over, and every revoked partition still has a running handler. If the member needs to rejoin, it does
-      // so now and keeps these partitions. Otherwise the whole group would have to wait for the handlers.
+      // `drainTimeoutMs` is over, and every revoked partition still has a running handler. If the member needs to
+      // rejoin, it does so now and keeps these partitions. Otherwise the whole group would wait for the handlers.
       if (isLate && membership.rejoinReason) return
       await membership.changed.wait(isLate ? undefined : deadline - now())
     }
@@ -75,7 +75,7 @@ export class Ownership {
     this.consumer.phasesChanged()
   }
 
-  /** Calls `callback`, but leaves out partitions already reported as revoked or lost, so that none is reported twice. */
+  /** Calls `callback`, but leaves out partitions already reported as revoked or lost, so none is reported twice. */
   announceEnd(callback: 'onPartitionsRevoked' | 'onPartitionsLost', all: readonly Partition[]): Promise<void> {
     const partitions = all.filter(({ wasRevoked }) => !wasRevoked)
     for (const partition of partitions) partition.wasRevoked = true

@@ -10,7 +10,7 @@ import type { PartitionList } from '../protocol'
  */
 export type Phase = 'waiting' | 'active' | 'draining' | 'gone'
 
-/** One partition on this member, from its assignment to its release. If it is assigned again, a new object is created. */
+/** One partition on this member, from its assignment to its release. If it is assigned again, it gets a new object. */
 export class Partition {
   readonly name: string
   /** Only the class `Partitions` changes the phase, so that every change is reported to its `onChange` callback. */
@@ -22,8 +22,8 @@ export class Partition {
   /** True once `onPartitionsRevoked` or `onPartitionsLost` has been called for the partition. */
   wasRevoked = false
   /**
-   * True once this member's metadata have listed the partition. If the partition is missing from the metadata after that,
-   * its topic was probably deleted. If it is missing before that, the metadata are just older than the group leader's.
+   * True once this member's metadata have listed the partition. If it is missing from them after that, its topic was
+   * probably deleted. If it is missing before that, the metadata are just older than the group leader's.
    */
   wasInMetadata = false
   /**
@@ -66,7 +66,7 @@ export class Partitions {
     return this.held.filter(({ phase }) => phase === 'active')
   }
 
-  /** Applies an assignment, and returns the gained partitions. Omitted partitions start draining; listed ones stop draining. */
+  /** Applies an assignment and returns the gained partitions. Omitted ones start draining; listed ones stop. */
   assign(assignment: readonly PartitionList[], generation: number): readonly Partition[] {
     const named = new Set<Partition>()
     const gained: Partition[] = []

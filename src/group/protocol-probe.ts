@@ -8,11 +8,11 @@ import type { Membership } from './membership'
 import type { Round } from './reporter'
 import { cooperativeName } from './subscription'
 
-/** A protocol that no member offers. If the broker does not reject it as inconsistent, its responses cannot be trusted. */
+/** A protocol that no member offers. A broker that does not reject it as inconsistent cannot be trusted. */
 const controlProtocol = 'no-such-protocol'
-/** Apache Kafka rejects a probe (see `ProtocolProbe`) at once. A slower broker is down, or treats it as a real JoinGroup. */
+/** Apache Kafka rejects a probe (see `ProtocolProbe`) at once. A slower broker is down, or takes it for a real join. */
 const timeoutMs = 2000
-/** After this many failed probes in a row the member gives up, and to be safe revokes all partitions in every rebalance. */
+/** After this many failed probes in a row the member gives up and to be safe revokes all partitions in each round. */
 const maxFailures = 3
 
 /**
@@ -23,16 +23,16 @@ const maxFailures = 3
  * member rebalances eagerly, which is always safe.
  */
 export class ProtocolProbe {
-  /** Whether the broker responds to probes as Apache Kafka does, so that they can be trusted. Null until that is tested. */
+  /** Whether the broker answers probes as Apache Kafka does, so that they can be trusted. Null until that is tested. */
   private isSupported: boolean | null = null
-  /** The result of the last probe for stock kafkajs' protocol. It is valid only until a newer round than `round` has ended. */
+  /** The last probe's result for stock kafkajs' protocol. It is valid until a newer round than `round` ends. */
   private lastStockProbe: { readonly round: Round | null; readonly isOffered: boolean } | null = null
 
   constructor(private readonly membership: Membership) {}
 
   /**
-   * Whether this member may keep consuming in the next round. All members must offer `cooperative-sticky` for that: if one does
-   * not, the round is eager, and the leader may reassign any partition at once. Throws if the coordinator is unavailable.
+   * Whether this member may keep consuming in the next round. That needs all members to offer `cooperative-sticky`.
+   * Otherwise the round is eager and the leader may reassign any partition at once. Throws if the coordinator is down.
    */
   async mayKeepPartitions(): Promise<boolean> {
     const { subscription, partitions } = this.membership.group
@@ -67,7 +67,7 @@ export class ProtocolProbe {
       // The probe timed out or got an unexpected response. That also happens with Apache Kafka, if it is unavailable or
       // the group is empty. So the failure counts only if the coordinator responds and still lists this member.
       if (!(await this.isStillMember())) return false
-      // The broker may just be slow. So the next probe gets extra time: four times what `isStillMember()` has just taken.
+      // The broker may just be slow, so the next probe gets extra time: four times what `isStillMember()` just took.
       limitMs = timeoutMs + 4 * (now() - checkedAt)
       if (failures >= maxFailures) this.giveUp(result ?? 'no response')
     }
@@ -102,8 +102,8 @@ export class ProtocolProbe {
   }
 
   /**
-   * Whether DescribeGroups lists this member. Throws if the coordinator is unavailable. If the list also contains a probe, the
-   * broker has mistaken it for a real member. Then this method removes the probe from the group and turns probing off.
+   * Whether DescribeGroups lists this member. Throws if the coordinator is unavailable. If it also lists a probe, the
+   * broker has mistaken it for a real member. Then the probe is removed from the group and probing is turned off.
    */
   private async isStillMember(): Promise<boolean> {
     const { coordinator } = this.membership.group

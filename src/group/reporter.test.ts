@@ -11,7 +11,7 @@ let now = 1_800_000_000_000
 beforeEach(() => void jest.spyOn(timers, 'now').mockImplementation(() => now))
 afterEach(() => void jest.restoreAllMocks())
 
-/** Returns a cooperative group of the members `a` and `b` that has finished rebalancing. Its log lines so far are discarded. */
+/** Returns a cooperative group of the members `a` and `b` that has settled. Its log lines so far are discarded. */
 function pair(): ReportedGroup {
   const group = new ReportedGroup('cooperative-sticky')
   group.round([a], topics)
@@ -190,7 +190,7 @@ test('a callback that times out and then throws is counted once', async () => {
 test('a rolling deploy of 20 members triggers no storm warning', () => {
   const group = new ReportedGroup('cooperative-sticky')
   let members = Array.from({ length: 20 }, (_, i) => `old-${i}`)
-  // `settle` runs one rebalance. That takes a second round if partitions first have to be revoked from their old owners.
+  // `settle` runs one rebalance. That takes a second round if partitions first must be revoked from their old owners.
   const settle = () => {
     group.round(members, { orders: 60 }, { stableAt: now })
     if (!group.reports.at(-1)!.finished) group.round(members, { orders: 60 }, { stableAt: now })

@@ -24,7 +24,7 @@ type PartitionsChange = Pick<PartitionsEvent, 'memberId' | 'generation'> & { par
 
 /** One JoinGroup and SyncGroup exchange, as this member saw it. */
 export interface Round extends PlannedRound, Pick<RebalanceReport, 'memberId' | 'generation' | 'durationMs'> {
-  /** The member id of the group leader. Empty with KIP-848, where the broker computes the assignments and no member leads. */
+  /** The group leader's member id. Empty with KIP-848, where the broker assigns partitions and no member leads. */
   readonly leaderId: string
   readonly protocol: string
   readonly isCooperative: boolean
@@ -39,11 +39,11 @@ export interface Round extends PlannedRound, Pick<RebalanceReport, 'memberId' | 
 /** Sends a consumer's events to the log, metrics, diagnostics channels and the user's callbacks. Never throws. */
 export class Reporter {
   private options: AssignorOptions = {}
-  /** The `client_id` label of metrics. `Consumer` sets it after construction, as kafkajs reveals it only asynchronously. */
+  /** The `client_id` label of metrics. `Consumer` sets it later, as kafkajs reveals it only asynchronously. */
   clientId = ''
-  /** Each partition callback is chained to this promise, so that it starts only after the previous one has ended or timed out. */
+  /** Each partition callback is chained to this, so it starts only after the one before has ended or timed out. */
   private callbackQueue: Promise<void> = Promise.resolve()
-  /** The ms that the user's partition callbacks have taken since the last report of a round. The next report includes them. */
+  /** The ms spent in the user's partition callbacks since the last report of a round. The next report includes them. */
   private spent = { revoke: 0, assign: 0 }
   private totals = new RebalanceTotals()
   private lastStrategy = ''
@@ -145,7 +145,7 @@ export class Reporter {
     }
   }
 
-  /** Publishes a state change on the diagnostics channel. `what` is `member`, `hand-over`, or a partition such as `orders-3`. */
+  /** Publishes a change on the diagnostics channel. `what` is `member`, `hand-over` or a partition like `orders-3`. */
   stateChanged(what: string, state: string): void {
     stateChannel.publish({ groupId: this.groupId, clientId: this.clientId, what, state })
   }

@@ -61,7 +61,7 @@ export class Rounds {
 
   private async plan({ groupProtocol, members }: Joined): Promise<GroupPlan> {
     const { group, lastRound } = this.membership
-    // The group has fallen back to stock kafkajs' eager protocol because a stock member has joined, but cooperative members
+    // The group has fallen back to stock kafkajs' eager protocol as a stock member has joined, but cooperative members
     // still hold partitions. Assign nothing in this round: those members then release their partitions and rejoin.
     if (groupProtocol === stockName && members.some(holdsPartitions)) return noPlan(members)
     return group.leader.plan(strategyOf(groupProtocol), members, lastRound ?? { protocol: groupProtocol })
@@ -79,8 +79,8 @@ export class Rounds {
     const added = new Set(namesOf(extension.added))
     for (const each of gained) each.wasAdded = added.has(each.name) || cluster.wasAdded(each.topic, each.id)
     membership.splitUnit = reportSplitUnit(subscription.coPartitioned, assigned, membership.group)
-    // Remember the assignment, to claim its partitions in the next round. Exception: an empty assignment under stock kafkajs'
-    // protocol may only mean "release everything and rejoin" (see `plan`). The member then claims its previous partitions again.
+    // Remember the assignment, to claim it in the next round. But an empty assignment under stock kafkajs' protocol may
+    // only mean "release everything and rejoin" (see `plan`). The member then claims its previous one again.
     if (assigned.length > 0 || protocol !== stockName) subscription.last = { generation, partitions: assigned }
     this.takeRole(joined, plan)
     const round: Round = {
@@ -127,8 +127,8 @@ export class Rounds {
     if (leaderId !== memberId) leader.follow()
     if (plan) {
       plan.accepted()
-      // A coordinator that reloads the group after a restart forgets which protocols the members offer. Every member has just
-      // sent its protocols again in JoinGroup, so `ProtocolProbe.checkAfterReload` need not start a rebalance for that.
+      // A coordinator that reloads the group after a restart forgets which protocols the members offer. Every member
+      // has just resent its protocols in JoinGroup, so `ProtocolProbe.checkAfterReload` need not rebalance for that.
       coordinator.mayHaveReloaded = false
       void this.topicWatch.watch([...plan.topics.keys()], plan.topics)
     } else if (coordinator.instanceId && !this.membership.lastRound)

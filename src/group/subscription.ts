@@ -26,7 +26,7 @@ export const noHandOver: HandOverFields = {
   warming: [],
 }
 
-/** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions that it asks to keep). */
+/** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions it asks to keep). */
 export class Subscription {
   rackId: string | null = null
   topics: readonly string[] = []
@@ -34,8 +34,8 @@ export class Subscription {
   /** The names of the consumer's `partitionAssigners`, in their order. */
   strategies: readonly string[] = []
   /**
-   * The last assignment and its generation, which this member reports when it rejoins. Both are set together, after SyncGroup.
-   * With a new generation beside an old assignment, the leader would take that assignment for current (KAFKA-13419, KAFKA-14639).
+   * The last assignment and its generation, reported on rejoining. Both are set together, after SyncGroup. With a new
+   * generation beside an old assignment, the leader would take the latter for current (KAFKA-13419, KAFKA-14639).
    */
   last: { readonly generation: number; readonly partitions: readonly PartitionList[] } | null = null
 
@@ -44,13 +44,13 @@ export class Subscription {
     private readonly cluster: Cluster,
   ) {}
 
-  /** The protocols for JoinGroup: the configured assignors, then stock kafkajs', so that stock members can share the group. */
+  /** The protocols for JoinGroup: the configured assignors, then stock kafkajs', so stock members can join too. */
   protocols(handOver: HandOverFields | null = null): GroupProtocol[] {
     const names = [...new Set([...this.strategies, stockName])]
     return names.map(name => this.under(name, name === cooperativeName ? handOver : null))
   }
 
-  /** Whether this member may keep partitions through a rebalance. Like the Java consumer, it must list no eager assignor. */
+  /** Whether this member may keep partitions in a rebalance. As in Java's client, it must list no eager assignor. */
   get isCooperative(): boolean {
     return this.strategies.every(name => name === cooperativeName)
   }
@@ -60,15 +60,15 @@ export class Subscription {
     const { topics, last } = this
     const { held } = this.partitions
     const generationId = last?.generation ?? null
-    // A member that holds no partitions (it rebalances eagerly, was stopped or lost its membership) sends its last assignment.
+    // A member with no partitions (it rebalances eagerly, stopped or lost its membership) sends its last assignment.
     const released = held.length > 0 ? [] : this.subscribed(this.past)
     const coPartitioned = this.coPartitioned.filter(list => list.every(topic => topics.includes(topic)))
     const extension = handOver || coPartitioned.length > 0 ? { ...(handOver ?? noHandOver), coPartitioned } : null
     // Report the held partitions, except those that no longer exist. A partition that was never in this member's
     // metadata is reported too: the leader assigned it from newer metadata, and would otherwise move it.
     const claimed = held.filter(({ topic, id, wasInMetadata }) => !wasInMetadata || this.exists(topic, id))
-    // Even `range` and `roundrobin`, which plan without the previous partitions, send them: the leader counts how many moved.
-    // The extension needs standard bytes before it, from which other clients read that a member without partitions has none.
+    // Even `range` and `roundrobin`, which ignore the previous partitions, send them: the leader counts how many moved.
+    // The extension needs standard bytes before it, which tell other clients that a member without partitions has none.
     const sendsReleased = extension ? held.length === 0 : released.length > 0
     const standard = sendsReleased
       ? encodeStickyUserData(released, generationId)
@@ -120,14 +120,14 @@ export const adviceFor = (protocol: string): string =>
     ? "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
     : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners`
 
-/** The strategy with which the leader plans. For stock kafkajs' protocol it is `sticky`: stock members accept any assignment. */
+/** The leader's planning strategy. For stock kafkajs' protocol it is `sticky`: stock members accept any assignment. */
 export const strategyOf = (protocol: string): Strategy => (protocol === stockName ? 'sticky' : (protocol as Strategy))
 
-/** Whether a member's subscription lists any `ownedPartitions`, which means that the member may still be processing them. */
+/** Whether a member's subscription lists any `ownedPartitions`, meaning that it may still be processing them. */
 export const holdsPartitions = ({ memberMetadata }: GroupMember): boolean =>
   decodeSubscription(memberMetadata).ownedPartitions.some(({ partitions }) => partitions.length > 0)
 
-/** Wraps the bytes in a Buffer without copying them, because kafkajs' request encoder does not accept a plain Uint8Array. */
+/** Wraps the bytes in a Buffer without copying them, as kafkajs' request encoder does not accept a plain Uint8Array. */
 export function toBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

@@ -4,15 +4,15 @@ import { timers } from '../timing'
 import type { Group } from './membership'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 
-/** How long `afterRestart` waits before it counts assigned partitions. It would miss those that are still changing owner. */
+/** How long `afterRestart` waits before counting assigned partitions. It would miss those still changing owner. */
 const handOverMs = 2000
 
 /** Each topic's partitions as they were when the current plan was made. Null means that the topic was missing. */
 type Baseline = ReadonlyMap<string, TopicRacks | null>
 
 /**
- * Polls topic metadata, and requests a rebalance if a topic has changed since the leader planned the current assignment.
- * Followers poll too, because a leader that runs another Kafka client may watch only the topics that it subscribes to.
+ * Polls topic metadata, and requests a rebalance if a topic has changed since the leader planned the current
+ * assignment. Followers poll too, because a leader on another Kafka client may watch only its own topics.
  */
 export class TopicWatch {
   private timer: NodeJS.Timeout | undefined
@@ -26,8 +26,8 @@ export class TopicWatch {
   ) {}
 
   /**
-   * Starts watching. The leader passes the topic metadata that it has `planned` with. A follower does not know those, so it uses
-   * the result of its own first check instead. Its cached metadata will not do: that may be older than the leader's.
+   * Starts watching. The leader passes the topic metadata it `planned` with. A follower does not know those, so it uses
+   * the result of its own first check. Its cached metadata will not do: that may be older than the leader's.
    */
   async watch(topics: readonly string[], planned?: Baseline, firstMs = this.group.cluster.maxAgeMs): Promise<void> {
     const stops = this.stop()
@@ -51,9 +51,9 @@ export class TopicWatch {
   }
 
   /**
-   * Starts watching as a static member that has just restarted. It may be the leader and have rejoined without a rebalance. Then
-   * it does not know which metadata the assignment was planned with, and a topic may have changed while it was down. To detect
-   * that, it compares each topic's partition count with the number of that topic's partitions that are assigned in the group.
+   * Starts watching as a static member after a restart. It may be the leader and have rejoined without a rebalance.
+   * Then it does not know which metadata the plan used, and a topic may have changed while it was down. To detect that,
+   * it compares each topic's partition count with the number assigned in the group.
    */
   async afterRestart(subscribed: readonly string[]): Promise<void> {
     const stops = this.stop()
@@ -81,8 +81,8 @@ export class TopicWatch {
   }
 
   /**
-   * Requests a rebalance if the topic of an assigned partition was deleted, so that the member drops its position in that
-   * partition. If the topic were recreated, reading on from the old position would skip its first records. Never rejects.
+   * Requests a rebalance if the topic of an assigned partition was deleted, so that the member drops its position
+   * there. If the topic were recreated, reading on from the old position would skip its first records. Never rejects.
    */
   async checkForDeleted(): Promise<void> {
     const { cluster, partitions, topics } = this.group
@@ -113,7 +113,7 @@ export class TopicWatch {
   }
 }
 
-/** Turns partition counts into the metadata that later checks compare with. A count of 0 gives null: the topic is missing. */
+/** Turns partition counts into the metadata that later checks compare to. A count of 0 gives null: a missing topic. */
 const baselineOf = (topics: readonly string[], countOf: (topic: string) => number | undefined): Baseline =>
   new Map(topics.map(topic => [topic, countOf(topic) ? withoutRacks(countOf(topic)!) : null]))
 
@@ -131,7 +131,7 @@ function firstChange(planned: Baseline, { found, failed }: TopicStates): string 
   return undefined
 }
 
-/** Compares two lists of a partition's replica racks. Missing rack data counts as equal, so that it triggers no rebalance. */
+/** Compares two lists of a partition's replica racks. Missing rack data counts as equal, so it causes no rebalance. */
 const haveSameRacks = (a: readonly (string | null)[], b: readonly (string | null)[]) =>
   [a, b].some(racks => racks.length === 0 || racks.includes(null)) ||
   (a.length === b.length && a.every(rack => b.includes(rack)))

@@ -34,7 +34,7 @@ export class Topics {
     for (const topic of new Set(topics))
       if (legalName.test(topic)) legal.push(topic)
       else failed.set(topic, topicErrors.invalid)
-    // Without a legal topic name nothing is sent, because a Metadata request with an empty list would return all topics.
+    // Without a legal topic name nothing is sent, as a Metadata request with an empty list would return all topics.
     if (legal.length === 0) return { found, failed }
     const response = await this.coordinator.sendWithRetries(broker => broker.metadata(legal))
     for (const { nodeId, rack } of response.brokers) this.racks.set(nodeId, rack || null)

@@ -30,8 +30,8 @@ export const unitOf = (lists: Lists, { topic, id }: Partition): string =>
   nameOf(lists.find(list => list.includes(topic))?.[0] ?? topic, id)
 
 /**
- * A leader that knows nothing of `coPartitioned` may split a unit, and the service would then miss records that it joins. This
- * logs an error if only a part of a unit is `assigned`, and returns its description for `status()`; otherwise null.
+ * A leader that knows nothing of `coPartitioned` may split a unit, and the service would miss records that it joins.
+ * This logs an error if only part of a unit is `assigned`, and returns its description for `status()`, else null.
  */
 export function reportSplitUnit(
   lists: Lists,
@@ -55,7 +55,7 @@ export function reportSplitUnit(
   return null
 }
 
-/** Warns the leader of lists with different partition counts, and of topics that it separates without being told not to. */
+/** Warns the leader of lists with unequal partition counts and of topics that it splits without being told not to. */
 export class UnitWarnings {
   /** The sets of topics that were together when this package took over the planning. */
   private inherited: string[][] = []

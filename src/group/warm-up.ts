@@ -45,7 +45,7 @@ export class WarmUps {
     return [...this.calls].some(({ timer }) => timer)
   }
 
-  /** Takes over what the leader has `announced` in a round. Returns those of the `gained` partitions that were expected. */
+  /** Takes over what the leader has `announced` in a round. Returns the `gained` partitions that were expected. */
   update(announced: AssignmentExtension['incoming'], gained: readonly { readonly name: string }[]): Incoming[] {
     const before = this.incoming
     this.incoming = new Map()

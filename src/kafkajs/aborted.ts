@@ -2,9 +2,9 @@ import type { FetchedPartition } from '../cluster/requests'
 import type { DecodedMessage } from './internals'
 
 /**
- * Returns those of a partition's fetched `messages` that belong to no aborted transaction. `transactions` lists the aborted
- * transactions in the same Fetch response. kafkajs' own filter is not used, because it misses records when transactions of
- * several producers overlap: it expects the list to be sorted by first offset, and takes at most one entry for each record.
+ * Returns a partition's fetched `messages` that belong to no aborted transaction. `transactions` lists the aborted ones
+ * in the same Fetch response. kafkajs' own filter is not used, as it misses records when transactions of several
+ * producers overlap: it expects the list sorted by first offset, and takes at most one entry per record.
  */
 export function withoutAborted(
   messages: readonly DecodedMessage[],

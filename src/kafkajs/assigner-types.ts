@@ -3,7 +3,7 @@ import type { GroupMember, GroupProtocol, MemberAssignment } from '../cluster/re
 // kafkajs' public types for assigners. They are declared here and not imported, because frameworks such as NestJS have
 // their own copies of kafkajs' types, and this package's assignors have to fit those too.
 
-/** What kafkajs passes to a function in `partitionAssigners`. `cluster` is `unknown`, to fit any copy of kafkajs' types. */
+/** What kafkajs passes to an entry of `partitionAssigners`. `cluster` is `unknown`, to fit any kafkajs copy's types. */
 export interface AssignerConfig {
   groupId: string
   cluster: unknown

@@ -2,11 +2,11 @@
  * The internals of kafkajs that this package uses: for each kafkajs object, the paths of the properties that must
  * exist. `src/consumer.ts` checks them before it takes over a consumer. If one is missing, the warning `eager-instead`
  * names it, and kafkajs runs its own consume loop. The exceptions:
- * - `connection` is checked for each new connection. If the check fails, the workarounds in `repairs/` are silently left out.
- * - The fallback itself needs `cluster.findGroupCoordinator` and `cluster.disconnect`. Without them `kafka.consumer()` throws.
- * - No request can be sent without what `connection.ts` calls: `createBroker`, `connectionPoolBuilder.build`, a pool's `pool`
- *   and `send`, a connection's `connect`, `send` and `isConnected`, and the requests of `Broker`. Those have no fallback.
- * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and integration/static.test.ts fails.
+ * - `connection` is checked for each new connection. If that fails, the workarounds in `repairs/` are silently skipped.
+ * - The fallback itself needs `cluster.findGroupCoordinator` and `cluster.disconnect`, or `kafka.consumer()` throws.
+ * - Every request needs what `connection.ts` calls: `createBroker`, `connectionPoolBuilder.build`, a pool's `pool` and
+ *   `send`, a connection's `connect`, `send` and `isConnected`, and the requests of `Broker`. Those have no fallback.
+ * - `Broker.lookupRequest` is unchecked. Without it `groupInstanceId` is not sent and integration/static.test.ts fails.
  * - Properties that `internals.ts` marks as optional, such as `metadataMaxAge`, are not checked either.
  */
 const assumptions = {

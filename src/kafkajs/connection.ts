@@ -8,7 +8,7 @@ import { closeSilentConnections } from './silent-connections'
 
 /** An idle socket is closed after this time, before a firewall or load balancer silently drops it. */
 const defaultMaxIdleMs = 60_000
-/** For these requests, kafkajs throws if any partition has an error. `addPartitionErrors` keeps the other results usable. */
+/** For these requests, kafkajs throws if any partition has an error. `addPartitionErrors` keeps the rest usable. */
 const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
 
 /**
@@ -39,7 +39,7 @@ export function connectionsOf(cluster: KafkaJSCluster, sessionMs: () => number):
   }
 }
 
-/** Returns the consumer's client id. kafkajs exposes it only on connection pools, so a pool is built that never connects. */
+/** Returns the consumer's client id. kafkajs exposes it only on connection pools, so this builds one, unconnected. */
 export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Promise<string> {
   return (await connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 }))?.clientId ?? ''
 }
@@ -48,7 +48,7 @@ export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Pro
 class Socket {
   private readonly broker: Promise<Broker>
   private connection: KafkaJSConnection | undefined
-  /** `denied` follows an authorization error for a partition. The next request then opens a new socket with fresh credentials. */
+  /** `denied` follows an authorization error for a partition. The next request reconnects with fresh credentials. */
   private state: 'opening' | 'open' | 'denied' | 'closed' = 'opening'
   /** The `reject` function of each request in flight, so that `close()` can fail them without waiting for responses. */
   private readonly inFlight = new Set<(error: unknown) => void>()
@@ -166,15 +166,15 @@ async function addPartitionErrors(data: unknown, { parse }: ProtocolRequest['res
 }
 
 /**
- * A first JoinGroup fails with MEMBER_ID_REQUIRED, and that error carries the new member id. kafkajs would catch the error by its
- * name and retry without revealing the id. Renaming the error lets it reach `Coordinator.joinGroup`, which needs the id.
+ * A first JoinGroup fails with MEMBER_ID_REQUIRED, which carries the new member id. kafkajs would catch the error by
+ * name and retry without revealing the id. Renaming the error lets it reach `Coordinator.joinGroup`, which needs it.
  */
 function keepMemberId(error: Error): never {
   if (error?.name === 'KafkaJSMemberIdRequired') error.name = 'MemberIdRequired'
   throw error
 }
 
-/** Adds `group.instance.id` (KIP-345) to the broker's requests. kafkajs can encode the field, but its `Broker` never sets it. */
+/** Adds `group.instance.id` (KIP-345) to a broker's requests. kafkajs can encode it, but its `Broker` never sets it. */
 function addInstanceId(broker: KafkaJSBroker, instanceIdOf: NonNullable<ConnectionOptions['instanceIdOf']>): void {
   const { lookupRequest } = broker
   broker.lookupRequest = (apiKey, formats) => {

@@ -5,14 +5,14 @@ import type { Round } from '../group/reporter'
 import type { BatchSummary, RecordEvents } from '../records/service'
 import type { Runner } from './internals'
 
-/** Emits the instrumentation events and log lines of a kafkajs consumer, with the same payloads and texts as stock kafkajs. */
+/** Emits the instrumentation events and log lines of a kafkajs consumer, with stock kafkajs' payloads and texts. */
 export class Events implements RecordEvents {
   constructor(
     private readonly runner: Runner,
     private readonly group: Group,
   ) {}
 
-  /** Emits a consumer event. If a listener throws, the error is only logged, so that it cannot break a rebalance or a handler. */
+  /** Emits a consumer event. A listener's error is only logged, so that it cannot break a rebalance or a handler. */
   emit(event: string, payload?: object): void {
     try {
       this.runner.instrumentationEmitter.emit(`consumer.${event}`, payload)

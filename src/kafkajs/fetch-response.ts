@@ -1,6 +1,6 @@
 import type { FetchedPartition } from '../cluster/requests'
 
-// Byte positions in a record batch. `magic` is the format's version; formats before Kafka 0.11 share the first three positions.
+// Byte positions in a record batch. Formats before Kafka 0.11 share the first three; `magic` is the format version.
 const lengthAt = 8
 const bodyAt = 12
 const magicAt = 16
@@ -44,7 +44,7 @@ export function readFetchResponse(bytes: Buffer, version: number) {
   return { clientSideThrottleTime: version >= 8 ? throttleTime : 0, responses, toJSON }
 }
 
-/** kafkajs logs the response if KAFKAJS_DEBUG_EXTENDED_PROTOCOL_BUFFERS is set, and JSON has no notation for a bigint. */
+/** kafkajs logs the response if KAFKAJS_DEBUG_EXTENDED_PROTOCOL_BUFFERS is set, and JSON cannot express a bigint. */
 function toJSON(this: { responses: unknown }): unknown {
   const text = JSON.stringify(this.responses, (_, value) => (typeof value === 'bigint' ? String(value) : value))
   return { responses: JSON.parse(text) }
@@ -66,6 +66,6 @@ function wholeBatches(bytes: Buffer): Pick<FetchedPartition, 'records' | 'nextOf
   }
   if (last < 0) return noRecords
   const delta = bytes[magicAt]! >= 2 ? bytes.readInt32BE(last + lastOffsetDeltaAt) : 0
-  // The bytes are copied, because a subarray would keep the whole response in memory until its slowest partition is handled.
+  // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
   return { records: Buffer.from(bytes.subarray(0, end)), nextOffset: bytes.readBigInt64BE(last) + BigInt(delta) + 1n }
 }

@@ -2,7 +2,7 @@ import Module from 'node:module'
 import { assume } from './assumptions'
 import type { KafkaJSCluster, Modules, Runner } from './internals'
 
-/** Is called instead of kafkajs' `Runner.start()`, and runs the consumer. If it returns null, kafkajs' own `start()` runs. */
+/** Runs the consumer instead of kafkajs' `Runner.start()`. If it returns null, kafkajs' own `start()` runs. */
 export type Start = (runner: Runner, modules: Modules) => Promise<void> | null
 
 /** The `Start` function of each consumer. The key is kafkajs' cluster object, of which each consumer has its own. */
@@ -10,10 +10,10 @@ const starts = new WeakMap<object, Start>()
 const hookedPrototypes = new WeakSet<object>()
 
 /**
- * Patches kafkajs' `Runner.prototype.start`, so that the consumer that owns `cluster` runs the given `start` function instead.
+ * Patches kafkajs' `Runner.prototype.start`, so that the consumer that owns `cluster` runs the given `start` instead.
  * Other consumers still run the original method. This is the only change that the package makes to a kafkajs class.
  *
- * @throws if the modules of the kafkajs copy that made `cluster` are not found, or differ from what `assumptions.ts` lists
+ * @throws if the modules of the kafkajs copy that made `cluster` are missing or differ from what `assumptions.ts` lists
  */
 export function hookRunner(cluster: KafkaJSCluster, start: Start): void {
   const modules = peerModules(cluster) ?? loadedModules(cluster)
@@ -48,7 +48,7 @@ function peerModules(cluster: KafkaJSCluster): Modules | undefined {
       protocolErrors: require('kafkajs/src/protocol/error.js'),
     }
   } catch {
-    // `require` fails if no package named kafkajs is installed, as with a renamed fork. The caller then tries `loadedModules`.
+    // `require` fails if no package is named kafkajs, as with a renamed fork. The caller then tries `loadedModules`.
     return undefined
   }
 }

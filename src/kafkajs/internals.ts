@@ -34,7 +34,7 @@ export interface Runner extends Options<'eachBatchAutoResolve' | 'autoCommit' | 
   consumerGroup: ConsumerGroup
 }
 
-/** kafkajs' internal class that holds the consumer's options. The public `seek()`, `pause()` and `resume()` delegate to it. */
+/** kafkajs' internal class with the consumer's options. The public `seek()`, `pause()` and `resume()` call it. */
 export interface ConsumerGroup
   extends Options<'sessionTimeout' | 'rebalanceTimeout' | 'autoCommitInterval' | 'autoCommitThreshold'>,
     Options<'minBytes' | 'maxBytes' | 'maxBytesPerPartition' | 'maxWaitTime' | 'rackId'> {
@@ -57,7 +57,7 @@ export interface KafkaJSBatch extends Batch {
   messagesWithinOffset: Batch['messages']
 }
 
-/** A record as kafkajs decodes it. Records in the formats before Kafka 0.11 lack `isControlRecord` and `batchContext`. */
+/** A record as kafkajs decodes it. Records in formats before Kafka 0.11 lack `isControlRecord` and `batchContext`. */
 export interface DecodedMessage {
   offset: string
   isControlRecord?: boolean
@@ -82,15 +82,15 @@ export interface KafkaJSCluster {
   refreshMetadataIfNecessary(): Promise<void>
   addMultipleTargetTopics(topics: string[]): Promise<void>
   /**
-   * Returns a group's offsets by topic and partition, from a cache shared by all clients of one `Kafka` instance. The cache is
-   * how this package learns of offsets that the service's producer has committed with `transaction.sendOffsets()`.
+   * Returns a group's offsets by topic and partition, from a cache shared by all clients of one `Kafka` instance. The
+   * cache is how this package learns of offsets that the service's producer commits with `transaction.sendOffsets()`.
    */
   committedOffsets(options: { groupId: string }): Record<string, Record<string, string>>
   brokerPool: {
     brokers: Record<number, KafkaJSBroker>
     metadata: MetadataResponse | null
     metadataMaxAge?: unknown
-    /** Repeats `attempt` until it succeeds, until `attempt` gives up by calling `bail`, or until the retries are used up. */
+    /** Repeats `attempt` until it succeeds, until it gives up by calling `bail`, or until the retries are used up. */
     retrier<Result>(
       attempt: (bail: (error: unknown) => void, count: number, ms: number) => Promise<Result>,
     ): Promise<Result>
@@ -103,7 +103,7 @@ export interface KafkaJSCluster {
 export interface KafkaJSBroker extends Broker {
   connect(): Promise<void>
   disconnect(): Promise<void>
-  /** Returns the encoder of a request type, in the highest version that both sides support. Throws before `connect()`. */
+  /** Returns the encoder of a request type, in the highest version both sides support. Throws before `connect()`. */
   lookupRequest(
     apiKey: number,
     formats: unknown,
@@ -113,7 +113,7 @@ export interface KafkaJSBroker extends Broker {
 export interface ProtocolRequest {
   request: { apiName: string; apiVersion: number }
   response: { decode(bytes: Buffer): Promise<unknown>; parse(data: unknown): Promise<unknown> }
-  /** For a Fetch, kafkajs sets this to a little more than `maxWaitTime`, so it tells how long the broker may hold the request. */
+  /** For a Fetch, kafkajs sets this to just over `maxWaitTime`, so it tells how long the broker may hold it. */
   requestTimeout?: number
   logResponseError?: boolean
 }
@@ -135,7 +135,7 @@ export interface KafkaJSConnection {
     pending: readonly unknown[]
     scheduleCheckPendingRequests(): void
   }
-  /** The very object that the service has passed to `new Kafka()` as `sasl`. It belongs to the service, so do not modify it. */
+  /** The very object that the service passed to `new Kafka()` as `sasl`. The service owns it, so do not modify it. */
   sasl: {
     authenticationProvider?: (place: unknown) => { authenticate(): Promise<void> }
   } | null
@@ -143,7 +143,7 @@ export interface KafkaJSConnection {
   connect(): Promise<unknown>
   disconnect(): Promise<unknown>
   rejectRequests(error: Error): void
-  /** A partly received response. `bytesBuffered` is its length so far. kafkajs tries to decode it once that is `bytesNeeded`. */
+  /** A partly received response. `bytesBuffered` is its length so far. kafkajs tries to decode it at `bytesNeeded`. */
   chunks: Buffer[]
   bytesBuffered: number
   bytesNeeded: number

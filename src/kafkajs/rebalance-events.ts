@@ -17,7 +17,7 @@ import type { Events } from './events'
 export class RebalanceEvents {
   /** True from a REBALANCING event until the GROUP_JOIN event that follows it. */
   private isRebalancing = false
-  /** True from an eager revocation, or the loss of the membership, until the next round. GROUP_JOIN waits for that round. */
+  /** True from an eager revocation or a loss of membership until the next round. GROUP_JOIN waits for that round. */
   private awaitsRound = false
   /** What the last GROUP_JOIN event has said. */
   private told = { partitions: new Set<Partition>(), memberId: '', isLeader: false }
@@ -50,7 +50,7 @@ export class RebalanceEvents {
     this.update()
   }
 
-  /** Resolves when the partitions may be released. If they have uncommitted records, a listener may still commit those. */
+  /** Resolves when the partitions may be released. A listener may still commit their uncommitted records. */
   async releasing(partitions: readonly Partition[]): Promise<void> {
     const { events, records, membership } = this
     const hasUncommitted = ({ name }: Partition) => records.partitions.get(name)?.hasUncommitted

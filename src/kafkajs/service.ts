@@ -38,8 +38,8 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
         highWatermark: String(highWatermark),
         messages: [],
       })
-      // A broker returns whole batches, so the first records may lie before `fetchOffset`. kafkajs' `Batch` constructor would
-      // drop them by parsing every record's offset. Finding the first record to keep is faster, so the lists are filled here.
+      // A broker returns whole batches, so records may lie before `fetchOffset`. kafkajs' `Batch` constructor would
+      // drop them by parsing every record's offset. Finding the first to keep is faster, so the lists are filled here.
       const withinOffset = (all: typeof messages) => {
         const first = all.findIndex(({ offset }) => BigInt(offset) >= fetchOffset)
         return first < 0 ? [] : all.slice(first)

@@ -13,8 +13,8 @@ const commitMs = 6000
 const rememberMs = 30_000
 
 /**
- * The raised response timeouts of one broker that is slow but alive, so that its connections are not closed again and again.
- * A timeout is stored for each API (Fetch, Metadata, ...) that was slow, and the longest one applies to all requests.
+ * The raised response timeouts of one slow but live broker, so that its connections are not closed again and again. A
+ * timeout is stored for each API (Fetch, Metadata, ...) that was slow, and the longest one applies to all requests.
  */
 type LearnedTimeouts = Map<string, { ms: number; expiresAt: number; isGuess: boolean }>
 
@@ -53,10 +53,10 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       const check = () => {
         if (timer !== thisTimer) return
         const wasThrottled = connection.requestQueue.throttledUntil > Date.now() - limitMs - mayWaitMs(oldest)
-        // The timeout starts again if bytes have arrived, if the broker has throttled this client, or if the timer fired very
-        // late. A late timer means that this process was blocked or suspended, perhaps before it had even sent the request.
+        // The timeout restarts if bytes have arrived, the broker has throttled this client, or the timer fired very
+        // late. A late timer means that this process was blocked or suspended, perhaps before it even sent the request.
         if (socket?.bytesRead !== bytesRead || wasThrottled || now() - dueAt > limitMs / 4) return watchOldest()
-        // An OffsetCommit was sent after this timer had started. The timer is set again, with the longer timeout `commitMs`.
+        // An OffsetCommit was sent after this timer started. The timer is set again with the longer timeout `commitMs`.
         if (limitMs < commitMs && hasCommit()) return watchOldest(silentSince)
         // It is not known whether the broker was slow or the connection dead, so the doubled timeout is only a guess.
         learn(oldest, limitMs, true)

@@ -34,7 +34,7 @@ export class StockMember {
 
   /**
    * Hooks into kafkajs' cluster object, so that this class sees kafkajs' group requests and its disconnect.
-   * @param ownCoordinator returns the broker for `consumer.describeGroup()` if this package runs the consumer, otherwise null
+   * @param ownCoordinator gives the broker for `consumer.describeGroup()` if this package runs the consumer, else null
    */
   install(cluster: KafkaJSCluster, ownCoordinator: () => Pick<Broker, 'describeGroups'> | null): void {
     const find = cluster.findGroupCoordinator.bind(cluster)
@@ -52,7 +52,7 @@ export class StockMember {
     }
   }
 
-  /** The fields of the assignor's `status()` that differ while kafkajs itself is joining or consuming. Empty at other times. */
+  /** The fields of the assignor's `status()` that differ while kafkajs itself is joining or consuming. Else empty. */
   status() {
     const { state } = this
     if (state === 'out') return {}
@@ -116,7 +116,7 @@ export class StockMember {
   private async sync(coordinator: Broker, request: SyncGroupRequest): Promise<{ memberAssignment: Buffer }> {
     const { subscription, reporter, leader } = this.group
     const { plan } = this
-    // The stored plan is cleared before the request, so that it is not reported with a later round if this SyncGroup fails.
+    // The plan is cleared before the request, so that it is not reported with a later round if this SyncGroup fails.
     this.plan = null
     const response = await coordinator.syncGroup(request)
     const { partitions } = decodeAssignment(response.memberAssignment)

@@ -17,10 +17,10 @@ const lingerMs = 100
 const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
 const overdueMs = 500
-/** A partition is prefetched until this share of `maxBytesPerPartition`, nearly a full batch, is waiting in its buffer. */
+/** A partition is prefetched until this share of `maxBytesPerPartition`, nearly a full batch, is in its buffer. */
 const fullShare = 0.8
 
-/** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if it has one. */
+/** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if any. */
 interface FetchConnection {
   readonly connection: Connection
   inFlight: ReadonlyMap<PartitionState, bigint> | null
@@ -29,7 +29,7 @@ interface FetchConnection {
 const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
   inFlight?.get(state) === state.buffer.fetchOffset
 
-/** The partitions of one broker that are to be read (`wanted`), and those of them for which there is room (`fetchable`). */
+/** The partitions of one broker that are to be read (`wanted`), and those for which there is room (`fetchable`). */
 type Demand = NonNullable<ReturnType<BrokerFetcher['demandOf']>>
 
 /**
@@ -45,11 +45,11 @@ export class BrokerFetcher {
   private shortWaitMs = shortWait.minMs
   private respondedAt = 0
   /**
-   * When `shortPoll()` first skipped a partition, which now waits for the next long poll; null if none waits. `longPoll()`
-   * subtracts the time since then from its own wait, so that the partition waits at most `maxWaitTimeInMs` in total.
+   * When `shortPoll()` first skipped a partition, which now waits for the next long poll; null if none. `longPoll()`
+   * subtracts the elapsed time from its own wait, so the partition waits at most `maxWaitTimeInMs` in all.
    */
   private leftOutAt: number | null = null
-  /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last request succeeded. */
+  /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last one succeeded. */
   private retryAt = 0
   private isClosed = false
 
@@ -98,37 +98,37 @@ export class BrokerFetcher {
     const starting = running.filter(({ lookup, retryAt }) => lookup && retryAt === 0)
     const { fetchable, maxBytes, isFull } = this.budget(states, wanted)
     if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
-    // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is still
-    // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So wait for the lookup.
+    // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is
+    // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So await the lookup.
     if (minBytes > 1 && starting.some(({ lookup }) => lookup === 'earliest')) return null
     const isStarting = starting.length > 0
-    // Lower `minBytes` to 1 while any partition has a backlog, or may have one once its start offset is known. Stock kafkajs
-    // fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch may leave out the
-    // partition with the backlog, and the other partitions would then wait longer than with stock kafkajs.
+    // Lower `minBytes` to 1 while any partition has a backlog, or may have one once its start offset is known. Stock
+    // kafkajs fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch
+    // may leave out the partition with the backlog, and the others would then wait longer than with stock kafkajs.
     const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
     const size = { maxBytes, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes }
     return { wanted, fetchable, isStarting, size }
   }
 
-  /** Sends a Fetch on the main connection. It normally waits at the broker for up to the consumer's `maxWaitTimeInMs`. */
+  /** Sends a Fetch on the main connection. It normally waits at the broker up to the consumer's `maxWaitTimeInMs`. */
   private longPoll({ wanted, fetchable, isStarting, size }: Demand): void {
     const { main, second } = this
     const { maxWaitTime, minBytes } = this.run.service.fetch
-    // If a short poll is fetching a partition that may have a backlog, leave that partition out, or its records would come twice.
-    // Keep the short poll's other partitions in, so that they are still being fetched after the short poll has returned.
+    // If a short poll is fetching a partition that may have a backlog, leave it out, or its records would come twice.
+    // Keep the short poll's other partitions in, so that they are still being fetched after it has returned.
     const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
     if (!this.isNeeded(due)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
-    // Shorten the wait if other partitions may need this connection soon. First case: this Fetch leaves partitions out, and the
-    // second connection is busy too. Second case: more partitions can be fetched as soon as their start offsets are known.
+    // Shorten the wait if other partitions may need this connection soon. Either this Fetch leaves partitions out, and
+    // the second connection is busy too, or more partitions can be fetched as soon as their start offsets are known.
     if (second.inFlight && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
     void this.fetch(main, due, size, waitMs)
   }
 
-  /** Sends a Fetch with a short wait on the second connection, for partitions that the main connection is not fetching. */
+  /** Sends a Fetch with a short wait on the second connection, for partitions the main connection is not fetching. */
   private shortPoll({ wanted, fetchable, size }: Demand): void {
     const { maxWaitTime, minBytes } = this.run.service.fetch
     const lacking = fetchable.filter(state => !isInFlight(this.main, state))
@@ -136,8 +136,8 @@ export class BrokerFetcher {
     // in that case partitions without a backlog are skipped here, and wait for the next Fetch on the main connection.
     const due = lacking.filter(({ buffer }) => minBytes <= 1 || buffer.mayHaveBacklog)
     if (due.length < lacking.length) this.leftOutAt ??= now()
-    // A Fetch of partitions without a backlog may block this connection for its whole `maxWaitTime`. Meanwhile a partition with a
-    // backlog may get room in its buffer, and would have to wait. So delay such a Fetch briefly, to let that partition join it.
+    // A Fetch of partitions without a backlog may block this connection for all of `maxWaitTime`. A partition with a
+    // backlog that gets buffer room meanwhile would wait. So delay such a Fetch briefly, to let that one join.
     const wouldDelayBacklog =
       !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
       wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
@@ -145,7 +145,7 @@ export class BrokerFetcher {
     if (this.isNeeded(due)) void this.fetch(this.second, due, size, Math.min(this.shortWaitMs, maxWaitTime))
   }
 
-  /** Whether a Fetch is due: a partition may have a backlog, or its buffer is empty. `lingerMs` can delay the second case. */
+  /** Whether a Fetch is due: a partition may have a backlog or its buffer is empty. `lingerMs` can delay the latter. */
   private isNeeded(states: readonly PartitionState[]): boolean {
     if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
     if (!states.some(({ buffer }) => buffer.isEmpty)) return false
@@ -183,14 +183,14 @@ export class BrokerFetcher {
     const maxBytes = Math.min(fetch.maxBytes, Math.max(1, unfedWorkers) * maxBytesPerPartition)
     if (unfedWorkers > 0) return { fetchable: empty, maxBytes, isFull: true }
 
-    // Case 3: the buffers are full, and no worker lacks records. With `eachMessage`, still fetch the partitions without a backlog.
-    // A worker can interrupt a long batch to handle their records, so they are not delayed by the backlog of other partitions.
+    // Case 3: the buffers are full, and no worker lacks records. With `eachMessage`, still fetch partitions without a
+    // backlog. A worker can interrupt a long batch to handle their records, so other backlogs do not delay them.
     const mayOvertake = eachMessage && buffered < 2 * fetch.maxBytes
     const fetchable = mayOvertake ? empty.filter(({ buffer }) => !buffer.mayHaveBacklog) : []
     return { fetchable, maxBytes, isFull: true }
   }
 
-  /** Frees memory for other partitions: discards the buffers of paused or backing-off partitions, to be fetched again later. */
+  /** Frees memory for others: discards the buffers of paused or backing-off partitions, to refetch them later. */
   private makeRoom(states: readonly PartitionState[]): void {
     for (const state of states) {
       if (!this.isSuspended(state) || state.buffer.isEmpty || this.run.turns.has(state.name)) continue

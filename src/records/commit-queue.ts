@@ -4,7 +4,7 @@ import { describeError } from '../errors'
 import { Condition, now, timers } from '../timing'
 import type { PartitionState, RunState } from './state'
 
-/** The delay before a retry after REBALANCE_IN_PROGRESS. It is constant, as the coordinator returns that error only briefly. */
+/** The delay before a retry after REBALANCE_IN_PROGRESS. It is constant, as that error lasts only briefly. */
 const duringRebalanceMs = 50
 /** The warning `commit-failed` is logged once this many retries of a commit have failed, after about three seconds. */
 const failuresToLog = 6
@@ -13,11 +13,11 @@ export interface Commit {
   readonly topic: string
   readonly name: string
   readonly entry: PartitionOffset
-  /** Undefined for a topic that this consumer does not subscribe to. A service may commit offsets of such topics too. */
+  /** Undefined for a topic that this consumer does not subscribe to. A service may commit offsets of those too. */
   readonly state: PartitionState | undefined
 }
 
-/** Receives null once the coordinator has stored the commit or a newer one that replaced it, and otherwise the error. */
+/** Receives null once the coordinator has stored the commit or a newer one that replaced it, or else the error. */
 type Callback = (error: unknown) => void
 
 interface Pending extends Commit {
@@ -125,13 +125,13 @@ export class CommitQueue {
         if (!cluster.partitions(pending.topic)[Number(pending.entry.partition)]) throw error
         void cluster.refresh([pending])
       }
-      // `stop()` waits for the last commits, and must not wait for ever. So after `stop()` a commit is retried for at most one
-      // session timeout, and only while the session is alive and brokers respond. Until `stop()`, `stoppingMs` is negative.
+      // `stop()` waits for the last commits, but not for ever. So after it a commit is retried for at most one session
+      // timeout, and only while the session lives and brokers respond. Until `stop()`, `stoppingMs` is negative.
       const stoppingMs = now() - stoppedAt
       if (stoppingMs >= (membership.mayConsume ? membership.config.sessionTimeout : 0)) throw error
       const keepsFailing = pending.backoff.failures >= failuresToLog
-      // After ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID, no commit succeeds until the member has rejoined. That can take a whole
-      // session timeout if the group waits for a dead member, so a stopping consumer gives up after a few attempts.
+      // After ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID, no commit succeeds until the member rejoins. That can take a
+      // session timeout if the group waits for a dead member, so a stopping consumer gives up after a few tries.
       if (stoppingMs >= 0 && keepsFailing && isMembershipLost(error)) throw error
       if (keepsFailing)
         reporter.warnOnce(

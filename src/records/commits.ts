@@ -4,9 +4,9 @@ import { now } from '../timing'
 import { CommitQueue, offsetOf } from './commit-queue'
 import type { PartitionState, RunState } from './state'
 
-/** The longest time that a partition's handler waits for an auto commit. After that the commit continues in the background. */
+/** The longest a partition's handler waits for an auto commit. Then the commit continues in the background. */
 const maxWaitMs = 500
-/** How old the last auto commit may get before one is made in mid-batch, when `eachMessage` switches to another partition. */
+/** How old the last auto commit may get before one is made in mid-batch, when `eachMessage` switches partitions. */
 const overdueMs = 1500
 
 /** Decides which offsets are committed and when, both for `autoCommit` and for the service's manual commits. */
@@ -51,15 +51,15 @@ export class Commits {
     return this.queue.latest(name) !== undefined
   }
 
-  /** Called after a seek or an offset reset. With `autoCommit`, commits the new position at once, as stock kafkajs does. */
+  /** Called after a seek or offset reset. With `autoCommit`, commits the new position at once, like stock kafkajs. */
   moved(state: PartitionState): void {
-    // An auto commit skips a position that equals `initial`, where reading began. Clear it, so that a seek there is committed.
+    // An auto commit skips a position equal to `initial`, where reading began. Clear it, so a seek there is committed.
     if (this.run.service.autoCommit) state.initial = -1n
     this.markDirty(state)
     this.autoCommitIdlePartitions()
   }
 
-  /** Moves the position back to the last commit, even a pending one, but not below `limit`, the current batch's start. */
+  /** Moves the position back to the last commit, even a pending one, but not below `limit`, this batch's start. */
   rewindToCommitted(state: PartitionState, limit: bigint): void {
     const committed = this.sentOffset(state)
     if (committed < state.position) state.position = committed > limit ? committed : limit
@@ -125,8 +125,8 @@ export class Commits {
   async flush(states: readonly PartitionState[]): Promise<void> {
     const { queue, run } = this
     this.autoCommitIdlePartitions()
-    // With `fromBeginning: false`, the next owner of a partition without a committed offset would start at the end of the
-    // log, and skip the records produced during the move. So the position is committed even if no record was handled.
+    // With `fromBeginning: false`, the next owner of a partition without a committed offset would start at the log's
+    // end, and skip the records produced during the move. So the position is committed even if no record was handled.
     const wouldSkip = ({ topic, committed }: PartitionState) => committed < 0n && !run.service.fromBeginning(topic)
     for (const state of states)
       if (run.service.autoCommit && wouldSkip(state) && !this.isPending(state)) this.addPosition(state)
@@ -135,7 +135,7 @@ export class Commits {
       await queue.changed.wait()
   }
 
-  /** Called after a rebalance. The coordinator accepts commits again, so the failed ones are retried without their back-off. */
+  /** Called after a rebalance. The coordinator accepts commits again, so failed ones are retried without back-off. */
   roundEnded(): void {
     this.queue.retryNow()
   }
@@ -167,8 +167,8 @@ export class Commits {
   }
 
   /**
-   * Makes a manual commit, for `commitOffsets()` or `commitOffsetsIfNecessary()`. Resolves when the coordinator has
-   * accepted the offsets. Rejects on an error that is not retried, or if a partition is lost before its offset is accepted.
+   * Makes a manual commit, for `commitOffsets()` or `commitOffsetsIfNecessary()`. Resolves when the coordinator accepts
+   * the offsets. Rejects on an error that is not retried, or if a partition is lost before its offset is accepted.
    */
   async commit({ topics }: Offsets): Promise<void> {
     this.lastCommitAt = now()
@@ -212,8 +212,8 @@ export class Commits {
   }
 
   /**
-   * Receives the outcome of an auto commit. The service cannot catch its errors, so an error that is not retriable crashes
-   * the consumer, as in stock kafkajs. FENCED_INSTANCE_ID is ignored here: `Member` handles it at the next heartbeat.
+   * Receives the outcome of an auto commit. The service cannot catch its errors, so a non-retriable error crashes the
+   * consumer, as in stock kafkajs. FENCED_INSTANCE_ID is ignored here: `Member` handles it at the next heartbeat.
    */
   private readonly autoCommitEnded = (error: unknown): void => {
     if (error && !isFenced(error) && (kindOf(error) === 'fatal' || kindOf(error) === 'denied')) this.run.crash(error)
@@ -235,7 +235,7 @@ export class Commits {
   }
 }
 
-/** A partition's position as an entry of a commit. The partition id is a string, as in kafkajs' `uncommittedOffsets()`. */
+/** A partition's position as a commit entry. The partition id is a string, as in kafkajs' `uncommittedOffsets()`. */
 const entryOf = ({ partition, position }: PartitionState) => ({
   partition: String(partition.id),
   offset: String(position),

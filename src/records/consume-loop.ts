@@ -13,7 +13,7 @@ import type { Service } from './service'
 import { PartitionState, RunState } from './state'
 import { Workers } from './workers'
 
-/** How long `consumer.run()` waits at most for the partitions' start offsets. Slower lookups continue in the background. */
+/** The longest `consumer.run()` waits for the partitions' start offsets. Slower lookups go on in the background. */
 const startOffsetsMs = 1000
 
 /**
@@ -35,7 +35,7 @@ export class ConsumeLoop implements PartitionConsumer {
   private readonly workers: Workers
 
   constructor(service: Service, membership: Membership, group: Group, crash: (error: unknown) => void) {
-    // `update()` starts the handlers, so it is bound to the async context of `consumer.run()`. Otherwise a handler would
+    // `update()` starts the handlers, so it is bound to `consumer.run()`'s async context. Otherwise a handler would
     // inherit the AsyncLocalStorage values of whatever woke the loop, such as an HTTP request that called `resume()`.
     const update = AsyncResource.bind(this.update)
     this.run = new RunState(service, membership, group.cluster, group.coordinator, group.reporter, update, crash)
@@ -51,8 +51,8 @@ export class ConsumeLoop implements PartitionConsumer {
 
   /**
    * With `fromBeginning: false`, a partition without a committed offset starts at the end of its log. This method looks
-   * that offset up before `run()` resolves, so that a record which is produced right after `run()` is not skipped. The
-   * first `positions.update()` reads the committed offsets, and the second one the log ends of partitions that have none.
+   * that offset up before `run()` resolves, so that a record produced right after `run()` is not skipped. The first
+   * `positions.update()` reads the committed offsets, and the second one the log ends of partitions that have none.
    */
   async findStartOffsets(): Promise<void> {
     const { positions, run } = this

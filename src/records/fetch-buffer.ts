@@ -14,16 +14,16 @@ export interface OpenBatch {
   readonly batch: Batch
   /** The size and offsets of the part of the batch that is not handled yet. */
   rest: BatchSummary
-  /** The offset at which the unhandled part begins: the offset after the last handled message, or at first the fetch offset. */
+  /** Where the unhandled part begins: the offset after the last handled message, or at first the fetch offset. */
   startOffset: bigint
 }
 
 /**
- * The records of one partition that are fetched and not yet handled. Decoded records take many times more memory than the
+ * The records of one partition fetched but not yet handled. Decoded records take many times more memory than the
  * fetched bytes, which are what `maxBytes` limits. So the records stay encoded until a handler is about to get them.
  */
 export class FetchBuffer {
-  /** Whether the partition had more records at the broker than the last Fetch returned. Null before the first response. */
+  /** Whether the partition had more records at the broker than the last Fetch returned. Null before any response. */
   hasBacklog: boolean | null = null
   open: OpenBatch | null = null
   /** The size that the batch in `open` had before it was decoded. */
@@ -74,8 +74,8 @@ export class FetchBuffer {
   }
 
   /**
-   * Returns the batch that is partly handled, if there is one. Otherwise decodes the next records into a new batch. The records
-   * of several small Fetch responses are merged into one batch, up to `maxBytesPerPartition`, to save handler calls.
+   * Returns the partly handled batch, if any. Otherwise decodes the next records into a new batch. The records of
+   * several small Fetch responses are merged into one batch, up to `maxBytesPerPartition`, to save handler calls.
    */
   async take(): Promise<OpenBatch> {
     if (this.open) return this.open

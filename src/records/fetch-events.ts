@@ -11,7 +11,7 @@ import type { PartitionState, RunState } from './state'
 export class FetchEvents {
   /** When the last FETCH_START event was emitted; null once the matching FETCH event has been emitted. */
   private startedAt: number | null = null
-  /** The count of END_BATCH_PROCESS events when FETCH_START was last due. It shows whether a batch has ended since then. */
+  /** The count of END_BATCH_PROCESS events when FETCH_START was last due. It shows whether a batch has ended since. */
   private batchesEnded = -1
 
   constructor(

@@ -7,11 +7,11 @@ import type { Seeks } from './seeks'
 import type { BatchSummary } from './service'
 import type { PartitionState, RunState, Turn } from './state'
 
-/** After this time, a partition handled by `eachMessage` gives up its worker if other partitions are waiting for one. */
+/** After this time, a partition handled by `eachMessage` gives up its worker if others are waiting for one. */
 const turnMs = 100
-/** How often handler calls yield to the event loop, so that a CPU-bound handler does not block heartbeats and fetches. */
+/** How often handler calls yield to the event loop, so that a CPU-bound handler cannot block heartbeats and fetches. */
 const yieldMs = 5
-/** How long the handler of a revoked partition may go on, to finish or commit its work, before its `heartbeat()` rejects. */
+/** How long the handler of a revoked partition gets to finish or commit its work before its `heartbeat()` rejects. */
 const graceMs = 3000
 
 /**
@@ -34,7 +34,7 @@ export class HandlerTurn implements Turn {
   private hasResolved = false
   private revokedAt: number | undefined
   private yieldedAt = this.progressAt
-  /** The `progressAt` at which `mayConsume` last held. It reads two clocks, so it is asked once a millisecond at most. */
+  /** The `progressAt` at which `mayConsume` last held. It reads two clocks, so it is asked at most once per ms. */
   private checkedAt = -1
 
   constructor(
@@ -133,8 +133,8 @@ export class HandlerTurn implements Turn {
   }
 
   /**
-   * Implements `commitOffsetsIfNecessary()` of `eachBatch`. As in kafkajs, an argument without `topics` commits all resolved
-   * offsets, and a call without an argument does so only if `autoCommitInterval` or `autoCommitThreshold` is reached.
+   * Implements `commitOffsetsIfNecessary()` of `eachBatch`. As in kafkajs, an argument without `topics` commits all
+   * resolved offsets, and a call without one does so only if `autoCommitInterval` or `autoCommitThreshold` is reached.
    */
   private async commitIfNecessary(offsets: Partial<Offsets> | undefined): Promise<void> {
     const { commits } = this
@@ -149,8 +149,8 @@ export class HandlerTurn implements Turn {
   }
 
   /**
-   * The `heartbeat()` function that the handler gets. It sends no request, because heartbeats are sent in the background.
-   * It records that the handler is making progress, and rejects with REBALANCE_IN_PROGRESS if the handler should stop.
+   * The handler's `heartbeat()`. It sends no request, because heartbeats are sent in the background. It records that
+   * the handler is making progress, and rejects with REBALANCE_IN_PROGRESS if the handler should stop.
    */
   private readonly heartbeat = async (): Promise<void> => {
     this.run.heartbeatCalledAt = this.progressAt = now()

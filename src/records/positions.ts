@@ -8,11 +8,11 @@ import type { PartitionState, RunState } from './state'
 /** The special timestamps with which a ListOffsets request gets the start offset and the end offset of a log. */
 const earliest = -2
 const latest = -1
-/** While a ListOffsets request is unanswered, the metadata are refreshed at this interval, in case the leader has changed. */
+/** While a ListOffsets request is unanswered, the metadata are refreshed at this interval, in case the leader moved. */
 const overdueMs = 1000
 /**
- * With `fromBeginning: false`, a partition that has had no commit for this long is not rewound. Stock kafkajs would jump to
- * the end of the log, so no service relies on the rewind, and one that never commits would repeat all that it has read.
+ * With `fromBeginning: false`, a partition with no commit for this long is not rewound. Stock kafkajs would jump to the
+ * end of the log, so no service relies on the rewind, and one that never commits would repeat all that it has read.
  */
 const firstCommitMs = 60_000
 
@@ -30,7 +30,7 @@ export class Positions {
     private readonly retries: Retries,
   ) {}
 
-  /** Sends the offset lookups that are due, grouped by broker. Resolves when all have succeeded or failed; never rejects. */
+  /** Sends the offset lookups that are due, grouped by broker. Resolves when all have ended; never rejects. */
   async update(changed: readonly PartitionState[]): Promise<void> {
     const { cluster } = this.run
     const due = changed.filter(
@@ -151,7 +151,7 @@ export class Positions {
   }
 }
 
-/** Returns a partition's offset from an OffsetFetch or ListOffsets response. Throws if the response has an error for it. */
+/** Returns a partition's offset from an OffsetFetch or ListOffsets response. Throws if that has an error for it. */
 function offsetOf(results: ReadonlyMap<string, { offset: string; error?: unknown }>, { name }: PartitionState): bigint {
   const result = results.get(name)
   const error = errorOf(result)

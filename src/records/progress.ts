@@ -8,12 +8,12 @@ import type { PartitionState, RunState, Turn } from './state'
 export interface Obstacle {
   /** A phrase for the log and for `status()`. */
   readonly reason: string
-  /** A value that changes whenever the partition makes progress. The health check compares it with the previous value. */
+  /** A value that changes whenever the partition makes progress. The health check compares it with the previous one. */
   readonly progress: unknown
 }
 
 /**
- * Distinguishes handlers that hang from handlers that are only slow. The result decides whether the member leaves its group
+ * Distinguishes handlers that hang from those that are only slow. This decides whether the member leaves its group
  * (`isStuck`), and whether it stops emitting the HEARTBEAT event (`hangsFor`). Also tells why a partition stands still.
  */
 export class Progress {
@@ -34,11 +34,11 @@ export class Progress {
     return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
   }
 
-  /** Whether the coordinator would have evicted a stock kafkajs consumer whose handlers ran as long as the current ones. */
+  /** Whether the coordinator would have evicted a stock kafkajs consumer whose handlers ran as long as these. */
   private wouldEvictStock(): boolean {
     const { turns, membership, service } = this.run
     const silent = [...turns.values()].filter(turn => silenceOf(turn) > membership.config.sessionTimeout)
-    // Stock kafkajs is evicted if the group rebalances while a handler hangs, because it rejoins only after its handlers return.
+    // Stock kafkajs is evicted if the group rebalances while a handler hangs, as it rejoins only once handlers return.
     if (silent.some(({ state, progressAt }) => state.partition.phase !== 'active' || progressAt < membership.syncedAt))
       return true
     // Stock kafkajs is also evicted if its heartbeats stop. It sends them from its fetch loops, so they stop once
@@ -48,9 +48,9 @@ export class Progress {
   }
 
   /**
-   * Whether stock kafkajs would have stopped emitting HEARTBEAT events, which liveness probes rely on. True if all of these hold:
+   * Whether stock kafkajs would have stopped emitting HEARTBEAT events, which liveness probes use. All must hold:
    * - handlers are running, and none has made progress in the last `ms`;
-   * - every broker has delivered records that are still unhandled, which stalls all of stock kafkajs' heartbeat-sending loops;
+   * - every broker has delivered records still unhandled, which stalls all of stock kafkajs' heartbeat-sending loops;
    * - all workers are busy, or a handler has made no progress for a whole session timeout.
    */
   hangsFor(ms: number): boolean {
@@ -70,12 +70,12 @@ export class Progress {
     return Math.max(0, ...[...this.run.turns.values()].map(silenceOf))
   }
 
-  /** What would keep this partition from making progress. Null if the partition is just paused, or has no known records. */
+  /** What would keep this partition from making progress. Null if it is just paused, or has no known records. */
   obstacleOf({ name }: Partition): Obstacle | null {
     const state = this.run.partitions.get(name)
     const turn = this.run.turns.get(name)
     if (!state) return null
-    // Ignore the handler's last error if no records are left. The application may have skipped the failing record with `seek()`.
+    // Ignore the handler's last error if no records are left. A `seek()` may have skipped the failing record.
     const error = state.buffer.mayHaveRecords && this.retries.errorOf(state)
     if (turn?.pendingCommits) return { reason: 'its handler waits for a commit', progress: turn.progressAt }
     if (turn && !error) return { reason: 'its handler makes no progress', progress: turn.progressAt }
@@ -102,5 +102,5 @@ export class Progress {
   }
 }
 
-/** The ms since a handler's last progress. It is 0 during a manual commit, so that a slow commit does not look like a hang. */
+/** The ms since a handler's last progress. It is 0 during a manual commit, so a slow one does not look like a hang. */
 const silenceOf = ({ progressAt, pendingCommits }: Turn): number => (pendingCommits > 0 ? 0 : now() - progressAt)

@@ -3,15 +3,15 @@ import { describeError } from '../errors'
 import { Condition, now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
-/** The consecutive errors of one partition's handler. kafkajs' retry helper, the retrier, counts them and sets the delays. */
+/** The consecutive errors of one partition's handler. kafkajs' retrier counts them and sets the delays. */
 class Streak {
   readonly since = now()
-  /** Reports the outcome of the current retry to the retrier. Null during a back-off, when the handler must not be called. */
+  /** Reports this retry's outcome to the retrier. Null during a back-off, when the handler must not be called. */
   attempt: { resolve(): void; reject(error: unknown): void } | null = null
   /**
-   * When the back-off before the second or a later retry ended. Like stock kafkajs, such a retry also waits for the
-   * pending Fetch requests: until all brokers without a failing partition have returned records, or for `maxWaitTimeInMs`.
-   * Otherwise retries would run out sooner, and a database outage that stock kafkajs survives could crash the consumer.
+   * When the back-off before the second or a later retry ended. As in stock kafkajs, such a retry also awaits pending
+   * fetches: until all brokers without a failing partition have returned records, or for `maxWaitTimeInMs`. Otherwise
+   * retries would run out sooner, and a database outage that stock kafkajs survives could cause a crash.
    */
   awaitsFetchesSince = 0
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
@@ -22,7 +22,7 @@ class Streak {
   constructor(public error: unknown) {}
 }
 
-/** Decides when to retry a partition whose handler, Fetch or offset lookup has failed, and when to crash the consumer instead. */
+/** Decides when to retry a partition whose handler, Fetch or offset lookup failed, and when to crash the consumer. */
 export class Retries {
   private readonly streaks = new Map<PartitionState, Streak>()
   private readonly backoffEnded = new Condition()
@@ -65,8 +65,8 @@ export class Retries {
   /** Passes an error, usually the handler's, to kafkajs' retrier, which backs the partition off or gives up. */
   failed(state: PartitionState, thrown: unknown): void {
     if (!this.run.isRunning || state.partition.phase === 'gone') return
-    // A handler can throw a group error such as ILLEGAL_GENERATION if it calls `transaction.sendOffsets()` during a rebalance.
-    // Stock kafkajs then rejoins instead of crashing. To avoid a crash here too, the error is made retriable.
+    // A handler can throw a group error such as ILLEGAL_GENERATION if it calls `transaction.sendOffsets()` during a
+    // rebalance. Stock kafkajs then rejoins instead of crashing. To avoid a crash here, the error is made retriable.
     const error = isRebalancing(thrown) || isMembershipLost(thrown) ? retriableError(describeError(thrown)) : thrown
     const streak = this.streaks.get(state)
     if (streak && !streak.isForgiven) {
@@ -98,9 +98,9 @@ export class Retries {
   }
 
   /**
-   * Crashes the consumer after the retrier has given up on one partition. If the error was retried, this first waits until the
-   * other failing partitions have ended their back-off. Back-offs are random, so among many partitions one runs out of retries
-   * early. Without the wait, a consumer with many partitions would crash sooner in an outage than one with few.
+   * Crashes the consumer after the retrier gives up on one partition. If the error was retried, this first waits until
+   * the other failing partitions end their back-off. Back-offs are random, so among many partitions one runs out of
+   * retries early. Without the wait, a consumer with many partitions would crash sooner in an outage than one with few.
    */
   private async giveUp(streak: Streak, error: { retryCount?: number }): Promise<void> {
     streak.isOver = true
@@ -119,8 +119,8 @@ export class Retries {
   }
 
   /**
-   * Resets the retry counts of all partitions after each rebalance round, as stock kafkajs does. This matters when all members
-   * fail, say in a database outage: the first crash causes a rebalance, which gives the others new retries before they crash too.
+   * Resets all retry counts after each rebalance round, like stock kafkajs. This matters when all members fail, say in
+   * a database outage: the first crash causes a rebalance, which gives the others new retries before they crash too.
    */
   forgiveAll(): void {
     for (const streak of this.streaks.values()) streak.isForgiven = true

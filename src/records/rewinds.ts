@@ -6,7 +6,7 @@ import type { PartitionState, RunState } from './state'
 
 /** How long all partitions wait for the running handler calls, before those count as slow. */
 export const quickMs = 100
-/** How long the handlers wait for an async listener to commit or seek. In stock kafkajs the round gives it that time. */
+/** How long the handlers wait for an async listener to commit or seek. In stock kafkajs a round gives it that time. */
 const listenerMs = 300
 const pollMs = 10
 /** How much longer a partition without a commit waits for a seek, if the service seeks: its offset is in a database. */
@@ -38,7 +38,7 @@ export class Rewinds {
     while (turns.size > 0) await membership.changed.wait()
   }
 
-  /** Calls `emit`, gives its listeners a moment, and rewinds the partitions that they have neither committed nor sought. */
+  /** Calls `emit`, gives its listeners a moment, and rewinds the partitions they have neither committed nor sought. */
   async around(emit: () => Promise<void>): Promise<void> {
     const { run, commits, seeks } = this
     const states = [...run.partitions.values()]
@@ -66,7 +66,7 @@ export class Rewinds {
     this.run.wake()
   }
 
-  /** Has `Positions` ask for the committed offset. Only the coordinator knows whether a transaction has committed one. */
+  /** Has `Positions` ask for the committed offset. Only the coordinator knows whether a transaction committed one. */
   private rewind(state: PartitionState): void {
     state.refetchFrom(state.position)
     state.lookup = 'rewind'

@@ -1,16 +1,16 @@
 import type { Commits } from './commits'
 import type { PartitionState, RunState } from './state'
 
-/** Implements `consumer.seek()`. A seek stays pending until this member has the partition and no handler is running for it. */
+/** Implements `consumer.seek()`. A seek is pending until this member has the partition and no handler runs for it. */
 export class Seeks {
   /** True once the service has called `seek()` in this run. */
   wasCalled = false
   /** The names of the partitions that were sought since `Rewinds` last cleared this set. */
   readonly recent = new Set<string>()
   private readonly pending = new Map<string, bigint>()
-  /** Each partition's `lastTurn` when its last seek was carried out. If that is unchanged, no handler has run since the seek. */
+  /** Each partition's `lastTurn` when its last seek was applied. If that is unchanged, no handler has run since. */
   private readonly appliedAfterTurn = new WeakMap<PartitionState, number>()
-  /** By partition name, the target of a seek that was undone by giving up the partition. `roundEnded()` repeats the seek. */
+  /** By partition name, the target of a seek undone by giving up the partition. `roundEnded()` repeats the seek. */
   private readonly undone = new Map<string, bigint>()
 
   constructor(
@@ -32,12 +32,12 @@ export class Seeks {
   }
 
   /**
-   * Called when the member gives up or loses a partition. Its seek must not stay pending, because another member may consume the
-   * partition next. But an eager rebalance often gives the partition straight back, so the seek is kept for `roundEnded()`.
+   * Called when the member gives up or loses a partition. Its seek must not stay pending, as another member may get the
+   * partition next. But an eager rebalance often gives it straight back, so the seek is kept for `roundEnded()`.
    */
   drop(state: PartitionState): void {
     const { name, position, committed, lastTurn } = state
-    // The restart at the committed offset would also undo an earlier seek to before that offset, if no handler has run since.
+    // The restart at the committed offset would also undo an earlier seek to before it, if no handler has run since.
     const isReplayDue = this.appliedAfterTurn.get(state) === lastTurn && position < committed
     const offset = this.pending.get(name) ?? (isReplayDue ? position : undefined)
     this.pending.delete(name)
@@ -67,8 +67,8 @@ export class Seeks {
   }
 
   /**
-   * Which offset to look up for a seek to -1 (in Kafka: "latest") or -2 ("earliest"). As in stock kafkajs, `fromBeginning` and
-   * `autoCommit` decide. Services seek to -1 when they have no stored offset, so "latest" could make them skip records.
+   * The offset to look up for a seek to -1 (Kafka's "latest") or -2 ("earliest"). As in stock kafkajs, `fromBeginning`
+   * and `autoCommit` decide. Services with no stored offset seek to -1, so "latest" could skip records.
    */
   private lookupFor({ topic }: PartitionState, offset: bigint): PartitionState['lookup'] {
     const { service } = this.run

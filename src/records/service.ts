@@ -1,7 +1,7 @@
 import type { FetchedPartition, FetchSettings } from '../cluster/requests'
 import type { Partition } from '../group/partitions'
 
-/** The options and handlers of the user's application ("the service"). `src/kafkajs/service.ts` reads them from kafkajs. */
+/** The options and handlers of the application ("the service"). `src/kafkajs/service.ts` reads them from kafkajs. */
 export interface Service {
   readonly topics: readonly string[]
   readonly fetch: FetchSettings
@@ -20,7 +20,7 @@ export interface Service {
   isPaused(partition: Partition): boolean
   /** Pauses the partition, and returns a function that resumes it. */
   pause(partition: Partition): () => void
-  /** Returns and forgets the offset that a producer of the same `Kafka` instance has committed with `sendOffsets()`, if any. */
+  /** Returns and forgets any offset that a producer of the same `Kafka` instance committed with `sendOffsets()`. */
   takeTransactionOffset(partition: Partition): bigint | undefined
   /**
    * Calls `attempt` until it resolves, with the delays of the consumer's `retry` option. If the retries are used up or
@@ -48,9 +48,9 @@ export interface RecordEvents {
 /** The part of kafkajs' `Batch` class that the consume loop uses. `eachBatch` gets such an object as `batch`. */
 export interface Batch {
   highWatermark: string
-  /** The records for the handler. Control records (transaction markers) and records of aborted transactions are left out. */
+  /** The records for the handler. Control records (transaction markers) and aborted records are left out. */
   messages: { offset: string }[]
-  /** Null if log compaction has emptied the batch. Unlike `messages`, both offsets count control records and aborted records. */
+  /** Null if log compaction emptied the batch. Unlike `messages`, both offsets count control and aborted records. */
   firstOffset(): string | null
   lastOffset(): string
 }

@@ -11,13 +11,13 @@ import type { Service } from './service'
 
 let statesCreated = 0
 
-/** The offsets, buffer and retry state of one assigned partition. Normally `committed` ≤ `position` ≤ `buffer.fetchOffset`. */
+/** The offsets, buffer and retry state of a partition. Normally `committed` ≤ `position` ≤ `buffer.fetchOffset`. */
 export class PartitionState {
   readonly topic: string
   readonly name: string
   /** Orders the partitions as they were assigned. */
   readonly index = statesCreated++
-  /** The offset after the last record that the handler has finished. Auto commit commits this offset. Negative while unknown. */
+  /** The offset after the last record that the handler has finished. Auto commit uses it. Negative while unknown. */
   position = -1n
   /** The group's committed offset as far as this member knows; -1 if there is none. */
   committed = -1n
@@ -28,7 +28,7 @@ export class PartitionState {
   initial = -1n
   /** Where a rewind goes at most: the service's last manual commit, or the first record that a handler got, or -1. */
   uncommittedFrom = -1n
-  /** The offset after the last record that was passed to a handler. Unlike `position`, it does not count control records. */
+  /** The offset after the last record passed to a handler. Unlike `position`, it does not count control records. */
   deliveredTo = -1n
   readonly assignedAt = now()
   /** True while no handler may start, because REBALANCING and GROUP_JOIN are due or their listeners are at work. */
@@ -38,12 +38,12 @@ export class PartitionState {
    * - `committed`: the group's committed offset;
    * - `rewind`: the same, to deliver the uncommitted records again;
    * - `earliest`, `latest`: the start or the end of the log;
-   * - `zero`: offset 0 if the log still has it, otherwise the end. This imitates stock kafkajs' seek to -1 without `autoCommit`;
+   * - `zero`: offset 0 if the log still has it, else the end. Imitates stock kafkajs' seek to -1 without `autoCommit`;
    * - `range`: both ends of the log, to check the fetch offset after OFFSET_OUT_OF_RANGE.
    */
   lookup: 'committed' | 'rewind' | 'earliest' | 'latest' | 'zero' | 'range' | null = 'committed'
   buffer: FetchBuffer
-  /** The replica that the partition's leader has told this consumer to fetch from (KIP-392), and until when that applies. */
+  /** The replica that the partition's leader told this consumer to fetch from (KIP-392), and until when. */
   readReplica: { readonly nodeId: number; readonly until: number } | null = null
   /** Counts the partition's consecutive failed offset lookups and fetches. */
   readonly backoff = new Backoff()
@@ -55,13 +55,13 @@ export class PartitionState {
    */
   awaitsCommit = false
   /**
-   * True if `eachBatch` left some records of its last batch unresolved. Those records are fetched again, which discards the
-   * whole buffer. The handler will probably do the same next time, so the partition is not prefetched while this is true.
+   * True if `eachBatch` left some records of its last batch unresolved. Those are refetched, which discards the whole
+   * buffer. The handler will probably do the same next time, so the partition is not prefetched meanwhile.
    */
   resolvesInPart = false
-  /** The sequence number of this partition's latest `Turn`; 0 if none. A free worker takes the partition with the lowest. */
+  /** The sequence number of the latest `Turn`; 0 if none. A free worker takes the partition with the lowest. */
   lastTurn = 0
-  /** Counts the END_BATCH_PROCESS events, so that `FetchEvents` can tell whether a batch has ended since the last FETCH_START. */
+  /** Counts END_BATCH_PROCESS events, so `FetchEvents` can tell if a batch has ended since the last FETCH_START. */
   batchesEnded = 0
 
   constructor(
@@ -73,7 +73,7 @@ export class PartitionState {
     this.buffer = new FetchBuffer(partition, service, -1n)
   }
 
-  /** Whether a handler has returned from records that the service has yet to commit. Commits in transactions do not count. */
+  /** Whether a handler has returned from records the service has yet to commit. Transactional commits do not count. */
   get hasUncommitted(): boolean {
     return !this.service.autoCommit && this.uncommittedFrom < this.position && this.uncommittedFrom < this.deliveredTo
   }
@@ -95,22 +95,22 @@ export class PartitionState {
   }
 }
 
-/** The period in which one worker handles one partition: one call of `eachBatch`, or a series of calls of `eachMessage`. */
+/** The period in which one worker handles one partition: one `eachBatch` call, or a series of `eachMessage` calls. */
 export interface Turn {
   readonly state: PartitionState
   /** When the handler last made progress, such as finishing a record, calling `heartbeat()` or completing a commit. */
   progressAt: number
-  /** How many manual commits of this partition are pending. A handler that waits for a commit does not count as stuck. */
+  /** How many manual commits of this partition are pending. A handler that waits for one does not count as stuck. */
   pendingCommits: number
 }
 
-/** The state that all parts of the consume loop (fetcher, workers, commits and so on) share during one `consumer.run()`. */
+/** The state that all parts of the consume loop (fetcher, workers, commits and so on) share in one `consumer.run()`. */
 export class RunState {
   /** The partitions that this member holds, keyed by `topic-partition`. */
   readonly partitions = new Map<string, PartitionState>()
   /**
-   * One entry for each running handler, written by `Workers`. The key is the partition's name and not its `PartitionState`,
-   * because a handler may still run after its partition was lost and assigned again with a new `PartitionState`.
+   * One entry per running handler, written by `Workers`. The key is the partition's name, not its `PartitionState`, as
+   * a handler may still run after its partition was lost and assigned again with a new `PartitionState`.
    */
   readonly turns = new Map<string, Turn>()
   /** True from the consumer's first GROUP_JOIN event until `stop()`. */
@@ -161,7 +161,7 @@ export class RunState {
     }
   }
 
-  /** The id of the broker to fetch from: the partition's preferred read replica (KIP-392), or else its leader, if it has one. */
+  /** The id of the broker to fetch from: the partition's preferred read replica (KIP-392), else its leader, if any. */
   brokerOf({ topic, partition, readReplica }: PartitionState): number | undefined {
     const hasReplica = readReplica && readReplica.until > now() && this.cluster.brokers.has(readReplica.nodeId)
     return hasReplica ? readReplica.nodeId : this.cluster.leaderOf(topic, partition.id)?.nodeId
@@ -193,7 +193,7 @@ export class RunState {
       this.update([...(changed === 'all' ? this.partitions.values() : changed)], changed === 'all')
   }
 
-  /** Whether `time`, a value of `now()`, has been reached. If not, a timer makes the consume loop run again at that time. */
+  /** Whether `time`, a value of `now()`, has been reached. If not, a timer makes the consume loop run again then. */
   isDueOrWake(time: number): boolean {
     if (time === 0 || time <= now()) return true
     if (time < this.timerAt) {

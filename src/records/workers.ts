@@ -64,12 +64,12 @@ export class Workers {
     state.lastTurn = ++this.turnsBegun
     run.turns.set(state.name, turn)
     try {
-      // With a backlog, let the event loop send the next Fetch first. A CPU-bound handler would otherwise delay that request.
+      // With a backlog, let the event loop send the next Fetch first. A CPU-bound handler would otherwise delay it.
       const [open] = await Promise.all([state.buffer.take(), state.buffer.mayHaveBacklog && yieldToEventLoop()])
       if (run.membership.isHeartbeatLate) await run.membership.catchUpHeartbeat()
       if (turn.mayContinue && state.position <= open.startOffset) await this.handle(turn, open)
     } catch (error) {
-      // `handle()` catches the handler's errors, so this error comes from decoding. The records are fetched again for a retry.
+      // `handle()` catches the handler's errors, so this one is from decoding. The records are refetched for a retry.
       state.refetchFrom(state.position)
       this.retries.failed(state, error)
     }
@@ -79,8 +79,8 @@ export class Workers {
     if (run.service.autoCommit && (!mayGoOn || commits.isOverdue)) {
       commits.autoCommit()
       state.awaitsCommit = true
-      // The partition's next batch normally waits until the coordinator has accepted the commit. With a backlog it waits only
-      // until the request is sent. That saves a round trip, and a sent commit is stored even if this process then crashes.
+      // The partition's next batch normally waits until the coordinator accepts the commit. With a backlog it waits
+      // only until the request is sent. That saves a round trip, and a sent commit is stored despite a crash.
       void commits.waitBriefly(state, state.buffer.hasBacklog ? 'sent' : 'accepted').then(() => {
         state.awaitsCommit = false
         if (!state.buffer.isEmpty) run.wake(state)
@@ -98,8 +98,8 @@ export class Workers {
     const startedAt = now()
     service.events.batchStarted(open.rest)
     try {
-      // Stock kafkajs does not call `eachBatch` for a batch that has only control records or aborted records. So such a batch
-      // goes to `turn.eachMessage()`, which finds no message to handle and only moves the position past the batch.
+      // Stock kafkajs does not call `eachBatch` for a batch that has only control or aborted records. So such a batch
+      // goes to `turn.eachMessage()`, which finds no message and only moves the position past the batch.
       const callsEachBatch = !service.eachMessage && open.rest.size > 0
       if (callsEachBatch) timers.setImmediate(() => this.decodeAhead(state))
       const handled = await (callsEachBatch
@@ -115,20 +115,20 @@ export class Workers {
       // The retry gets freshly fetched records, because the failed handler may have modified the message objects.
       state.refetchFrom(state.position)
       if (turn.wasInterrupted || state.partition.phase === 'gone') return
-      // A handler that rejects with null or undefined crashes stock kafkajs with a TypeError. The same error type is used here.
+      // A handler that rejects with null or undefined crashes stock kafkajs with a TypeError, so that is used here too.
       const error = thrown ?? new TypeError(`The handler rejected with ${thrown}`)
       const offset = service.eachMessage ? state.deliveredTo - 1n : open.rest.firstOffset
       service.events.handlerFailed(state.partition, offset, error)
-      // Reset the retry count if the handler made progress before it threw. For `eachBatch`, that needs `autoCommit` and a
-      // failure in mid-batch. Otherwise the handler may have resolved records and then failed to commit its transaction. Only
-      // a crash and restart of the consumer delivers those records again, so the retries must be allowed to run out.
+      // Reset the retry count if the handler progressed before it threw. For `eachBatch` that needs `autoCommit` and a
+      // failure in mid-batch. Otherwise the handler may have resolved records and then failed to commit its
+      // transaction. Only a crash and restart of the consumer redelivers them, so the retries must be able to run out.
       const countsAsProgress = service.eachMessage || (service.autoCommit && state.position < open.rest.nextOffset)
       if (state.position > startOffset && countsAsProgress) this.retries.endStreak(state)
       this.retries.failed(state, error)
     }
   }
 
-  /** Decodes the batch that will be handled next, to use the CPU while the `eachBatch` handler of `current` waits for I/O. */
+  /** Decodes the batch to be handled next, to use the CPU while the `eachBatch` handler of `current` waits for I/O. */
   private decodeAhead(current: PartitionState): void {
     const next = this.waiting.next ?? current
     if (this.run.turns.has(current.name)) next.buffer.decodeAhead()

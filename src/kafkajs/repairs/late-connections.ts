@@ -14,7 +14,7 @@ export function closeLateConnections(cluster: KafkaJSCluster): void {
   let isDisconnected = false
   let callsInProgress = 0
   const { brokerPool } = cluster
-  /** The brokers that kafkajs forgot at `disconnect()`. A running call may reconnect them, so they must be closed again. */
+  /** The brokers kafkajs forgot at `disconnect()`. A running call may reconnect them, so they must be closed again. */
   const forgotten = new Set<KafkaJSBroker>()
   const disconnect = cluster.disconnect.bind(cluster)
   cluster.disconnect = () => {
@@ -35,7 +35,7 @@ export function closeLateConnections(cluster: KafkaJSCluster): void {
       const isLate = isDisconnected && disconnects > before
       if (isLate) void Promise.allSettled([disconnect(), ...[...forgotten].map(broker => broker.disconnect())])
       if (callsInProgress === 0) forgotten.clear()
-      // The caller would send a request to the coordinator that was found, and so connect again. Throwing prevents that.
+      // The caller would send a request to the coordinator found, and so connect again. Throwing prevents that.
       if (isLate && name === 'findGroupCoordinator') throw disconnected()
       if (outcome.status === 'rejected') throw outcome.reason
       return outcome.value

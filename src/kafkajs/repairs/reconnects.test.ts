@@ -3,8 +3,8 @@ import { expect, test } from '@jest/globals'
 import type { KafkaJSConnection } from '../internals'
 import { resetOnReconnect } from './reconnects'
 
-// The rest of `resetOnReconnect` is tested by the describeGroup() scenarios in test/simulation/differential/scripts/failures.ts.
-// This case is tested here because it needs a real `net.Socket`, which the simulation does not use.
+// The describeGroup() scenarios in test/simulation/differential/scripts/failures.ts test the rest of
+// `resetOnReconnect`. This case needs a real `net.Socket`, which the simulation does not use.
 test('a dead connection that kafkajs ends again and again causes no MaxListenersExceededWarning', async () => {
   const Connection = require('kafkajs/src/network/connection')
   const logger = { namespace: () => logger, debug() {} }

@@ -5,11 +5,11 @@ import type { KafkaJSConnection } from '../internals'
 const sizeBytes = 4
 
 /**
- * Makes a kafkajs connection drop its old socket's state on a reconnect, and open one socket at a time. This fixes four bugs:
+ * Makes a kafkajs connection drop its old socket's state on reconnect and open one socket at a time. Fixes four bugs:
  * - The bytes of a response that was cut off stay in the buffer, so no later response can be decoded.
  * - Each caller that finds the connection closed opens its own socket, and the responses of these sockets get mixed.
  * - Each attempt to end a dead socket adds a listener to it, until Node prints a MaxListenersExceededWarning.
- * - A socket that connects after its timeout makes the connection count as open, and the next request crashes the consumer.
+ * - A socket that connects after its timeout marks the connection open, and the next request crashes the consumer.
  */
 export function resetOnReconnect(connection: KafkaJSConnection): void {
   const connect = connection.connect.bind(connection)
@@ -26,7 +26,7 @@ export function resetOnReconnect(connection: KafkaJSConnection): void {
     },
   }
   const openAfresh = () => {
-    // The old socket is destroyed first, so that its late `data` and `end` events cannot disturb the reopened connection.
+    // The old socket is destroyed first, so its late `data` and `end` events cannot disturb the reopened connection.
     connection.socket?.destroy()
     connection.chunks = []
     connection.bytesBuffered = 0
@@ -34,7 +34,7 @@ export function resetOnReconnect(connection: KafkaJSConnection): void {
     const opened = connect()
     const { socket } = connection
     return opened.catch(error => {
-      // Destroy the socket, or it could still connect after a timeout, and kafkajs would then mark the connection as open.
+      // Destroy the socket, or it could still connect after a timeout, and kafkajs would mark the connection as open.
       socket?.destroy()
       throw error
     })

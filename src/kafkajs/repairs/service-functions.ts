@@ -4,7 +4,7 @@ import type { Reporter } from '../../group/reporter'
 import { now, timers } from '../../timing'
 import type { KafkaJSConnection } from '../internals'
 
-/** How long a function of the service may take, unless it took long before. This is kafkajs' `authenticationTimeout`. */
+/** How long a function of the service may take, unless it took long before. Equals kafkajs' `authenticationTimeout`. */
 const usualLimitMs = 10_000
 /** kafkajs' errors for a function that has failed or returned nothing. Its other errors are about the broker. */
 const aboutTheService = /^Failed to connect: |Invalid OAuth bearer token/
@@ -59,8 +59,8 @@ export class ServiceFunctions {
     connection.connect = () => this.call('socketFactory', connect)
     const { sasl } = connection
     if (!sasl) return
-    // The application may change the password in its `sasl` object later, so a proxy reads from that object instead of copying it.
-    // kafkajs also writes its built-in provider to `connection.sasl`. That goes to `written`, as the object may be frozen.
+    // The application may change the password in its `sasl` object later, so it is proxied instead of copied. kafkajs
+    // also writes its built-in provider to `connection.sasl`. That goes to `written`, as the object may be frozen.
     const written: typeof sasl = {}
     const provider = () => written.authenticationProvider ?? sasl.authenticationProvider
     const guarded = (place: unknown) => ({
