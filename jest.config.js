@@ -1,12 +1,8 @@
 'use strict'
 
+const swc = { jsc: { target: 'es2022', parser: { syntax: 'typescript' } }, module: { type: 'commonjs' } }
 /** @type {import('jest').Config['transform']} */
-const transform = {
-  '^.+\\.ts$': [
-    '@swc/jest',
-    { jsc: { target: 'es2022', parser: { syntax: 'typescript' } }, module: { type: 'commonjs' } },
-  ],
-}
+const transform = { '^.+\\.ts$': ['@swc/jest', swc] }
 const common = { testEnvironment: 'node', transform, moduleFileExtensions: ['ts', 'js', 'cjs', 'json'] }
 const withoutBroker = '**/lab/{page,presets}.test.ts'
 
@@ -18,6 +14,7 @@ module.exports = {
     {
       ...common,
       displayName: 'unit',
+      restoreMocks: true,
       roots: ['<rootDir>/src', '<rootDir>/test', '<rootDir>/lab/model'],
       testMatch: ['**/*.test.ts'],
       testPathIgnorePatterns: ['/test/packaging/', '/test/simulation/'],

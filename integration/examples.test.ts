@@ -38,12 +38,8 @@ const prints = ({ output }: Program, text: RegExp) =>
   until(`a line that matches ${text}`, () => output.some(line => text.test(line)), { explain })
 
 test('join.js: every order meets its payment through an added member, a kill and a deploy', async () => {
-  const paid = () =>
-    new Set(
-      consumers
-        .flatMap(({ output }) => output.flatMap(line => /^order (\d+) is paid/.exec(line)?.[1] ?? []))
-        .map(Number),
-    )
+  const paidIn = ({ output }: Program) => output.flatMap(line => /^order (\d+) is paid/.exec(line)?.[1] ?? [])
+  const paid = () => new Set(consumers.flatMap(paidIn).map(Number))
   /** Waits for a group of `size`, and then until all orders are paid, up to some new ones in each partition. */
   async function joins(size: number): Promise<void> {
     await settled('join', size, ['orders', 'payments'])
@@ -88,10 +84,9 @@ test('cache.js: a new pod is ready while it waits, and its cache has the orders 
   const pod = async (HOSTNAME: string) => {
     const PORT = String(await freePort())
     const program = start('cache.js', { STORE, PORT, HOSTNAME, KUBERNETES_SERVICE_HOST: '127.0.0.1' })
-    await until(`that ${HOSTNAME} is ready`, async () => (await fetch(`http://127.0.0.1:${PORT}/ready`)).ok, {
-      explain,
-    })
-    return { ...program, live: () => fetch(`http://127.0.0.1:${PORT}/live`).then(response => response.json()) }
+    const probe = (path: string) => fetch(`http://127.0.0.1:${PORT}${path}`)
+    await until(`that ${HOSTNAME} is ready`, async () => (await probe('/ready')).ok, { explain })
+    return { ...program, live: () => probe('/live').then(response => response.json()) }
   }
   const old = await pod('orders-5d4f8c7b9-aaaaa')
   await prints(old, /orders up to/)

@@ -55,10 +55,8 @@ function metricsFromLog(lines: readonly LogRecord[]): Record<string, number> {
   const sum = (records: readonly LogRecord[], field: string) =>
     records.reduce((total, record) => total + Number(record[field] ?? 0), 0)
   // For a group's first assignment, the log says `moved: 0, kept: 0`, but the metrics count all partitions as moved.
-  const first = sum(
-    rebalances.filter(({ moved, kept }) => moved === 0 && kept === 0),
-    'partitions',
-  )
+  const firsts = rebalances.filter(({ moved, kept }) => moved === 0 && kept === 0)
+  const first = sum(firsts, 'partitions')
   const losses = lines.filter(({ event }) => event === 'partitions-lost')
   return {
     kafka_consumer_assigned_partitions: Number(assignments.at(-1)?.assigned ?? 0),

@@ -31,12 +31,7 @@ function buildPage(name: string, entry: string): void {
   const html = readFileSync(join(root, 'lab/page.html'), 'utf8').replace('<!-- bundle -->', () => {
     const options = { bundle: true, minify: true, format: 'esm', target: 'es2022', outdir: 'dist' } as const
     // Node's modules are imported only by files of src that the pages reach but do not use, and that esbuild drops.
-    const { outputFiles } = buildSync({
-      ...options,
-      external: ['node:*'],
-      entryPoints: [join(root, 'lab/view', entry)],
-      write: false,
-    })
+    const { outputFiles } = buildSync({ ...options, external: ['node:*'], entryPoints: [entry], write: false })
     const inlined = outputFiles.map(({ path, text }) =>
       path.endsWith('.css') ? `<style>${text}</style>` : `<script type="module">${text}</script>`,
     )
@@ -55,6 +50,6 @@ runMain(async args => {
   }
   const ofPages = [...sources, ...filesIn('lab').filter(file => !file.startsWith(join('lab', 'dist')))]
   for (const [page, entry] of Object.entries({ 'index.html': 'main.tsx', 'live.html': 'live.tsx' }))
-    if (force || isOutdated(`lab/dist/${page}`, ofPages)) buildPage(page, entry)
+    if (force || isOutdated(`lab/dist/${page}`, ofPages)) buildPage(page, join(root, 'lab/view', entry))
   return 0
 })

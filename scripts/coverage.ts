@@ -18,11 +18,8 @@ export const jestCoverage = [
 /** Prints the share of lines that ran, by folder, and writes all counts to one lcov.info. Returns an exit status. */
 export async function reportCoverage(): Promise<number> {
   const c8 = ['node_modules/c8/bin/c8.js', 'report', '--merge-async', '--include=dist/**', '--reporter=lcovonly']
-  const status = await run(process.execPath, [
-    ...c8,
-    `--reports-dir=${folder}/simulation`,
-    `--temp-directory=${counting.NODE_V8_COVERAGE}`,
-  ])
+  const folderFlags = [`--reports-dir=${folder}/simulation`, `--temp-directory=${counting.NODE_V8_COVERAGE}`]
+  const status = await run(process.execPath, [...c8, ...folderFlags])
   if (status !== 0) return status
   const files = mergeLcov(['unit', 'simulation'].map(part => readFileSync(join(folder, part, 'lcov.info'), 'utf8')))
   const lines = [...files].flatMap(([file, hits]) => [`SF:${file}`, ...[...hits].map(pair => `DA:${pair}`), end])

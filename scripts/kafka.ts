@@ -4,7 +4,7 @@ import { startKafka } from '../test/support/kafka'
 import { startExampleTraffic } from '../test/support/program'
 import { runMain } from '../test/support/run-main'
 
-async function main(): Promise<number> {
+runMain(async () => {
   const BROKERS = (await startKafka({ announce: true })).brokers.join(',')
   for (const TOPIC of ['orders', 'payments']) await startExampleTraffic({ BROKERS, TOPIC })
   console.log(`
@@ -16,6 +16,4 @@ Orders and payments are written, 12 partitions each. In other terminals:
 Ctrl-C ends it.`)
   await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
   return 0
-}
-
-runMain(main)
+})

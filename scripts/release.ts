@@ -19,10 +19,8 @@ if (address) {
   writeFileSync('package.json', `${JSON.stringify(manifest, null, 2)}\n`)
   const isPicture = (path: string) => /\.(png|svg)$/.test(path)
   const absolute = (path: string) => `${address}/${isPicture(path) ? 'raw' : 'blob'}/v${manifest.version}/${path}`
-  writeFileSync(
-    'README.md',
-    readme.replace(unreleased, '').replace(relative, (_, before, path) => `${before}${absolute(path)}`),
-  )
+  const linked = readme.replace(relative, (_, before, path) => `${before}${absolute(path)}`)
+  writeFileSync('README.md', linked.replace(unreleased, ''))
 } else if (!manifest.repository || !manifest.bugs || relative.test(readme) || unreleased.test(readme)) {
   console.error('Not published: the repository URL is not set. See "Releasing" in CONTRIBUTING.md.')
   process.exitCode = 1

@@ -106,9 +106,8 @@ function finish() {
     if (maySkip) console.log(`skipped  ${each}`)
     else failures.push(`${each}: skipped, although nothing may be skipped here`)
   for (const each of failures) console.log(`FAILED   ${each}`)
-  console.log(
-    `${passed} passed, ${failures.length} failed${maySkip && skips.length > 0 ? `, ${skips.length} skipped` : ''}`,
-  )
+  const skipped = maySkip && skips.length > 0 ? `, ${skips.length} skipped` : ''
+  console.log(`${passed} passed, ${failures.length} failed${skipped}`)
   process.exit(failures.length > 0 ? 1 : 0)
 }
 

@@ -1,4 +1,4 @@
-import { afterEach, expect, jest, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import { cooperativeStickyAssignor } from './assignors'
 import { type Group, Membership } from './group/membership'
 import { Partitions } from './group/partitions'
@@ -9,9 +9,6 @@ import { memberOptions } from './options'
 import type { Obstacle } from './records/progress'
 
 withFakeTimers({ now: 1_800_000_000_000 })
-afterEach(() => {
-  jest.restoreAllMocks()
-})
 
 /** Starts a `Health` for a member with one partition and a 10 s session timeout. `obstacleOf` says why it stalls. */
 function start(obstacleOf: () => Obstacle | null) {
@@ -19,11 +16,8 @@ function start(obstacleOf: () => Obstacle | null) {
   const partitions = new Partitions()
   partitions.assign([{ topic: 'orders', partitions: [3] }], 1)
   const config = { groupId: 'g', sessionTimeout: 10_000, rebalanceTimeout: 10_000 }
-  const membership = new Membership(
-    { partitions, reporter } as Group,
-    config,
-    memberOptions({}, { ...config, heartbeatInterval: 3000 }),
-  )
+  const options = memberOptions({}, { ...config, heartbeatInterval: 3000 })
+  const membership = new Membership({ partitions, reporter } as Group, config, options)
   membership.enter('consuming')
   const health = new Health(reporter)
   health.watch({ membership, records: { handledAt: 0 }, progress: { obstacleOf, longestSilenceMs: 0 } })
@@ -71,10 +65,8 @@ test('a blocked event loop is logged as soon as timers fire again', () => {
 test('a stuck member is not healthy', () => {
   const { health, membership } = start(() => null)
   membership.enter('stuck')
-  expect(health.status()).toMatchObject({
-    healthy: false,
-    reason: expect.stringContaining('no progress for 300000 ms'),
-  })
+  const reason = expect.stringContaining('no progress for 300000 ms')
+  expect(health.status()).toMatchObject({ healthy: false, reason })
 })
 
 test.each([

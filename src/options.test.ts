@@ -1,5 +1,5 @@
 import os from 'node:os'
-import { afterEach, expect, jest, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import pino from 'pino'
 import { cooperativeStickyAssignor } from './assignors'
 import { memberOptions, mergeOptions, validateOptions } from './options'
@@ -27,10 +27,8 @@ test.each([
 test('an option that is set to its default behaves like the default, also with plansOnly', () => {
   const defaults = { drainTimeoutMs: 500, handOverTimeoutMs: 20_000, onStop: 'default', coPartitioned: [] } as const
   const consumer = { heartbeatInterval: 3000, sessionTimeout: 30_000 }
-  expect(memberOptions(defaults, consumer)).toEqual({
-    ...memberOptions({}, consumer),
-    instanceId: expect.any(Function),
-  })
+  const expected = { ...memberOptions({}, consumer), instanceId: expect.any(Function) }
+  expect(memberOptions(defaults, consumer)).toEqual(expected)
   expect(validateOptions('stickyAssignor', { ...defaults, plansOnly: true })).toMatchObject(defaults)
 })
 
@@ -40,8 +38,6 @@ test.each([
 ])('a second assigner that contradicts the first about plansOnly is refused: %s', (field, first, second) => {
   expect(() => mergeOptions(first, second)).toThrow(expect.objectContaining({ field }))
 })
-
-afterEach(() => void jest.restoreAllMocks())
 
 test.each([
   ['orders-6d4cf56db6-x7k2p', 'orders-6d4cf56db6'],

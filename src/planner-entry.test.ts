@@ -3,13 +3,11 @@ import { join } from 'node:path'
 import { createContext, runInContext } from 'node:vm'
 import { expect, test } from '@jest/globals'
 
-const root = join(__dirname, '..')
+const esbuild = require.resolve('esbuild/bin/esbuild')
 
 test('the ./planner entry point works without Node APIs', () => {
   const flags = ['--bundle', '--platform=browser', '--format=iife', '--global-name=planner']
-  const bundle = execFileSync(join(root, 'node_modules/esbuild/bin/esbuild'), ['src/planner-entry.ts', ...flags], {
-    cwd: root,
-  })
+  const bundle = execFileSync(esbuild, [join(__dirname, 'planner-entry.ts'), ...flags])
   const members = [
     { memberId: 'a', topics: ['t'], owned: { t: [0, 1] }, generation: 1 },
     { memberId: 'b', topics: ['t'] },

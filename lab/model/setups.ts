@@ -10,34 +10,24 @@ export interface Setup {
   readonly handsOver?: boolean
 }
 
-const setup = (strategy: ToolStrategy, subtitle: string, rule: string) => ({ name: strategy, strategy, subtitle, rule })
+const rules = {
+  roundrobin:
+    'Assigns all partitions in turn, in order of member ids, and ignores previous owners. kafkajs’ own assigner does the same if all subscriptions are equal.',
+  range: 'Splits each topic separately into ranges, in order of member ids. Ignores previous owners.',
+  'kafka-sticky': 'A model of Kafka’s sticky assignor, for equal subscriptions without racks.',
+  sticky: 'Balance first, then as few moves as any plan of that balance can have, then topics spread evenly.',
+  'cooperative-sticky':
+    'The same plan as sticky, in two rounds: moving partitions are revoked first, and the others keep being consumed.',
+}
+
+const setup = (name: ToolStrategy, subtitle: string) => ({ name, strategy: name, subtitle, rule: rules[name] })
 
 export const setups: readonly Setup[] = [
-  setup(
-    'roundrobin',
-    'kafkajs’ default',
-    'Assigns all partitions in turn, in order of member ids, and ignores previous owners. kafkajs’ own assigner does the same if all subscriptions are equal.',
-  ),
-  setup(
-    'range',
-    'Java’s default',
-    'Splits each topic separately into ranges, in order of member ids. Ignores previous owners.',
-  ),
-  setup(
-    'kafka-sticky',
-    'Java’s, modelled',
-    'A model of Kafka’s sticky assignor, for equal subscriptions without racks.',
-  ),
-  setup(
-    'sticky',
-    'this package, eager',
-    'Balance first, then as few moves as any plan of that balance can have, then topics spread evenly.',
-  ),
-  setup(
-    'cooperative-sticky',
-    'this package',
-    'The same plan as sticky, in two rounds: moving partitions are revoked first, and the others keep being consumed.',
-  ),
+  setup('roundrobin', 'kafkajs’ default'),
+  setup('range', 'Java’s default'),
+  setup('kafka-sticky', 'Java’s, modelled'),
+  setup('sticky', 'this package, eager'),
+  setup('cooperative-sticky', 'this package'),
   {
     name: 'hand-over',
     strategy: 'cooperative-sticky',

@@ -67,10 +67,7 @@ test('names like __proto__ are ordinary, and a given start has only existing par
   const consumers = ['__proto__', 'constructor'].map(id => ({ id, owned: ['__proto__-0', 'gone-0'] }))
   const start = { topics: [{ topic: '__proto__', partitions: 2 }], consumers }
   const { outcomes } = runOf({ start, steps: [[]] }, 'sticky')
-  expect(outcomes.map(countsOf)).toEqual([
-    [0, 1],
-    [1, 1],
-  ])
+  expect(outcomes.map(outcome => countsOf(outcome).join('/'))).toEqual(['0/1', '1/1'])
 })
 
 test('a topic cannot shrink', () => {

@@ -1,4 +1,11 @@
+import type { ComponentProps } from 'preact'
 import { useState } from 'preact/hooks'
+
+export const Button = ({ label, ...props }: ComponentProps<'button'> & { label: string | number }) => (
+  <button type="button" {...props}>
+    {label}
+  </button>
+)
 
 /** A button that copies the string that `text()` returns to the clipboard. It is disabled if `text` is undefined. */
 export function CopyButton({ label, text }: { label: string; text: (() => string) | undefined }) {
@@ -13,11 +20,7 @@ export function CopyButton({ label, text }: { label: string; text: (() => string
       open(URL.createObjectURL(new Blob([text!()], { type: 'text/plain;charset=utf-8' })))
     }
   }
-  return (
-    <button type="button" class="copy" aria-live="polite" disabled={!text} onClick={copy}>
-      {isCopied ? 'Copied' : label}
-    </button>
-  )
+  return <Button label={isCopied ? 'Copied' : label} class="copy" aria-live="polite" disabled={!text} onClick={copy} />
 }
 
 interface SwitchProps {
@@ -31,9 +34,7 @@ interface SwitchProps {
 export const Switch = ({ name, options, value, onChange }: SwitchProps) => (
   <fieldset class="switch" name={name} aria-label={name}>
     {options.map((option, i) => (
-      <button key={option} type="button" aria-pressed={i === value} onClick={() => onChange(i)}>
-        {option}
-      </button>
+      <Button key={option} label={option} aria-pressed={i === value} onClick={() => onChange(i)} />
     ))}
   </fieldset>
 )

@@ -1,8 +1,9 @@
 /** Shows a button for each topic and consumer. Clicking one opens a form, which adds a step to the scenario. */
 
 import type { ComponentChildren, ComponentProps } from 'preact'
-import { type Action, type Consumer, deployOf, nextNames, podId, type Topic } from '../model/scenario'
+import { type Consumer, deployOf, nextNames, podId, type Topic } from '../model/scenario'
 import { limits } from '../model/url'
+import { Button } from './controls'
 import { hueOf, topicLabel } from './rows'
 import { addSteps, openScenario, service, state, update } from './state'
 
@@ -17,9 +18,7 @@ export function GroupStrip() {
     <section class="strip" aria-label="Group">
       <div class="line">
         <small>Group</small>
-        <button type="button" class="token add" onClick={() => addSteps(...deployOf(consumers))}>
-          deploy
-        </button>
+        <Button class="token add" label="deploy" onClick={() => addSteps(...deployOf(consumers))} />
         <Token opens="new-group" kind="add" label="start with my own …" />
       </div>
       <div class="line">
@@ -34,9 +33,7 @@ export function GroupStrip() {
         {ids.map(id => (
           <Token key={id} opens={`consumer-${id}`} kind="" label={id} />
         ))}
-        <button type="button" class="token add" onClick={addOne}>
-          + 1
-        </button>
+        <Button class="token add" label="+ 1" onClick={addOne} />
         <Token opens="new-consumer" kind="add" label="+ consumers …" />
       </div>
       <div id="editor" key={editor}>
@@ -51,16 +48,14 @@ export function GroupStrip() {
 
 /** A button that opens or closes a form. `opens` identifies the form, and is in `state.editor` while it is open. */
 const Token = ({ opens, kind, label, style }: { opens: string; kind: string; label: string; style?: string }) => (
-  <button
-    type="button"
+  <Button
+    label={label}
     class={`token ${kind}`}
     style={style}
     aria-expanded={state.editor === opens}
     aria-controls="editor"
     onClick={() => update({ editor: state.editor === opens ? undefined : opens })}
-  >
-    {label}
-  </button>
+  />
 )
 
 function NewGroup() {
@@ -91,7 +86,7 @@ function TopicEditor({ topic }: { topic: Topic | undefined }) {
   const submit = (form: FormData) => addSteps([{ do: 'grow', topic: read(form) }])
   return (
     <Form title={topic?.topic ?? 'New topic'} verb={topic ? 'Apply' : 'Add'} submit={submit}>
-      {topic ? <Act label="Delete" action={{ do: 'delete', topic }} /> : <Name />}
+      {topic ? <Button label="Delete" onClick={() => addSteps([{ do: 'delete', topic }])} /> : <Name />}
       <Count name="Partitions" min={min} max={limits.partitions} defaultValue={topic ? min : 6} />
       <Field name="Broker racks" placeholder="none" defaultValue={topic?.racks?.join(' ') ?? ''} />
     </Form>
@@ -102,8 +97,8 @@ function ConsumerEditor({ consumer, topics }: { consumer: Consumer; topics: read
   const submit = (form: FormData) => addSteps([{ do: 'subscribe', consumer: { ...consumer, topics: chosenIn(form) } }])
   return (
     <Form title={consumer.id} verb="Apply" submit={submit}>
-      <Act label="Crash" action={{ do: 'crash', consumer }} />
-      <Act label="Remove" action={{ do: 'leave', consumer }} />
+      <Button label="Crash" onClick={() => addSteps([{ do: 'crash', consumer }])} />
+      <Button label="Remove" onClick={() => addSteps([{ do: 'leave', consumer }])} />
       <Subscription topics={topics} chosen={consumer.topics} />
     </Form>
   )
@@ -140,12 +135,6 @@ function Form(props: { title: string; verb: string; submit: (form: FormData) => 
     </form>
   )
 }
-
-const Act = ({ label, action }: { label: string; action: Action }) => (
-  <button type="button" onClick={() => addSteps([action])}>
-    {label}
-  </button>
-)
 
 const Field = (props: ComponentProps<'input'>) => (
   <label class="field">

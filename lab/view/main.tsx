@@ -1,7 +1,7 @@
 import { presets } from '../model/presets'
 import { encode } from '../model/url'
 import { Boards } from './board'
-import { CopyButton } from './controls'
+import { Button, CopyButton } from './controls'
 import { draw } from './draw'
 import { GroupStrip } from './group-strip'
 import { handleShortcut, Player } from './player'
@@ -15,9 +15,7 @@ const App = () => (
       {state.note && (
         <div class="note card" role="alert">
           {state.note}
-          <button type="button" class="quiet" aria-label="Dismiss" onClick={() => update({ note: undefined })}>
-            ×
-          </button>
+          <Button label="×" class="quiet" aria-label="Dismiss" onClick={() => update({ note: undefined })} />
         </div>
       )}
       <Player />

@@ -1,5 +1,6 @@
 /** The controls that play a scenario: a button per step, back, forward and play/pause, and their keyboard shortcuts. */
 
+import { Button } from './controls'
 import { goTo, lastStep, state, stepTitle, togglePlayback } from './state'
 
 export function Player() {
@@ -7,29 +8,26 @@ export function Player() {
   return (
     <section class="player line" aria-label="Steps">
       <div class="playback line">
-        <button type="button" aria-label="Step back" disabled={step === 0} onClick={() => goTo(step - 1)}>
-          ←
-        </button>
-        <button type="button" class="play" disabled={lastStep() === 0} onClick={togglePlayback}>
-          {state.isPlaying ? 'Pause' : 'Play'}
-        </button>
-        <button type="button" aria-label="Step forward" disabled={step === lastStep()} onClick={() => goTo(step + 1)}>
-          →
-        </button>
+        <Button label="←" aria-label="Step back" disabled={step === 0} onClick={() => goTo(step - 1)} />
+        <Button
+          label={state.isPlaying ? 'Pause' : 'Play'}
+          class="play"
+          disabled={lastStep() === 0}
+          onClick={togglePlayback}
+        />
+        <Button label="→" aria-label="Step forward" disabled={step === lastStep()} onClick={() => goTo(step + 1)} />
       </div>
       <div class="line">
         {Array.from({ length: lastStep() + 1 }, (_, i) => (
-          <button
+          <Button
             key={i}
-            type="button"
+            label={i}
             class="step"
             title={stepTitle(i)}
             aria-label={`Step ${i}: ${stepTitle(i)}`}
             aria-current={i === step ? 'step' : undefined}
             onClick={() => goTo(i)}
-          >
-            {i}
-          </button>
+          />
         ))}
       </div>
       <h2>

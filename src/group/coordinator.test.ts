@@ -1,9 +1,7 @@
-import { afterEach, expect, jest, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import type { Cluster } from '../cluster/cluster'
 import type { Broker } from '../cluster/requests'
 import { Coordinator } from './coordinator'
-
-afterEach(() => void jest.restoreAllMocks())
 
 test('after the first join only heartbeats renew the session: a JoinGroup or SyncGroup response may be read late', async () => {
   let now = 1_800_000_000_000

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
+import { beforeEach, expect, jest, test } from '@jest/globals'
 import { stockName } from '../report/rebalance-report'
 import { timers } from '../timing'
 import { ReportedGroup } from './testing/reported-group'
@@ -9,7 +9,6 @@ const topics = { orders: 12 }
 let now = 1_800_000_000_000
 
 beforeEach(() => void jest.spyOn(timers, 'now').mockImplementation(() => now))
-afterEach(() => void jest.restoreAllMocks())
 
 /** Returns a cooperative group of the members `a` and `b` that has settled. Its log lines so far are discarded. */
 function pair(): ReportedGroup {
@@ -29,12 +28,9 @@ test('the first assignment does not count as moves', () => {
   group.round([a, b], topics)
   const common = { groupId: 'orders-service', generation: 1 }
   const counts = { members: 2, partitions: 12, moved: 0, kept: 0, minimumMoves: 0 }
+  const rebalance = { event: 'rebalance', ...common, strategy: 'sticky', ...counts }
   expect(group.takeLines().map(Object.values)).toEqual([
-    [
-      'info',
-      { event: 'rebalance', ...common, strategy: 'sticky', ...counts },
-      'First assignment: 12 partitions to 2 members',
-    ],
+    ['info', rebalance, 'First assignment: 12 partitions to 2 members'],
     ['info', { event: 'assignment', ...common, assigned: 6, gained: 6 }, 'Has 6 partitions: got orders 0,2,4,6,8,10'],
   ])
 })

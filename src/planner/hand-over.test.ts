@@ -10,11 +10,7 @@ const claims = (names: string) => names.split(' ').map(readClaim)
 const old = (owned: string, more: Partial<PlanMember> = {}) => ({ version: '1', owned: claims(owned), ...more })
 const leaving = (owned: string) => old(owned, { leaving: true })
 const fresh = { version: '2', waiting: true }
-const warming = (incoming: string, cold: string) => ({
-  warmsUp: true,
-  incoming: claims(incoming),
-  warming: claims(cold),
-})
+const warming = (all: string, cold: string) => ({ warmsUp: true, incoming: claims(all), warming: claims(cold) })
 const round = (members: Members, topics: Topics = { t: 6 }) => plan(group(topics, members, 'cooperative-sticky'))
 
 /** Writes each member's assignment in the order of their ids, followed by its incoming partitions in parentheses. */

@@ -28,12 +28,8 @@ function start() {
     })
   const coordinator = { send: (request: (broker: object) => unknown) => request({ offsetCommit }), failed() {} }
   const service = { events: { emit() {} }, rebalanceError: () => createErrorFromCode(27) }
-  const queue = new CommitQueue({
-    stoppedAt: Number.POSITIVE_INFINITY,
-    service,
-    coordinator,
-    membership: {},
-  } as unknown as RunState)
+  const run = { stoppedAt: Number.POSITIVE_INFINITY, service, coordinator, membership: {} }
+  const queue = new CommitQueue(run as unknown as RunState)
   const states = [0, 1].map(id => ({ partition: new Partition('t', id) }) as PartitionState)
   const commit = (...commits: string[]) => {
     for (const each of commits) {

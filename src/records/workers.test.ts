@@ -11,10 +11,7 @@ import { Workers } from './workers'
 
 // `mayConsume` is false while the member is cut off from the brokers. A worker that took a partition then would return
 // at once without calling the handler, and wake the consume loop, which would start the worker again: a busy loop.
-test.each([
-  [true, 1],
-  [false, 0],
-])('a worker takes a partition only while the member may consume: mayConsume %p', (mayConsume, turns) => {
+test.each([true, false])('a worker takes a partition only while the member may consume: mayConsume %p', mayConsume => {
   const decode = () => new Promise(() => {})
   const service = { concurrency: 1, fetch: { maxBytes: 100 }, isPaused: () => false, decode } as unknown as Service
   const ignore = () => {}
@@ -29,5 +26,5 @@ test.each([
   const commits = new Commits(run)
   const seeks = new Seeks(run, commits)
   new Workers(run, commits, seeks, new Retries(run)).update([state])
-  expect(run.turns.size).toBe(turns)
+  expect(run.turns.size).toBe(mayConsume ? 1 : 0)
 })

@@ -26,9 +26,8 @@ test.each([
   ['by default not of a deploy in which 20 members leave and 20 join', { rebalances: undefined }, times(40), {}],
 ])('warns %s', (_, limits, reports, countsByRound) => {
   const warnings = warningsFor({ rebalances: 3, ...limits }, reports)
-  expect(Object.fromEntries(warnings.flatMap((each, round) => (each ? [[round, each.rebalances]] : [])))).toEqual(
-    countsByRound,
-  )
+  const counts = warnings.flatMap((each, round) => (each ? [[round, each.rebalances]] : []))
+  expect(Object.fromEntries(counts)).toEqual(countsByRound)
 })
 
 test('names a partition that moves more often than the limit', () => {

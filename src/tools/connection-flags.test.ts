@@ -15,15 +15,13 @@ test('reads connection settings from flags, and missing ones from the environmen
 
 const file = __filename
 const pem = readFileSync(file, 'utf8')
+const identity = { cert: pem, key: pem }
 
 test.each([
   [{ KAFKA_SSL: '1' }, true],
   [{ KAFKA_SSL: 'false' }, false],
   [{ KAFKA_SSL_CA: file }, { ca: pem }],
-  [
-    { KAFKA_SSL_CERT: file, KAFKA_SSL_KEY: file },
-    { cert: pem, key: pem },
-  ],
+  [{ KAFKA_SSL_CERT: file, KAFKA_SSL_KEY: file }, identity],
 ])('reads TLS settings from %j', (env, ssl) => {
   expect(connectionSettings({ group: 'g', brokers: 'a' }, env).ssl).toEqual(ssl)
 })

@@ -72,11 +72,7 @@ const mutants: Mutant[] = [
   },
   { what: 'a committed record is repeated after a kill', ...shiftedStart(afterKill, -1), kind: 'repeatedAfterCommit' },
   { what: 'a record is skipped after a kill', ...shiftedStart(afterKill, 1), kind: 'skipped' },
-  {
-    what: 'a committed record is repeated after a lost session',
-    ...shiftedStart(afterLoss, -1),
-    kind: 'repeatedAfterCommit',
-  },
+  { what: 'a lost session repeats a committed record', ...shiftedStart(afterLoss, -1), kind: 'repeatedAfterCommit' },
   {
     what: 'a seek skips the record that it asks for',
     file: 'dist/records/seeks.js',

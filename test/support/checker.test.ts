@@ -4,27 +4,18 @@ import type { Handling, History, LogEntry } from './history'
 
 // These helpers build the events of a history in which members `a` and `b` share one partition. Times are in seconds.
 type Event = Handling | LogEntry
+type Note = 'expelled' | 'noticed' | 'restart' | 'cannotCommit'
 const record = (offset: number) => ({ topic: 't', partition: 0, offset })
-const killedIn = (member: string, offset: number, at: number) => ({ ...record(offset), member, start: at })
-const handles = (member: string, offset: number, at: number, end = at + 0.5) => ({
-  ...killedIn(member, offset, at),
-  end,
-})
+const killedIn = (member: string, offset: number, start: number) => ({ ...record(offset), member, start })
+const handles = (who: string, offset: number, at: number, end = at + 0.5) => ({ ...killedIn(who, offset, at), end })
 const throws = (member: string, offset: number, at: number) => ({ ...handles(member, offset, at), failed: true })
 const commit = (offset: number, at: number): Event => ({ type: 'commit', ...record(offset), at })
 const reset = (offset: number, at: number): Event => ({ type: 'reset', ...record(offset), at })
 const seek = (offset: number, at: number): Event => ({ type: 'seek', member: 'a', ...record(offset), at })
-const assigned = (member: string, at: number, partitions = ['t-0']): Event => ({
-  type: 'assigned',
-  member,
-  partitions,
-  at,
-})
-const ofA = (type: 'expelled' | 'noticed' | 'restart' | 'cannotCommit', at: number): Event => ({
-  type,
-  member: 'a',
-  at,
-})
+const owns = (member: string, partitions: string[], at: number): Event => ({ type: 'assigned', member, partitions, at })
+const assigned = (member: string, at: number) => owns(member, ['t-0'], at)
+const revoked = (at: number) => owns('a', [], at)
+const ofA = (type: Note, at: number): Event => ({ type, member: 'a', at })
 const sessionOfALost = (at: number) => [ofA('expelled', at), assigned('b', at)]
 const second = handles('a', 1, 3)
 
@@ -41,7 +32,7 @@ function broken(later: Event[], more: Partial<History> = {}): string[] {
 
 test.each<[string, ...Event[]]>([
   ['a clean hand-over', assigned('b', 3), handles('b', 1, 4), commit(2, 5)],
-  ['work during a revocation', assigned('a', 3, []), handles('a', 1, 4), commit(2, 5), assigned('b', 6)],
+  ['work during a revocation', revoked(3), handles('a', 1, 4), commit(2, 5), assigned('b', 6)],
   ['a repeat of uncommitted work after a lost session', second, ...sessionOfALost(4), handles('b', 1, 5)],
   ['a repeat after a stop in an outage', second, ofA('cannotCommit', 4), assigned('b', 5), handles('b', 1, 6)],
   ['a repeat after a kill', killedIn('a', 1, 3), ...sessionOfALost(4), handles('b', 1, 5)],
@@ -53,15 +44,16 @@ test.each<[string, ...Event[]]>([
   ['a seek back, with its commit', seek(0, 3), commit(0, 4), handles('a', 0, 5), handles('a', 1, 6)],
   ['a seek past a record', seek(2, 3), commit(2, 4)],
   ['a seek past a record that has failed', throws('a', 1, 3), seek(2, 4), commit(2, 5)],
-  [
-    'a call while its partition is revoked and comes back',
-    handles('a', 1, 3, 6),
-    assigned('a', 4, []),
-    assigned('a', 5),
-  ],
+  ['a call while its partition is revoked and comes back', handles('a', 1, 3, 6), revoked(4), assigned('a', 5)],
   ['a batch that goes on after a seek', seek(0, 1.2), { ...second, calledAt: 1 }, handles('a', 0, 4)],
   ['a record of a deleted topic', { type: 'deleted', topic: 't', at: 3 }],
 ])('%s is correct', (_, ...later) => expect(broken(later)).toEqual([]))
+
+const expelled = sessionOfALost(3)
+const passesOver = [handles('a', 2, 3), seek(1, 4), handles('a', 1, 5)]
+const replays = [second, seek(0, 4), handles('a', 0, 5)]
+const overtaken = [...expelled, handles('b', 1, 4), handles('b', 2, 5), commit(3, 6), handles('a', 1, 7)]
+const returnsAndLeaves = [assigned('a', 4), assigned('b', 5)]
 
 test.each<[string, string, ...Event[]]>([
   ['a record that nobody handles', 'lost'],
@@ -70,59 +62,20 @@ test.each<[string, string, ...Event[]]>([
   ['a call by a member that never was the owner', 'twoOwners', handles('b', 1, 3)],
   ['a call that outlasts a hand-over', 'twoOwners', handles('a', 1, 3, 5), assigned('b', 4)],
   ['two calls at once in the owner', 'twoOwners', handles('a', 1, 3, 6), handles('a', 2, 4)],
-  ['a call by a member that knows it is out', 'twoOwners', ...sessionOfALost(3), ofA('noticed', 4), handles('a', 1, 5)],
-  [
-    'a late call after an earlier lost session',
-    'twoOwners',
-    ...sessionOfALost(3),
-    assigned('a', 4),
-    assigned('b', 5),
-    handles('a', 1, 6),
-  ],
-  ['a commit by an expelled member', 'foreignCommit', ...sessionOfALost(3), handles('a', 1, 4), commit(2, 5)],
+  ['a call by a member that knows it is out', 'twoOwners', ...expelled, ofA('noticed', 4), handles('a', 1, 5)],
+  ['a late call after an earlier lost session', 'twoOwners', ...expelled, ...returnsAndLeaves, handles('a', 1, 6)],
+  ['a commit by an expelled member', 'foreignCommit', ...expelled, handles('a', 1, 4), commit(2, 5)],
   ['a commit before the handler has ended', 'foreignCommit', handles('a', 1, 3, 5), commit(2, 4)],
-  [
-    'a late commit of what an expelled member has handled',
-    'commitWentBack',
-    ...sessionOfALost(3),
-    handles('b', 1, 4),
-    handles('b', 2, 5),
-    commit(3, 6),
-    handles('a', 1, 7),
-    assigned('a', 8),
-    commit(2, 9),
-  ],
+  ["a late commit of an expelled member's work", 'commitWentBack', ...overtaken, assigned('a', 8), commit(2, 9)],
   ['a commit that goes back', 'commitWentBack', second, commit(2, 4), commit(1, 5)],
   ['a commit that goes back long after a seek', 'commitWentBack', seek(1, 2.5), second, commit(2, 4), commit(1, 5)],
   ['a repeat of committed work', 'repeatedAfterCommit', assigned('b', 3), handles('b', 0, 4), handles('b', 1, 5)],
-  [
-    'the same after a lost session',
-    'repeatedAfterCommit',
-    ...sessionOfALost(3),
-    handles('b', 0, 4),
-    handles('b', 1, 5),
-  ],
+  ['the same after a lost session', 'repeatedAfterCommit', ...expelled, handles('b', 0, 4), handles('b', 1, 5)],
   ['a repeat out of the blue', 'repeatedWithoutCause', second, handles('a', 1, 4)],
   ['a repeat after a hand-over', 'repeatedWithoutCause', second, assigned('b', 4), handles('b', 1, 5)],
-  ['a record that is passed over', 'skipped', handles('a', 2, 3), seek(1, 4), handles('a', 1, 5)],
-  [
-    'the same by a new owner',
-    'skipped',
-    assigned('a', 2, []),
-    assigned('a', 2.5),
-    handles('a', 2, 3),
-    seek(1, 4),
-    handles('a', 1, 5),
-  ],
-  [
-    'a replay that a rebalance cuts short',
-    'skipped',
-    second,
-    seek(0, 4),
-    handles('a', 0, 5),
-    assigned('a', 6),
-    handles('a', 2, 7),
-  ],
+  ['a record that is passed over', 'skipped', ...passesOver],
+  ['the same by a new owner', 'skipped', revoked(2), assigned('a', 2.5), ...passesOver],
+  ['a replay that a rebalance cuts short', 'skipped', ...replays, assigned('a', 6), handles('a', 2, 7)],
   ['a seek without effect', 'seekIgnored', seek(0, 2.5), second],
 ])('%s breaks the rule %s', (_, rule, ...later) => expect(broken(later)).toEqual([rule]))
 
@@ -150,10 +103,7 @@ test('times of different clocks may differ by the tolerance', () => {
 
 test('a unit of co-partitioned topics must have one owner', () => {
   const coPartitioned = [['t', 'u']]
-  const other = (member: string) => [
-    assigned(member, 2.5, member === 'a' ? ['t-0', 'u-0'] : ['u-0']),
-    { ...handles(member, 0, 5), topic: 'u' },
-  ]
-  expect(broken([...other('a'), second], { coPartitioned })).toEqual([])
-  expect(broken([...other('b'), second], { coPartitioned })).toEqual(['splitUnit', 'splitUnit'])
+  const readsU = (member: string) => [{ ...handles(member, 0, 5), topic: 'u' }, second]
+  expect(broken([owns('a', ['t-0', 'u-0'], 2.5), ...readsU('a')], { coPartitioned })).toEqual([])
+  expect(broken([owns('b', ['u-0'], 2.5), ...readsU('b')], { coPartitioned })).toEqual(['splitUnit', 'splitUnit'])
 })

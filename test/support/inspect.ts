@@ -6,24 +6,16 @@ import type { GroupDriver } from './driver'
 import { root } from './root'
 import { childEnv } from './watchdog'
 
-export function runCommand(
-  args: string[],
-  env?: NodeJS.ProcessEnv,
-): Promise<{ status: number; stdout: string; stderr: string }> {
+export function runCommand(args: string[], env?: NodeJS.ProcessEnv) {
   const command = [join(root, 'dist/tools/main.js'), ...args]
-  return new Promise(resolve => {
+  return new Promise<{ status: number; stdout: string; stderr: string }>(resolve => {
     execFile(process.execPath, command, { env: childEnv(env) }, (error, stdout, stderr) =>
       resolve({ status: error ? Number(error.code) : 0, stdout, stderr }),
     )
   })
 }
 
-export const groupFlags = ({ kafka, groupId }: GroupDriver) => [
-  '--brokers',
-  kafka.brokers.join(','),
-  '--group',
-  groupId,
-]
+export const groupFlags = (group: GroupDriver) => ['--brokers', group.kafka.brokers.join(), '--group', group.groupId]
 
 /** Returns the JSON report of `inspect`. Throws if the command fails or writes to stderr. */
 export async function inspect(group: GroupDriver, ...flags: string[]): Promise<Report> {

@@ -1,4 +1,4 @@
-import { afterEach, expect, jest, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import { KafkaJSConnectionError } from 'kafkajs'
 import { Cluster } from '../../cluster/cluster'
 import type { Broker, MetadataResponse } from '../../cluster/requests'
@@ -9,8 +9,6 @@ import { run } from '../testing/run'
 const stable = groupOf({ a: { topics: ['t'], assigned: { t: [1] } } }, 'sticky')
 const dead = { ...groupOf({}), state: 'Dead' }
 const rebalancing = { ...stable, protocol: '', state: 'PreparingRebalance' }
-
-afterEach(() => void jest.restoreAllMocks())
 
 /** Fakes a cluster whose DescribeGroups gives the `responses` in order, then repeats the last. Numbers are errors. */
 function responding(responses: (typeof stable | number)[], changes: Partial<Broker> = {}): Broker {

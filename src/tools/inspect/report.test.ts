@@ -69,9 +69,8 @@ test('renders a cooperative plan without changes', async () => {
   fakeCluster({ t: 4 }, groupOf({ a: t([0, 1, 2]), b: t([], { claimed: { t: [0] }, generation: 2 }) }))
   const text = await textOf('--reasons')
   expect(text).toContain('Before      1: t 0; generation 2, held when it last joined\n')
-  expect(text).toContain(
-    'Note        moving partitions are unassigned between the two rounds of a cooperative rebalance',
-  )
+  const note = 'moving partitions are unassigned between the two rounds of a cooperative rebalance'
+  expect(text).toContain(`Note        ${note}`)
   expect(text).toContain('What if the group rebalances as it is? With cooperative-sticky:\n')
   expect(text).toContain('Moves       2 of 4 partitions; the minimum for the best balance is 2; 2 stay\n')
   expect(text).toContain('  a  3 → 2      gives up t 2\n  b  0 → 2      gets t 2-3\n')

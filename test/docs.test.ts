@@ -1,14 +1,17 @@
-/** Checks that the docs name exactly the existing options, exports, fields, metrics and log lines. */
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+/** Checks the docs' links, and that they name exactly the existing options, exports, fields, metrics and log lines. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import * as client from 'prom-client'
 import { ReportedGroup } from '../src/group/testing/reported-group'
 import { notStarted } from '../src/health'
+import { handOverLine } from '../src/report/log-lines'
 import { prometheusMetrics } from '../src/report/prometheus'
+import { now } from '../src/timing'
+import { root } from './support/root'
 
-const page = (name: string) => readFileSync(join(__dirname, '../docs', name), 'utf8')
-const source = (name: string) => page(`../src/${name}`)
+const read = (path: string) => readFileSync(join(root, path), 'utf8')
+const source = (name: string) => read(`src/${name}`)
 const found = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, name]) => name!).sort()
 
 /** Finds the Markdown table under `heading` in `text`, and returns the names in backticks in its first column. */
@@ -18,8 +21,8 @@ function column(text: string, heading: string): string[] {
   return rows.flatMap(row => [...row.split(' | ')[0]!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!))
 }
 
-const api = page('api.md')
-const observability = page('observability.md')
+const api = read('docs/api.md')
+const observability = read('docs/observability.md')
 
 // A fake group produces the reports and log lines of three rebalances: `a` starts, `b` joins, `b` leaves.
 const group = new ReportedGroup('sticky')
@@ -75,7 +78,7 @@ test('every field of the log lines is in the tables', () => {
 })
 
 test('every event that is logged is in the table of docs/observability.md, and nothing else is', () => {
-  const files = readdirSync(join(__dirname, '../src'), { recursive: true, encoding: 'utf8' })
+  const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
   const code = files.flatMap(file => (/(?<!\.test)\.ts$/.test(file) ? source(file) : [])).join('\n')
   const events = code.matchAll(
     /(?:\bevent: |reporter\.(?:warn|warnOnce|error)\(\s*|this\.(?:warn|error)\(\s*)'([a-z-]+)'/g,
@@ -86,7 +89,7 @@ test('every event that is logged is in the table of docs/observability.md, and n
 
 test('alert rules and dashboard query only existing metrics', () => {
   for (const file of ['prometheus/alerts.yml', 'grafana/dashboard.json'])
-    for (const [name] of page(`../examples/monitoring/${file}`).matchAll(/kafka_\w+/g))
+    for (const [name] of read(`examples/monitoring/${file}`).matchAll(/kafka_\w+/g))
       expect(metricNames).toContain(name!.replace(/_(bucket|count|sum)$/, ''))
 })
 
@@ -104,4 +107,29 @@ test('all counters exist after the first rebalance, even leader counters on a fo
   new ReportedGroup('sticky', { metrics }).round(['a', 'b'], { orders: 4 }, { leaderId: 'b' })
   const counters = (await registry.getMetricsAsJSON()).filter(({ type }) => String(type) === 'counter')
   expect(counters.filter(({ values }) => values.length === 0).map(({ name }) => name)).toEqual([])
+})
+
+/** The anchors that GitHub gives the headings of a page. */
+const anchorsOf = (page: string) =>
+  found(read(page).toLowerCase(), /^#+ (.+)/gm).map(heading => heading.replace(/[^\w -]/g, '').replaceAll(' ', '-'))
+
+test('every link leads to a file of the project, and to a heading that it has', () => {
+  const pages = ['.', 'docs', 'examples', 'bench', 'test/simulation'].flatMap(folder =>
+    readdirSync(join(root, folder)).flatMap(file => (file.endsWith('.md') ? join(folder, file) : [])),
+  )
+  const broken = pages.flatMap(page =>
+    [...read(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)].flatMap(([link, path, anchor]) => {
+      const target = path ? join(dirname(page), path) : page
+      return existsSync(join(root, target)) && (!anchor || anchorsOf(target).includes(anchor)) ? [] : `${page}: ${link}`
+    }),
+  )
+  expect(broken).toEqual([])
+})
+
+test('the README shows the line that a hand-over logs', () => {
+  const at = now()
+  const arrived = Array(9).fill({ from: 'orders-5f6c8-q9w4z', announcedAt: at, readyAt: at, revokedAt: at })
+  const { message } = handOverLine({ memberId: 'orders-7d4b9-x2k8p', generation: 1 }, arrived)
+  const withoutTimes = (text: string) => text.replace(/\d+\.\d s/g, '…')
+  expect(withoutTimes(read('README.md'))).toContain(`[StickyAssignor] ${withoutTimes(message)}\n`)
 })
