@@ -51,23 +51,20 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
   test.each([
     ['range', 'java', 'ours'],
     ['roundrobin', 'ours', 'java'],
-  ] as const)(
-    '%s, %s leads: the assignment is the one that our planner computes',
-    async (strategy, leading, following) => {
-      const [audit, orders] = [`${strategy}-audit`, `${strategy}-orders`]
-      const topics = { [audit]: 5, [orders]: 7 }
-      const group = await startGroup({ topics, assigner: strategy })
-      await add(group, 'first', leading)
-      await group.settled()
-      await Promise.all([add(group, 'second', following), add(group, 'third', following, { topics: [orders] })])
-      const { leader, protocol } = await group.settled()
-      expect([protocol, leader.name]).toEqual([strategy, 'first'])
-      const members = group.running.map(({ memberId, config }) => ({ memberId, topics: config.topics }))
-      const planned = planFromJson({ strategy, topics, members }).assignment
-      for (const { memberId, assignment } of group.running)
-        expect(partitionKeys(assignment)).toEqual(partitionKeys(planned[memberId!]!))
-    },
-  )
+  ] as const)('%s, %s leads: the assignment is that of our planner', async (strategy, leading, following) => {
+    const [audit, orders] = [`${strategy}-audit`, `${strategy}-orders`]
+    const topics = { [audit]: 5, [orders]: 7 }
+    const group = await startGroup({ topics, assigner: strategy })
+    await add(group, 'first', leading)
+    await group.settled()
+    await Promise.all([add(group, 'second', following), add(group, 'third', following, { topics: [orders] })])
+    const { leader, protocol } = await group.settled()
+    expect([protocol, leader.name]).toEqual([strategy, 'first'])
+    const members = group.running.map(({ memberId, config }) => ({ memberId, topics: config.topics }))
+    const planned = planFromJson({ strategy, topics, members }).assignment
+    for (const { memberId, assignment } of group.running)
+      expect(partitionKeys(assignment)).toEqual(partitionKeys(planned[memberId!]!))
+  })
 
   test('a member whose protocol the group refuses logs one line, and joins once it can', async () => {
     const group = await startGroup({ topics: { foreign: 4 }, assigner: 'range' })
@@ -93,10 +90,8 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     // JoinGroup of `ProtocolProbe` (src/group/protocol-probe.ts) for a third member.
     const taken = ours.callbacks.flatMap(({ callback, partitions }) => partitionKeys(partitions).map(() => callback))
     expect(taken).toEqual(Array(3).fill('onPartitionsRevoked'))
-    expect(await runCommand(['inspect', ...groupFlags(group)])).toMatchObject({
-      status: 1,
-      stderr: expect.stringContaining('KIP-848'),
-    })
+    const refused = { status: 1, stderr: expect.stringContaining('KIP-848') }
+    expect(await runCommand(['inspect', ...groupFlags(group)])).toMatchObject(refused)
     await newcomer.kill()
     // The killed Java member was the only one on the KIP-848 protocol, where the broker assigns partitions. Without it
     // the broker returns the group to the classic protocol, so our member has to become the leader.

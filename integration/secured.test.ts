@@ -67,12 +67,9 @@ secured(`TLS, SASL and ACLs${javaMissing ? ` (${javaMissing})` : ''}`, () => {
   test('inspect: DESCRIBE on group and topics shows everything, with credentials in flags or the environment', async () => {
     const { status, stdout } = await inspectAs('operator', {}, '--format', 'json', '--add', '1')
     expect(status).toBe(0)
+    const members = [{ assigned: { audit: [0, 1], orders: [0, 1, 2, 3] } }]
     expect(JSON.parse(stdout)).toMatchObject({
-      group: {
-        topics: { audit: 2, orders: 4 },
-        members: [{ assigned: { audit: [0, 1], orders: [0, 1, 2, 3] } }],
-        notes: [],
-      },
+      group: { topics: { audit: 2, orders: 4 }, members, notes: [] },
       whatIf: { answer: { minimumMoves: 3 } },
     })
     const none = { KAFKA_SSL_CA: '', KAFKA_SASL_MECHANISM: '', KAFKA_SASL_USERNAME: '', KAFKA_SASL_PASSWORD: '' }

@@ -33,10 +33,8 @@ test.each([
   await createTopics(group.admin, { [topic]: 12 }, nodeOf)
   await Promise.all(['a', 'b', 'c'].map((name, i) => group.addWith(name, inRack(memberRacks[i]!, [topic]))))
   const { owners } = await group.settled()
-  const expected = nodeOf.map((node, partition) => [
-    `${topic}-${partition}`,
-    'abc'[memberRacks.indexOf(racks[node - 1]!)],
-  ])
+  const memberBeside = (node: number) => 'abc'[memberRacks.indexOf(racks[node - 1]!)]
+  const expected = nodeOf.map((node, partition) => [`${topic}-${partition}`, memberBeside(node)])
   expect(Object.fromEntries(owners)).toEqual(Object.fromEntries(expected))
   // Delete the topic, because its partitions have a single replica and would lose their leader when a later test kills
   // a broker. kafkajs' admin client fails as long as any topic has a partition without a leader.

@@ -17,6 +17,7 @@ const all = (verb: 'join' | 'leave' | 'crash', ids: string): Action[] =>
 
 const pods = Array.from({ length: 8 }, (_, i) => ({ id: podId(i, 1) }))
 const deployed = { topics: topicsOf({ orders: 72 }), consumers: pods }
+const fleet = named('pod-8 pod-2 pod-3 pod-7 pod-1 pod-4')
 const fewer = ['t1', 't3', 't5']
 
 export const presets: readonly Preset[] = [
@@ -54,10 +55,7 @@ export const presets: readonly Preset[] = [
     key: 'fleet',
     title: '3 × 24 partitions, 6 → 8 → 4 consumers',
     about: 'A service scales out for the day and in for the night.',
-    start: {
-      topics: topicsOf({ clicks: 24, orders: 24, views: 24 }),
-      consumers: named('pod-8 pod-2 pod-3 pod-7 pod-1 pod-4'),
-    },
+    start: { topics: topicsOf({ clicks: 24, orders: 24, views: 24 }), consumers: fleet },
     steps: [all('join', 'pod-6 pod-5'), all('leave', 'pod-2 pod-7 pod-1 pod-6')],
   },
   {

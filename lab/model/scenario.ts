@@ -73,10 +73,8 @@ function apply({ topics, consumers }: Service, action: Action): Service {
     return { topics, consumers: [...consumers, consumer] }
   }
   if (index < 0) throw new Error(`"${consumer.id}" is not in the group`)
-  return {
-    topics,
-    consumers: action.do === 'subscribe' ? consumers.with(index, consumer) : consumers.toSpliced(index, 1),
-  }
+  if (action.do === 'subscribe') return { topics, consumers: consumers.with(index, consumer) }
+  return { topics, consumers: consumers.toSpliced(index, 1) }
 }
 
 /** Names a pod. Assignments depend on the order of the ids, so these start arbitrarily, as real ones do. */

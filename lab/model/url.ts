@@ -47,16 +47,11 @@ const name = text('a name')
 const names = optional(listOf('names', name))
 const count = integer('a count', 0)
 const topic = objectOf('a topic', { topic: name, partitions: count, racks: names })
-const consumer = objectOf('a consumer', {
-  id: name,
-  topics: names,
-  owned: names,
-  rackId: optional(name),
-  version: optional(count),
-})
+const version = optional(count)
+const consumer = objectOf('a consumer', { id: name, topics: names, owned: names, rackId: optional(name), version })
 const onTopic = objectOf('an action', { do: wordOf(['grow', 'delete'] as const), topic })
 const verb = wordOf(['join', 'start', 'subscribe', 'leave', 'stop', 'crash'])
-const onConsumer = objectOf('an action', { do: verb, consumer, to: optional(count) })
+const onConsumer = objectOf('an action', { do: verb, consumer, to: version })
 const action: Reader<Action> = (value, field) => (isObject(value) && value.topic ? onTopic : onConsumer)(value, field)
 const start = objectOf('a group', { topics: listOf('topics', topic), consumers: listOf('consumers', consumer) })
 const scenario = objectOf('a scenario', { start, steps: listOf('steps', listOf('actions', action)) })

@@ -26,11 +26,8 @@ export function* kafkaSticky(group: NumberedGroup, claims: Claims, racks: Racks 
   const idOf = (p: number) => p - group.start[topicOf[p]!]!
   for (const p of [...owners.keys()].sort((a, b) => idOf(a) - idOf(b))) members[claims.owner[p]!]?.owned.push(p)
 
-  const larger = new Set(
-    inHashOrder(members)
-      .filter(({ owned }) => owned.length > share)
-      .slice(0, owners.length % members.length),
-  )
+  const aboveShare = inHashOrder(members).filter(({ owned }) => owned.length > share)
+  const larger = new Set(aboveShare.slice(0, owners.length % members.length))
   yield* forEach(members, member => {
     const kept = member.owned.slice(0, larger.has(member) ? share + 1 : share)
     for (const p of kept) owners[p] = member.index

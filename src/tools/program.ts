@@ -1,17 +1,12 @@
 import { StickyAssignorError } from '../errors'
 import { type Command, CommandError, type Io, UsageError, write } from './command'
-import { inspectCommand } from './inspect'
-import { labCommand } from './lab'
-import { leaveCommand } from './leave'
-import { planCommand } from './plan'
+import { inspectCommand as inspect } from './inspect'
+import { labCommand as lab } from './lab'
+import { leaveCommand as leave } from './leave'
+import { planCommand as plan } from './plan'
 import { printable } from './printable'
 
-const commands = new Map<string, Command>([
-  ['plan', planCommand],
-  ['inspect', inspectCommand],
-  ['leave', leaveCommand],
-  ['lab', labCommand],
-])
+const commands = new Map<string, Command>(Object.entries({ plan, inspect, leave, lab }))
 
 const help = `Usage: kafkajs-sticky-assignor <command> [options]
 

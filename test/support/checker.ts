@@ -50,10 +50,8 @@ interface Partition {
 /** Returns the violations, earliest first. */
 export function check(history: History): Violation[] {
   const log = history.log.toSorted((a, b) => a.at - b.at)
-  const restarts = groupBy(
-    log.filter(entry => entry.type === 'assigned' || entry.type === 'restart'),
-    ({ member }) => member,
-  )
+  const restartEntries = log.filter(entry => entry.type === 'assigned' || entry.type === 'restart')
+  const restarts = groupBy(restartEntries, ({ member }) => member)
   const aborted = new Set(history.aborted?.map(recordKey))
   const partitions = [...partitionsOf(history, log)]
   return partitions
@@ -73,10 +71,8 @@ function* partitionsOf(history: History, log: LogEntry[]): Iterable<Partition> {
   const allOwnerships = ownershipsOf(log)
   const allRecords = groupBy(history.acknowledged, partitionKey)
   const allCalls = groupBy(history.handlings, partitionKey)
-  const allEntries = groupBy(
-    log.filter(entry => 'offset' in entry),
-    partitionKey,
-  )
+  const withOffsets = log.filter(entry => 'offset' in entry)
+  const allEntries = groupBy(withOffsets, partitionKey)
   const deletions = log.filter(entry => entry.type === 'deleted')
   for (const name of new Set([...allRecords.keys(), ...allCalls.keys(), ...allEntries.keys()])) {
     const ownerships = allOwnerships.get(name) ?? []

@@ -14,10 +14,8 @@ const properties = {
 /** Starts the broker that all integration tests share. It needs no teardown: watchdog.ts removes it when jest exits. */
 export default async function globalSetup(): Promise<void> {
   // The jars are fetched here, or else several test files would fetch them at once.
-  const [{ brokers, network }] = await Promise.all([
-    startKafka({ properties, announce: true }),
-    javaMissing || javaMember(),
-  ])
+  const java = javaMissing || javaMember()
+  const [{ brokers, network }] = await Promise.all([startKafka({ properties, announce: true }), java])
   process.env.SHARED_KAFKA = JSON.stringify({ brokers, network })
   process.env.KAFKA_BROKER = network ? 'container' : 'process'
   if (!network) return

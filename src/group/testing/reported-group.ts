@@ -40,13 +40,8 @@ export class ReportedGroup {
     } = {},
   ): void {
     const own = memberIds[0]!
-    const members = memberIds.map(memberId => ({
-      memberId,
-      topics: Object.keys(topics),
-      owned: this.owned.get(memberId) ?? [],
-      generation: this.generation,
-      ...says[memberId],
-    }))
+    const common = { topics: Object.keys(topics), generation: this.generation }
+    const members = memberIds.map(id => ({ memberId: id, owned: this.owned.get(id) ?? [], ...common, ...says[id] }))
     const request = { strategy: this.strategy, topics, members }
     const planned = plan(request)
     const changes = changesSince(this.last, plannedGroup(request), '')

@@ -49,11 +49,8 @@ export function readOracleGroup(request: PlanRequest) {
   // Racks affect the plan if some member's rack holds a replica, and partitions differ in their racks (KIP-881).
   const all = new Set(partitions.flatMap(({ racks }) => racks))
   const someMemberIsThere = members.some(({ rackId, topics }) => rackId !== null && topics.size > 0 && all.has(rackId))
-  return {
-    members,
-    partitions,
-    racksMatter: someMemberIsThere && partitions.some(({ racks }) => racks.length < all.size),
-  }
+  const racksDiffer = partitions.some(({ racks }) => racks.length < all.size)
+  return { members, partitions, racksMatter: someMemberIsThere && racksDiffer }
 }
 
 /** The distinct racks of each partition's replicas, sorted. An empty string marks a replica whose rack is unknown. */

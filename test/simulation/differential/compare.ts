@@ -68,18 +68,14 @@ function* commits({ spec, stock, ours }: Runs): Iterable<Finding> {
   for (const [i, log] of ours.sim.cluster.partitions.entries()) {
     if (mistakes(stock).some(({ partition }) => partition === log.key)) continue
     const partition = spec.partitions[i]!
-    const figures = (offset = -1) => {
+    const figures = (run: typeof ours, when: 'before' | 'after') => {
+      const offset = run.commits?.[when][i] ?? -1
       const isAtEnd =
         offset >= 0 && offset <= log.end && log.nextRecord(offset, spec.consumer.readUncommitted) === undefined
       return { offset, toEnd: isAtEnd ? 0 : Math.abs(log.end - offset), moved: Math.abs(offset - partition.committed) }
     }
     for (const when of ['before', 'after'] as const) {
-      const difference = {
-        spec,
-        partition,
-        stock: figures(stock.commits?.[when][i]),
-        ours: figures(ours.commits?.[when][i]),
-      }
+      const difference = { spec, partition, stock: figures(stock, when), ours: figures(ours, when) }
       if (difference.stock.offset !== difference.ours.offset)
         yield differs('commits', `${log.key} ${when} the stop`, difference, allowed.otherCommits)
     }

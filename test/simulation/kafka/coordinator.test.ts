@@ -60,10 +60,7 @@ test('the group uses the protocol that all members offer and most put first', as
     join('c', offer('RoundRobinAssigner', 'cooperative-sticky')),
   ]
   await advance(10)
-  assert.deepEqual(
-    members.map(m => m.last.protocol),
-    Array(3).fill('cooperative-sticky'),
-  )
+  for (const { last } of members) assert.equal(last.protocol, 'cooperative-sticky')
 })
 
 test('after a failover only the chosen protocol of each member is known', async () => {

@@ -115,12 +115,8 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
   DescribeGroups(_, { broker, cluster, log, respond }) {
     const { group } = cluster
     const error = coordinatorError(cluster, broker)
-    const describe = (member: GroupMember) => ({
-      ...member,
-      clientId: 'client',
-      host: '/',
-      metadata: member.protocols[0]?.metadata,
-    })
+    const client = { clientId: 'client', host: '/' }
+    const describe = (member: GroupMember) => ({ ...member, ...client, metadata: member.protocols[0]?.metadata })
     const [state, members] = error ? ['', []] : [stateNames[group.state], group.all.map(describe)]
     log(group.state, error)
     respond({ groups: [{ error, id: 'group', state, type: 'consumer', protocol: group.protocol ?? '', members }] })
@@ -148,11 +144,8 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
         .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(() => random.chance(0.5)) }))
         .filter(t => t.partitions.length > 0)
     log(topics.map(t => `${t.topic} ${t.partitions}`).join(' '), error)
-    const committed = (topic: string, id: number) => ({
-      partition: id,
-      offset: group.offsets.get(`${topic}-${id}`),
-      metadata: '',
-    })
+    const offsetOf = (topic: string, id: number) => group.offsets.get(`${topic}-${id}`)
+    const committed = (topic: string, id: number) => ({ partition: id, offset: offsetOf(topic, id), metadata: '' })
     respond({ error, topics: error ? [] : mapPartitions(topics, committed) })
   },
 

@@ -80,19 +80,16 @@ serve(config => {
   const state = config.loadMs ? new State(config.loadMs) : undefined
   const assignor = createAssignor(config, state)
   const assigner = config.assigner === 'malformed' ? malformedAssigner : assignor
-  const consumer = new Kafka({
+  const kafka = new Kafka({
     clientId,
     brokers,
     logCreator: () => reportLog,
     ...(routes && { socketFactory: routedSockets(routes) }),
     ...timeouts?.kafka,
     ...config.kafka,
-  }).consumer({
-    groupId,
-    ...(assigner && { partitionAssigners: [assigner] }),
-    ...timeouts?.consumer,
-    ...config.consumer,
   })
+  const assigners = assigner && { partitionAssigners: [assigner] }
+  const consumer = kafka.consumer({ groupId, ...assigners, ...timeouts?.consumer, ...config.consumer })
   reportEvents(consumer, config)
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => state?.assign(payload.memberAssignment))
   let subscribed: Promise<void> | undefined

@@ -8,10 +8,8 @@ import type { Setup, Testbed } from '../testbed'
 /** Starts a consumer whose eachBatch takes `ms` for a batch of any size. Returns a growing array of the batch sizes. */
 async function startSink(sim: Testbed, ms: number, options?: ServiceOptions, run?: RunOptions) {
   const sizes: number[] = []
-  await sim.start(
-    { ...run, eachBatch: ({ batch }) => sleep(ms).then(() => sizes.push(batch.messages.length)) },
-    options,
-  )
+  const eachBatch = ({ batch }: EachBatchPayload) => sleep(ms).then(() => sizes.push(batch.messages.length))
+  await sim.start({ ...run, eachBatch }, options)
   return sizes
 }
 

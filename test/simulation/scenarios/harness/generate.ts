@@ -117,16 +117,10 @@ function deploySteps(random: Random, config: Config, hasFaults: boolean): Step[]
     [5, 0],
     [0, 5],
   ])
-  const rollout = {
-    do: 'deploy',
-    maxSurge,
-    maxUnavailable,
-    startMs: random.logUniform(100, 3000),
-    hasProbe: random.chance(0.5),
-  } as const
-  const steps: Step[] = [
-    { at, ...rollout, as: 100, version: 'v2', ...(hasFaults && random.chance(0.15) && { pausesAfter: 1 }) },
-  ]
+  const [startMs, hasProbe] = [random.logUniform(100, 3000), random.chance(0.5)]
+  const rollout = { do: 'deploy', maxSurge, maxUnavailable, startMs, hasProbe } as const
+  const pause = hasFaults && random.chance(0.15) && { pausesAfter: 1 }
+  const steps: Step[] = [{ at, ...rollout, as: 100, version: 'v2', ...pause }]
   if (hasFaults && random.chance(0.2)) steps.push({ at: at + random.int(1, 6000), ...rollout, as: 200, version: 'v1' })
   return steps
 }
