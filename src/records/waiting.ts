@@ -38,7 +38,9 @@ export class WaitingPartitions {
   delete(state: PartitionState): void {
     const entry = this.entries.get(state)
     if (!entry) return
-    entry.queue.splice(placeOf(state, entry.queue), 1)
+    // Unlike `splice()`, `shift()` does not copy the rest of the queue.
+    if (entry.queue[0] === state) entry.queue.shift()
+    else entry.queue.splice(placeOf(state, entry.queue), 1)
     this.entries.delete(state)
     this.decodedBytes -= entry.decodedBytes
   }
