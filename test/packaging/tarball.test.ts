@@ -22,11 +22,13 @@ const read = (...path: string[]) => readFileSync(join(...path), 'utf8')
 const entries = Object.keys(JSON.parse(read(root, 'package.json')).exports)
   .filter(entry => entry !== './package.json')
   .map(entry => join('kafkajs-sticky-assignor', entry))
+/** npm gets an empty cache, so that the tests do not depend on what has been installed on the machine before. */
+const env = { ...process.env, npm_config_cache: join(directory, 'cache') }
 let tarball: string
 let files: string[]
 
 const attempt = (command: string, args: string[], { cwd = app, input = '' } = {}) =>
-  spawnSync(command, args, { cwd, input, encoding: 'utf8' })
+  spawnSync(command, args, { cwd, input, env, encoding: 'utf8' })
 
 /** Like `attempt`, but returns the program's stdout, and throws an error with all its output if it fails. */
 function run(...call: Parameters<typeof attempt>): string {
@@ -48,10 +50,11 @@ beforeAll(() => {
   const [packed] = JSON.parse(run('npm', ['pack', '--json', '--foreground-scripts=false'], { cwd: clone }))
   tarball = join(clone, packed.filename)
   files = packed.files.map(({ path }: { path: string }) => path)
-  // Install offline: the package has no dependencies, and the project has kafkajs already.
-  cpSync(join(packages, 'kafkajs'), join(app, 'node_modules/kafkajs'), { recursive: true })
-  writeFileSync(join(app, 'package.json'), '{"name":"app","dependencies":{"kafkajs":"*"}}')
-  run('npm', ['install', '--offline', '--ignore-scripts', '--no-audit', '--no-fund', tarball])
+  // Install offline. npm has to resolve the peer dependency, so it is given kafkajs as a tarball too.
+  mkdirSync(app)
+  writeFileSync(join(app, 'package.json'), '{"name":"app"}')
+  const kafkajs = run('npm', ['pack', '--ignore-scripts', join(packages, 'kafkajs')]).trim()
+  run('npm', ['install', '--offline', '--ignore-scripts', '--no-audit', '--no-fund', `./${kafkajs}`, tarball])
 })
 
 test('contains the build, both pages and the documents, and no sources or tests', () => {
