@@ -16,27 +16,27 @@ test.each([
   ['coPartitioned', 'b is named twice', { coPartitioned: ['a b', 'b c'].map(list => list.split(' ')) }],
   ['version', 'got an empty string', { version: '' }],
   ['plansOnly', 'true or false, got string "1"', { plansOnly: '1' }],
-  ['groupInstanceId', 'cannot work with plansOnly', { plansOnly: true, groupInstanceId: 'pod-1' }],
-  ['onStop', 'cannot work with plansOnly', { plansOnly: true, onStop: 'remain' }],
 ])('the error for an invalid %s says: %s', (field, text, options) => {
   expect(() => cooperativeStickyAssignor(options as never)).toThrow(
     expect.objectContaining({ code: 'STICKY_ERR_INVALID_OPTION', field, message: expect.stringContaining(text) }),
   )
 })
 
-test('an option that is set to its default behaves like the default, also with plansOnly', () => {
+test('an option that is set to its default behaves like the default', () => {
   const defaults = { drainTimeoutMs: 500, handOverTimeoutMs: 20_000, onStop: 'default', coPartitioned: [] } as const
   const consumer = { heartbeatInterval: 3000, sessionTimeout: 30_000 }
   const expected = { ...memberOptions({}, consumer), instanceId: expect.any(Function) }
   expect(memberOptions(defaults, consumer)).toEqual(expected)
-  expect(validateOptions('stickyAssignor', { ...defaults, plansOnly: true })).toMatchObject(defaults)
 })
 
-test.each([
-  ['plansOnly', {}, { plansOnly: true }],
-  ['maxPollIntervalMs', { plansOnly: true }, { maxPollIntervalMs: 1000 }],
-])('a second assigner that contradicts the first about plansOnly is refused: %s', (field, first, second) => {
-  expect(() => mergeOptions(first, second)).toThrow(expect.objectContaining({ field }))
+test('plansOnly can be added to any options, although some of them then have no effect', () => {
+  const options = { version: 'abc', groupInstanceId: 'pod-1', onStop: 'remain', onWarmUp() {} } as const
+  expect(() => validateOptions('stickyAssignor', { ...options, plansOnly: true })).not.toThrow()
+  expect(() => mergeOptions({ plansOnly: true }, options)).not.toThrow()
+})
+
+test('plansOnly on the second assigner only is refused, because the first has already taken over', () => {
+  expect(() => mergeOptions({}, { plansOnly: true })).toThrow(expect.objectContaining({ field: 'plansOnly' }))
 })
 
 test.each([

@@ -122,9 +122,8 @@ export interface AssignorOptions {
   readonly coPartitioned?: readonly (readonly string[])[] | undefined
   /**
    * If true, kafkajs keeps its own membership and consume loop, and this package only computes assignments and reports
-   * them. All partitions then pause in a rebalance. `groupInstanceId`, `heartbeatIntervalMs`, `maxPollIntervalMs`,
-   * `drainTimeoutMs`, `handOverTimeoutMs`, `version`, `onWarmUp` and `onStop: 'remain'` need the package's loop, and
-   * are refused. Default: false.
+   * them. All partitions then pause in a rebalance. Options that need the package's loop, such as `version`,
+   * `onWarmUp` and `groupInstanceId`, have no effect. Default: false.
    */
   readonly plansOnly?: boolean | undefined
 }
@@ -212,25 +211,7 @@ const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
 export function validateOptions(factory: string, options: unknown): AssignorOptions {
   if (isLogger(options))
     throw invalidOption('logger', `${factory}: got a logger in place of options; write ${factory}({ logger })`)
-  return options === undefined ? {} : checkPlansOnly(factory, validateAgainst(factory, options, checks))
-}
-
-/** Returns `options`. Throws if they have `plansOnly` and an option only this package's consume loop can honour. */
-function checkPlansOnly(callee: string, options: AssignorOptions): AssignorOptions {
-  const needsOwnLoop = {
-    groupInstanceId: options.groupInstanceId !== undefined,
-    heartbeatIntervalMs: options.heartbeatIntervalMs !== undefined,
-    maxPollIntervalMs: options.maxPollIntervalMs !== undefined,
-    drainTimeoutMs: (options.drainTimeoutMs ?? defaults.drainTimeoutMs) !== defaults.drainTimeoutMs,
-    onWarmUp: options.onWarmUp !== undefined,
-    version: options.version !== undefined,
-    handOverTimeoutMs: ![undefined, 0, defaults.handOverTimeoutMs].includes(options.handOverTimeoutMs),
-    onStop: options.onStop === 'remain',
-  }
-  for (const [name, isSet] of Object.entries(needsOwnLoop))
-    if (isSet && options.plansOnly)
-      throw invalidOption(name, `${callee}: option "${name}" cannot work with plansOnly; remove one of the two`)
-  return options
+  return options === undefined ? {} : validateAgainst(factory, options, checks)
 }
 
 /** Resolves `groupInstanceId` when a consumer starts. Throws if the user's function returns an invalid id. */
@@ -248,7 +229,7 @@ export function mergeOptions(first: AssignorOptions, second: AssignorOptions): A
   if (second.plansOnly && !first.plansOnly)
     throw invalidOption('plansOnly', 'partitionAssigners: option "plansOnly" must be set on the first of the assignors')
   const set = Object.entries(first).filter(([, value]) => value !== undefined)
-  return checkPlansOnly('partitionAssigners', { ...second, ...Object.fromEntries(set) })
+  return { ...second, ...Object.fromEntries(set) }
 }
 
 function isStormLimits(value: unknown): value is StormLimits {
