@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, jest, test } from '@jest/globals'
+import { codeBlocks } from '../support/pages'
 import { root } from '../support/root'
 import { spawnWatched, temporaryDirectory } from '../support/watchdog'
 
@@ -96,7 +97,7 @@ describe('the types of every entry point compile, and fit the README', () => {
     mkdirSync(project)
     writeFileSync(join(project, 'package.json'), JSON.stringify({ type }))
     writeFileSync(join(project, 'use.ts'), entries.map((entry, i) => `export * as all${i} from '${entry}'\n`).join(''))
-    writeFileSync(join(project, 'readme.ts'), /```ts\n(.*?)```/s.exec(read(root, 'README.md'))![1]!)
+    writeFileSync(join(project, 'readme.ts'), codeBlocks('README.md', 'ts')[0]!)
     const compilerOptions = { ...common, types: [], ...options }
     writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
     return project

@@ -1,0 +1,67 @@
+/** Pastes the README's example into a new TypeScript project, compiles it there, and runs it against a real broker. */
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeAll, expect, test } from '@jest/globals'
+import { stableMembers } from '../test/support/broker-view'
+import { run } from '../test/support/cache'
+import { codeBlocks } from '../test/support/pages'
+import { type Program, startExampleTraffic, startProgram } from '../test/support/program'
+import { root } from '../test/support/root'
+import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
+import { until } from '../test/support/wait'
+import { temporaryDirectory } from '../test/support/watchdog'
+
+const project = temporaryDirectory('readme')
+const [broker] = sharedKafka.brokers
+const example = codeBlocks('README.md', 'ts')[0]!
+/** The example by the name that replaces its topic and group, because all test files share the broker. */
+const variants = {
+  readme: example,
+  'readme-plans-only': example.replace('Assignor({', 'Assignor({ plansOnly: true,'),
+}
+
+const programs: Program[] = []
+afterEach(() => Promise.all(programs.splice(0).map(program => program.end('SIGKILL'))))
+
+beforeAll(async () => {
+  const packages = join(project, 'node_modules')
+  mkdirSync(packages)
+  symlinkSync(root, join(packages, 'kafkajs-sticky-assignor'))
+  for (const name of ['kafkajs', '@types']) symlinkSync(join(root, 'node_modules', name), join(packages, name))
+  writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
+  for (const [name, code] of Object.entries(variants))
+    writeFileSync(join(project, `${name}.ts`), code.replace('localhost:9092', broker!).replaceAll('orders', name))
+  for (const args of [['--init'], []])
+    await run(join(root, 'node_modules/.bin/tsc'), args, { cwd: project }).catch(({ stdout }) => {
+      throw new Error(stdout)
+    })
+})
+
+const startTraffic = async (TOPIC: string) => programs.push(await startExampleTraffic({ BROKERS: broker!, TOPIC }))
+
+function start(variant: keyof typeof variants, env: Record<string, string> = {}): Program {
+  programs.push(startProgram(join(project, `${variant}.js`), env))
+  return programs.at(-1)!
+}
+
+const prints = ({ output }: Program, text: RegExp) =>
+  until(`a line that matches ${text}`, () => output.some(line => text.test(line)), { explain: () => output.join('\n') })
+const record = /^\d+ \{"order":\d+\}$/
+
+test('the example handles records, and at SIGTERM hands its partitions to the next version', async () => {
+  await startTraffic('readme')
+  const old = start('readme', { GIT_SHA: 'a1' })
+  await prints(old, record)
+  const next = start('readme', { GIT_SHA: 'b2' })
+  await until('that the new process has joined', () => stableMembers(sharedAdmin, 'readme', 2))
+  expect(await old.end('SIGTERM')).toBe(0)
+  await prints(next, /took over 12 partitions/)
+  await prints(next, record)
+})
+
+test('the example also runs with plansOnly where GIT_SHA is set', async () => {
+  await startTraffic('readme-plans-only')
+  const program = start('readme-plans-only', { GIT_SHA: 'a1' })
+  await prints(program, record)
+  expect(await program.end('SIGTERM')).toBe(0)
+})
