@@ -6,6 +6,9 @@ metadata:
   name: orders
 spec:
   replicas: 8
+  # If a pod needs more than a few seconds to start, stop an old one only when its successor is there:
+  # strategy:
+  #   rollingUpdate: { maxUnavailable: 0 }
   selector:
     matchLabels:
       app: orders
@@ -14,7 +17,7 @@ spec:
       labels:
         app: orders
     spec:
-      # Must be longer than `handOverTimeoutMs` (20 s) plus the time that consumer.disconnect() needs.
+      # Must be longer than a preStop hook, the timeoutMs of handOver() (8 s) and the longest handler call together.
       terminationGracePeriodSeconds: 30
       containers:
         - name: orders

@@ -37,10 +37,10 @@ async function main() {
   await consumer.run({ autoCommit: false, eachMessage })
 }
 
-process.once('SIGTERM', async () => {
+async function stop() {
   await assignor.handOver()
   await consumer.disconnect()
-})
-process.once('SIGINT', () => consumer.disconnect())
+}
+process.once('SIGTERM', stop).once('SIGINT', stop)
 
 main()

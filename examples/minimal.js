@@ -16,11 +16,12 @@ async function main() {
   })
 }
 
-// In a deploy, handOver() keeps consuming until the new process has taken the partitions. Ctrl-C does not wait for one.
-process.once('SIGTERM', async () => {
+// In a Kubernetes Deployment, or with the option `version`, handOver() keeps consuming until a new process has taken
+// the partitions. Otherwise it returns at once.
+async function stop() {
   await assignor.handOver()
   await consumer.disconnect()
-})
-process.once('SIGINT', () => consumer.disconnect())
+}
+process.once('SIGTERM', stop).once('SIGINT', stop)
 
 main()

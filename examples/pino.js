@@ -28,10 +28,10 @@ async function main() {
   })
 }
 
-process.once('SIGTERM', async () => {
+async function stop() {
   await assignor.handOver()
   await consumer.disconnect()
-})
-process.once('SIGINT', () => consumer.disconnect())
+}
+process.once('SIGTERM', stop).once('SIGINT', stop)
 
 main()

@@ -39,7 +39,7 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     expect(await group.settled()).toMatchObject({ leader: { name }, moved: 4 })
     if (following === 'ours') {
       const outcome = strategy === 'sticky' ? 'eager' : 'unsupported-leader'
-      expect(await second.call('handOver')).toMatchObject({ outcome, handedOver: {} })
+      expect(await second.call('handOver', { timeoutMs: 3_600_000 })).toMatchObject({ outcome, handedOver: {} })
     }
     await second.stop()
     expect(await group.settled()).toMatchObject({ leader: { name }, moved: 4 })

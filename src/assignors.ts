@@ -2,11 +2,20 @@ import { type Consumer, consumerOf } from './consumer'
 import type { HandOverResult } from './group/hand-over'
 import { type ConsumerStatus, notStarted } from './health'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
-import { invalidOption } from './option-checks'
-import { type AssignorOptions, validateOptions } from './options'
+import { invalidOption, validateAgainst } from './option-checks'
+import { type AssignorOptions, milliseconds, validateOptions } from './options'
 import { listsOf } from './planner/claims'
 import type { Strategy } from './planner/types'
 import { partitionsByTopic } from './report/topics'
+
+/** The argument of `handOver()`. */
+export interface HandOverOptions {
+  /**
+   * The longest that `handOver()` takes, in ms. It must leave time to disconnect before the process is killed. Default:
+   * 8000, which is below Docker's grace period of 10 s, and below Kubernetes' 30 s less a `preStop` hook of 20 s.
+   */
+  readonly timeoutMs?: number | undefined
+}
 
 /** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
 export interface Assignor {
@@ -14,11 +23,13 @@ export interface Assignor {
   /** The status of the newest consumer that uses this assigner, for health probes (docs/observability.md). */
   status(): ConsumerStatus
   /**
-   * Call this at SIGTERM, before `consumer.disconnect()`. The consumer goes on until successors have taken all its
-   * partitions, for at most `handOverTimeoutMs`, and gets no more. `stop()` and `disconnect()` end the wait at once.
-   * Never rejects, and a second call has the same result. If several consumers use this assigner, all hand over.
+   * Call this at SIGTERM and SIGINT, before `consumer.disconnect()`. The consumer goes on until successors have taken
+   * all its partitions, for at most `timeoutMs`, and gets no more. Without a `version` it returns at once. `stop()` and
+   * `disconnect()` end the wait. A second call has the same result. If several consumers use this assigner, all wait.
+   *
+   * Rejects only if an option is unknown or invalid, with a StickyAssignorError of code STICKY_ERR_INVALID_OPTION.
    */
-  handOver(): Promise<HandOverResult>
+  handOver(options?: HandOverOptions): Promise<HandOverResult>
 }
 
 /**
@@ -87,11 +98,20 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
       },
       {
         status: () => newest?.status() ?? unused,
-        handOver: async () => combine(await Promise.all(all.flatMap(each => each.deref()?.handOver() ?? []))),
+        async handOver(handOverOptions?: HandOverOptions) {
+          const timeoutMs = handOverTimeoutOf(handOverOptions)
+          return combine(await Promise.all(all.flatMap(each => each.deref()?.handOver(timeoutMs) ?? [])))
+        },
       },
     )
   }
   return create
+}
+
+/** Returns the `timeoutMs` of a `handOver()` call. Throws a `StickyAssignorError` for an unknown or invalid option. */
+function handOverTimeoutOf(options: unknown = {}): number {
+  const { timeoutMs = 8000 }: HandOverOptions = validateAgainst('handOver', options, { timeoutMs: milliseconds(0) })
+  return timeoutMs
 }
 
 const combine = (results: readonly HandOverResult[]): HandOverResult => ({

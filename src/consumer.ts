@@ -63,8 +63,8 @@ export class Consumer {
     return { ...this.health.status(), ...this.stockMember.status() }
   }
 
-  async handOver(): Promise<HandOverResult> {
-    if (this.runs.latest) return this.runs.latest.handOver()
+  async handOver(timeoutMs: number): Promise<HandOverResult> {
+    if (this.runs.latest) return this.runs.latest.handOver(timeoutMs)
     const { assigned } = this.stockMember
     return {
       outcome: assigned.length > 0 ? 'eager' : 'complete',

@@ -2,6 +2,7 @@ export {
   type Assignor,
   type AssignorFactory,
   cooperativeStickyAssignor,
+  type HandOverOptions,
   rangeAssignor,
   roundRobinAssignor,
   stickyAssignor,
@@ -10,7 +11,13 @@ export { type ErrorCode, StickyAssignorError } from './errors'
 export type { HandOverResult } from './group/hand-over'
 export type { MemberState } from './group/membership'
 export type { ConsumerStatus } from './health'
-export type { AssignorOptions, PartitionsCallback, PartitionsEvent, WarmUpCallback, WarmUpEvent } from './options'
+export type {
+  AssignorOptions,
+  PartitionsCallback,
+  PartitionsEvent,
+  WarmUpCallback,
+  WarmUpEvent,
+} from './options'
 export type { FieldsFirstLogger, LogFields } from './report/log-lines'
 export type {
   ConsumerLabels,

@@ -22,6 +22,16 @@ test.each([
   )
 })
 
+test.each([
+  ['timeoutMs', '0 or more, got string "8s"', { timeoutMs: '8s' }],
+  ['timeout', 'use timeoutMs', { timeout: 1 }],
+  ['options', 'expected an object of options, got number 8000', 8000],
+])('handOver() rejects an invalid %s: %s', async (field, text, options) => {
+  await expect(cooperativeStickyAssignor().handOver(options as never)).rejects.toEqual(
+    expect.objectContaining({ code: 'STICKY_ERR_INVALID_OPTION', field, message: expect.stringContaining(text) }),
+  )
+})
+
 test('an option that is set to its default behaves like the default', () => {
   const defaults = { drainTimeoutMs: 500, handOverTimeoutMs: 20_000, onStop: 'default', coPartitioned: [] } as const
   const consumer = { heartbeatInterval: 3000, sessionTimeout: 30_000 }
@@ -42,7 +52,12 @@ test('plansOnly on the second assigner only is refused, because the first has al
 test.each([
   ['orders-6d4cf56db6-x7k2p', 'orders-6d4cf56db6'],
   [`${'a'.repeat(50)}-6d4cf56x7k2p`, `${'a'.repeat(50)}-6d4cf56`],
+  [`${'a'.repeat(47)}-6d4cf56db6x7k2p`, `${'a'.repeat(47)}-6d4cf56db6`],
+  [`${'a'.repeat(58)}x7k2p`, null],
   ['orders-0', null],
+  ['daemon-set-x7k2p', null],
+  ['cron-job-29456789-x7k2p', null],
+  ['indexed-job-7-x7k2p', null],
 ])('the pod %s has the version %s, even if HOSTNAME is overwritten', (name, version) => {
   const versionIn = (env: NodeJS.ProcessEnv, hostname: string) => {
     jest.replaceProperty(process, 'env', env)

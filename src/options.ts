@@ -104,14 +104,14 @@ export interface AssignorOptions {
    */
   readonly onWarmUp?: WarmUpCallback | undefined
   /**
-   * The limit in ms of each hand-over wait: of `handOver()` for a successor, of a new member for an old one to stop,
-   * and of `onWarmUp`. Default: 20000, leaving 10 s of Kubernetes' grace period to disconnect. 0 disables hand-overs.
+   * How long a new member waits, in ms, for an old one to stop, and how long for `onWarmUp`. Default: 20000. 0 disables
+   * hand-overs. The wait of a stopping member has its own limit, in `handOver({ timeoutMs })`.
    */
   readonly handOverTimeoutMs?: number | undefined
   /**
    * The application's version, such as a commit hash. While a member of another version has partitions, a new member
-   * waits for it to stop instead of taking partitions from everyone. Default: in a Kubernetes pod, its name without the
-   * random suffix, which differs between a Deployment's ReplicaSets; elsewhere none, and a new member never waits.
+   * waits for it to stop instead of taking partitions from everyone. Default: in a pod of a Kubernetes Deployment, the
+   * name of its ReplicaSet; elsewhere none. A member without a version waits neither when it starts nor when it stops.
    */
   readonly version?: string | undefined
   /**
@@ -150,13 +150,16 @@ export const memberOptions = (
 })
 
 /**
- * Kubernetes names a Deployment's pods NAME-TEMPLATEHASH-SUFFIX, with a random five-character suffix. It cuts a name
- * over 63 characters before the suffix, which removes the last hyphen. Some images overwrite HOSTNAME with an address.
+ * Kubernetes names a Deployment's pods NAME-HASH-SUFFIX. The hash of the pod template is a 32-bit number whose digits
+ * are written as 4 to 9, b, c, d and f, and the suffix has five random characters. A name over 63 characters is cut
+ * before the suffix. With less than six characters of the hash left, the name is no proof of a Deployment.
  */
+const deploymentPod = /^(.+-[4-9bcdf]{6,10})(?:-|(?<=^.{58}))[a-z0-9]{5}$/
+
+/** The version that a Deployment's pod has in its name. Some images overwrite HOSTNAME with an address. */
 function podVersion(): string | null {
   if (!process.env.KUBERNETES_SERVICE_HOST) return null
-  const name = [process.env.HOSTNAME ?? '', hostname()].find(each => /^(.+-|.{58})[a-z0-9]{5}$/.test(each))
-  return name?.slice(0, -5).replace(/-$/, '') ?? null
+  return (deploymentPod.exec(process.env.HOSTNAME ?? '') ?? deploymentPod.exec(hostname()))?.[1] ?? null
 }
 
 const isLegalName = (value: unknown) => typeof value === 'string' && legalName.test(value)
@@ -173,7 +176,7 @@ const topicLists: Check = value => {
 const aFunction: Check = value => typeof value === 'function' || 'a function'
 const aBoolean: Check = value => typeof value === 'boolean' || 'true or false'
 
-function milliseconds(least: number): Check {
+export function milliseconds(least: number): Check {
   const isValid = (value: number) => Number.isInteger(value) && value >= least && value < 2 ** 31
   return value => (typeof value === 'number' && isValid(value)) || `a whole number of milliseconds, ${least} or more`
 }

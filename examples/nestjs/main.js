@@ -42,5 +42,5 @@ const app = await NestFactory.createMicroservice(App, {
     },
   },
 })
-app.enableShutdownHooks(['SIGTERM'])
+app.enableShutdownHooks(['SIGTERM', 'SIGINT'])
 await app.listen()

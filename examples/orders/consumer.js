@@ -7,7 +7,8 @@ const assignors = require('kafkajs-sticky-assignor')
 const { prometheusMetrics } = require('kafkajs-sticky-assignor/metrics')
 const { kafka, logger, topic } = require('./settings')
 
-const { ASSIGNOR = 'cooperative-sticky', GROUP, VERSION, HAND_OVER_TIMEOUT_MS = '20000', METRICS_PORT } = process.env
+const { ASSIGNOR = 'cooperative-sticky', GROUP, VERSION, HAND_OVER_TIMEOUT_MS, METRICS_PORT } = process.env
+const timeoutMs = HAND_OVER_TIMEOUT_MS ? Number(HAND_OVER_TIMEOUT_MS) : undefined
 const choices = {
   sticky: assignors.stickyAssignor,
   'cooperative-sticky': assignors.cooperativeStickyAssignor,
@@ -20,7 +21,7 @@ if (!choices[ASSIGNOR]) throw new Error(`ASSIGNOR must be one of ${Object.keys(c
 const assignor = choices[ASSIGNOR]({
   logger,
   version: VERSION,
-  handOverTimeoutMs: Number(HAND_OVER_TIMEOUT_MS),
+  handOverTimeoutMs: timeoutMs,
   metrics: prometheusMetrics({ client }),
 })
 const consumer = kafka.consumer({
@@ -48,8 +49,8 @@ async function main() {
   })
 }
 
-async function stop(signal) {
-  if (signal === 'SIGTERM') await assignor?.handOver()
+async function stop() {
+  await assignor?.handOver({ timeoutMs })
   await consumer.disconnect()
   process.exit()
 }

@@ -16,12 +16,22 @@ export interface HandOverResult {
   /**
    * Why it has returned:
    * - `complete`: no partition is left to hand over, or there was none;
-   * - `timeout`: `handOverTimeoutMs` has passed;
+   * - `timeout`: `timeoutMs` has passed;
    * - `stopped`: the consumer has stopped or crashed, or has lost its membership;
-   * - `disabled`, `static-member`, `eager`, `unsupported-leader`: waiting is useless, because `handOverTimeoutMs` is 0,
-   *   the member has a `groupInstanceId`, the group does not rebalance cooperatively, or its leader is another client.
+   * - `disabled`: `handOverTimeoutMs` or `timeoutMs` is 0;
+   * - `no-version`: the member has no `version`, so no new member waits for it;
+   * - `static-member`, `eager`, `unsupported-leader`: waiting is useless, because the member has a `groupInstanceId`,
+   *   the group does not rebalance cooperatively, or its leader is another client.
    */
-  readonly outcome: 'complete' | 'timeout' | 'stopped' | 'disabled' | 'static-member' | 'eager' | 'unsupported-leader'
+  readonly outcome:
+    | 'complete'
+    | 'timeout'
+    | 'stopped'
+    | 'disabled'
+    | 'no-version'
+    | 'static-member'
+    | 'eager'
+    | 'unsupported-leader'
   /** The partitions that other members have taken. */
   readonly handedOver: PartitionsByTopic
   /** The partitions that were not handed over. They move when the consumer leaves its group. */
@@ -51,6 +61,8 @@ export class HandOver {
   private isNew = true
   /** Whether the last plan has told this member to wait. */
   private isWaiting = false
+  /** The generation in which this member began to wait, for an old member or for a successor. */
+  private waitingSince: number | null = null
   private waitTimer: NodeJS.Timeout | undefined
   private departure: Departure | undefined
   private result: Promise<HandOverResult> | undefined
@@ -73,6 +85,7 @@ export class HandOver {
       version: options.version,
       waiting: this.isNew && group.coordinator.instanceId === null,
       leaving: this.departure !== undefined,
+      waitingSince: this.waitingSince,
       warmsUp: options.onWarmUp !== undefined,
       ...this.warmUps.lists,
     }
@@ -84,13 +97,13 @@ export class HandOver {
     if (this.isStopped || handOverTimeoutMs === 0) return
     const arrived = this.warmUps.update(told.incoming, gained)
     if (arrived.length > 0) this.reporter.log('info', handOverLine(round, arrived))
-    this.keepWaiting(told.waiting)
+    this.keepWaiting(told.waiting, round)
     if (told.leaving && this.departure) this.keepLeaving(this.departure)
     else if (this.departure?.isAnnounced) this.departure.end(round.isCooperative ? 'unsupported-leader' : 'eager')
     this.publishState()
   }
 
-  private keepWaiting(isToldToWait: boolean): void {
+  private keepWaiting(isToldToWait: boolean, { generation }: Round): void {
     const { membership } = this
     const { handOverTimeoutMs, version } = membership.options
     if (isToldToWait && !this.isWaiting)
@@ -101,6 +114,7 @@ export class HandOver {
       })
     this.isWaiting = isToldToWait
     this.isNew &&= isToldToWait || this.warmUps.isExpecting
+    if (!this.departure) this.waitingSince = this.isNew ? (this.waitingSince ?? generation) : null
     const askForShare = () => membership.rejoin('this member has waited for handOverTimeoutMs')
     // The timer has fired during a round in which this member still offered to wait.
     if (isToldToWait && !this.isNew) askForShare()
@@ -109,36 +123,45 @@ export class HandOver {
       this.waitTimer ??= timers.setTimeout(() => {
         this.isNew = false
         if (!this.isWaiting) return
-        this.timedOut(
+        this.reporter.handOverTimedOut(
           'predecessor',
-          'No member of another version has stopped, so this one takes its share from the others. If the rollout waits for this member to get partitions, let it wait for status().ready instead; if it is just slow, raise handOverTimeoutMs',
+          handOverTimeoutMs,
+          'No member of another version has stopped, so this one takes its share from the others. If the rollout waits for this member to get partitions, let it wait for status().ready instead; if it is just slow, or has a long preStop hook, raise handOverTimeoutMs',
         )
         askForShare()
       }, handOverTimeoutMs)
   }
 
   /** Consumes on until successors have taken all partitions. Implements `Assignor.handOver()`; never rejects. */
-  leave(): Promise<HandOverResult> {
-    this.result ??= this.awaitSuccessors()
+  leave(timeoutMs: number): Promise<HandOverResult> {
+    this.result ??= this.awaitSuccessors(timeoutMs)
     return this.result
   }
 
-  private async awaitSuccessors(): Promise<HandOverResult> {
-    const { group, options } = this.membership
+  private async awaitSuccessors(timeoutMs: number): Promise<HandOverResult> {
+    const { group, lastRound } = this.membership
     const { held } = group.partitions
-    const { obstacle } = this
+    const obstacle = timeoutMs === 0 ? 'disabled' : this.obstacle
     const departure: Departure = { remaining: held, handedOver: [], isAnnounced: false, end() {} }
     if (obstacle) return resultOf(held.length === 0 ? 'complete' : obstacle, departure)
     const ended = new Promise<HandOverResult['outcome']>(resolve => (departure.end = resolve))
     this.departure = departure
+    this.waitingSince = lastRound?.generation ?? null
     this.publishState()
-    if (held.length === 0) departure.end('complete')
-    else void this.tellLeader(departure)
-    const outcome = (await within(ended, options.handOverTimeoutMs)) ?? 'timeout'
+    if (held.length === 0) return resultOf('complete', departure)
+    this.reporter.log('info', {
+      event: 'hand-over-leaving',
+      partitions: held.length,
+      timeoutMs,
+      message: `Waiting for a successor to take ${counted(held.length, 'partition')}, for at most ${timeoutMs} ms`,
+    })
+    void this.tellLeader(departure)
+    const outcome = (await within(ended, timeoutMs)) ?? 'timeout'
     if (outcome === 'timeout')
-      this.timedOut(
+      this.reporter.handOverTimedOut(
         'successor',
-        `No successor has taken ${counted(departure.remaining.length, 'partition')}. That is expected when the group shrinks. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member sooner, or raise handOverTimeoutMs and the grace period for a stop`,
+        timeoutMs,
+        `No successor has taken ${counted(departure.remaining.length, 'partition')}. That is expected when the group shrinks. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member before the old one stops, or raise the timeoutMs of handOver() and the grace period for a stop`,
       )
     return resultOf(outcome, departure)
   }
@@ -150,7 +173,8 @@ export class HandOver {
     if (options.handOverTimeoutMs === 0) return 'disabled'
     if (group.coordinator.instanceId !== null) return 'static-member'
     if (!group.subscription.isCooperative || lastRound?.isCooperative === false) return 'eager'
-    return lastRound?.leaderId === '' ? 'unsupported-leader' : undefined
+    if (lastRound?.leaderId === '') return 'unsupported-leader'
+    return options.version === null ? 'no-version' : undefined
   }
 
   /** Starts a round, unless the leader's own subscription shows that it knows nothing of hand-overs. */
@@ -188,10 +212,6 @@ export class HandOver {
     this.isStopped = true
     timers.clearTimeout(this.waitTimer)
     this.lost()
-  }
-
-  private timedOut(waitingFor: 'successor' | 'predecessor', advice: string): void {
-    this.reporter.handOverTimedOut(waitingFor, this.membership.options.handOverTimeoutMs, advice)
   }
 
   private publishState(): void {

@@ -24,6 +24,7 @@ export const noHandOver: HandOverFields = {
   warmsUp: false,
   incoming: [],
   warming: [],
+  waitingSince: null,
 }
 
 /** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions it asks to keep). */

@@ -93,7 +93,7 @@ export class WarmUps {
     }
     if (!onWarmUp) return void end()
     const timedOut = () => {
-      const advice = `onWarmUp has not finished, so ${counted(partitions.length, 'partition')} will move without it. Make it faster, or raise handOverTimeoutMs and the grace period for a stop`
+      const advice = `onWarmUp has not finished, so ${counted(partitions.length, 'partition')} will move without it. Make it faster, or raise handOverTimeoutMs`
       this.reporter.handOverTimedOut('warm-up', handOverTimeoutMs, advice)
       abort(call)
       end()

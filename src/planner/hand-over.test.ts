@@ -43,6 +43,18 @@ test('a successor is told its partitions first, and they are revoked as it becom
   expect(outcome({ a, b, n: warming('t-0..2', 't-2') })).toBe('a: t-2 | b: t-3,4,5 | n: (t-0,1 t-2)')
 })
 
+test('the new member that has waited longest is the successor, also of a dead member', () => {
+  const b = old('t-3..5')
+  const fresher = { l: fresh, m: { ...fresh, waitingSince: 8 }, n: { ...fresh, waitingSince: 7 } }
+  expect(outcome({ a: leaving('t-0..2'), b, ...fresher })).toBe('a: t-0,1,2 | b: t-3,4,5 | l: | m: | n: (t-0,1,2)')
+  expect(outcome({ b, ...fresher })).toBe('b: t-3,4,5 | l: | m: | n: t-0,1,2')
+})
+
+test('the leaving member that has waited longest gets the next successor', () => {
+  const [a, b] = [old('t-0..2', { leaving: true, waitingSince: 8 }), old('t-3..5', { leaving: true, waitingSince: 7 })]
+  expect(outcome({ a, b, n: fresh })).toBe('a: t-0,1,2 | b: t-3,4,5 | n: (t-3,4,5)')
+})
+
 test('a warming member gets the partitions of a predecessor that is gone', () => {
   expect(outcome({ b: old('t-3..5'), m: fresh, n: warming('t-0..2', 't-0..2') })).toBe('b: t-3,4,5 | m: | n: t-0,1,2')
 })

@@ -71,12 +71,14 @@ interface Peer extends Pick<PlanMember, 'version' | 'waiting' | 'leaving'> {
   /** Members of one kind have the same subscription and, if racks matter, the same rack. They are interchangeable. */
   readonly kind: string
   readonly share: number[]
+  readonly waitingSince: number
 }
 
 type Relation = (next: Peer, old: Peer) => boolean
 const isSameKind: Relation = (next, old) => next.kind === old.kind
 const differInVersion: Relation = (next, old) => Boolean(next.version && old.version) && next.version !== old.version
-const indexesIn = (peers: Iterable<Peer>) => Array.from(peers, ({ index }) => index)
+const longestWaitingFirst = (a: Peer, b: Peer) => a.waitingSince - b.waitingSince
+const indexesIn = (peers: Iterable<Peer>) => Array.from(peers, ({ index }) => index).sort((a, b) => a - b)
 
 /**
  * Decides which member succeeds which, and who waits. Gives each successor its predecessor's entries in `owner`. The
@@ -86,10 +88,11 @@ function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: I
   const topicOf = topicsByPartition(group)
   const { all, unowned } = readPeers(group, racks, owner)
   const unownedTopics = [...new Set(unowned.map(p => topicOf[p]!))]
-  const leaving = all.filter(peer => peer.leaving)
+  // Every wait has a timeout. If later members could overtake, one would give up while another had time to spare.
+  const leaving = all.filter(peer => peer.leaving).sort(longestWaitingFirst)
   /** The members that own partitions and have no successor, and those that own nothing and succeed nobody. */
   const owners = new Set(all.filter(peer => peer.share.length > 0))
-  const free = new Set(all.filter(peer => !peer.leaving && !owners.has(peer)))
+  const free = new Set(all.filter(peer => !peer.leaving && !owners.has(peer)).sort(longestWaitingFirst))
   const successors = new Set<number>()
 
   const canTake: Relation = (next, old) => old.share.some(p => next.topics.has(topicOf[p]!))
@@ -148,7 +151,9 @@ function readPeers({ members, classes }: NumberedGroup, racks: Racks | undefined
     const topics = new Set(each.topics)
     for (const index of each.members) {
       const { version, waiting, leaving } = members[index]!
-      all[index] = { index, version, waiting, leaving, topics, kind: `${c} ${racks?.rackOf[index] ?? ''}`, share: [] }
+      const waitingSince = members[index]!.waitingSince ?? Number.MAX_SAFE_INTEGER
+      const kind = `${c} ${racks?.rackOf[index] ?? ''}`
+      all[index] = { index, version, waiting, leaving, waitingSince, topics, kind, share: [] }
     }
   })
   const unowned: number[] = []

@@ -17,6 +17,7 @@ const extension = {
   incoming: [{ topic: 't', partitions: [1, 2] }],
   warming: [{ topic: 't', partitions: [2] }],
   coPartitioned: [['t', 'u']],
+  waitingSince: 6,
 }
 const userData = extendUserData(encodeCooperativeUserData(7), extension)
 const subscriptionWith = (bytes: Uint8Array) =>
@@ -24,19 +25,25 @@ const subscriptionWith = (bytes: Uint8Array) =>
 const read = (bytes: Uint8Array, strategy = 'cooperative-sticky') =>
   claimsOf(decodeSubscription(subscriptionWith(bytes)), strategy)
 
+const lists = '00000001 000174 00000002 00000001 00000002 00000001 000174 00000001 00000002'
+const fieldsOfVersion0 = `0005 00027632 ${lists} 00000001 00000002 000174 000175`
+
 test('the extension of a subscription follows the standard userData, in the documented layout', () => {
-  const lists = '00000001 000174 00000002 00000001 00000002 00000001 000174 00000001 00000002'
-  const hex = `00000007 0000 0005 00027632 ${lists} 00000001 00000002 000174 000175 00000038 4b4a5341`
-  expect(userData).toEqual(bytesOf(hex))
+  expect(userData).toEqual(bytesOf(`00000007 0001 ${fieldsOfVersion0} 00000006 0000003c 4b4a5341`))
   expect(strictSubscription(subscriptionWith(userData))?.ownedPartitions).toEqual(owned)
   expect(read(userData)).toEqual({ owned, released: [], generation: 7, problem: null, ...extension })
   const sticky = extendUserData(encodeStickyUserData(owned, 7), extension)
   expect(read(sticky, 'sticky')).toMatchObject({ released: owned, ...extension })
 })
 
+test('an extension of version 0 is read, and does not say since when the member waits', () => {
+  const earlier = bytesOf(`00000007 0000 ${fieldsOfVersion0} 00000038 4b4a5341`)
+  expect(read(earlier)).toMatchObject({ problem: null, ...extension, waitingSince: null })
+})
+
 test('fields that a later version appends are ignored', () => {
-  const later = Buffer.concat([userData.subarray(0, -8), Buffer.from('abcd0000003a4b4a5341', 'hex')])
-  later.writeInt16BE(1, 4)
+  const later = Buffer.concat([userData.subarray(0, -8), Buffer.from('abcd0000003e4b4a5341', 'hex')])
+  later.writeInt16BE(2, 4)
   expect(read(later)).toMatchObject({ problem: null, ...extension })
 })
 

@@ -9,7 +9,8 @@ import { Writer } from './writer'
 
 /** The ASCII bytes "KJSA". They tell this package's userData from that of other clients. */
 const marker = 0x4b4a5341
-const version = 0
+const subscriptionVersion = 1
+const assignmentVersion = 0
 
 /** What a member tells the leader of hand-overs and co-partitioning. The planner's `PlanMember` explains the fields. */
 export interface SubscriptionExtension {
@@ -20,6 +21,7 @@ export interface SubscriptionExtension {
   readonly incoming: readonly PartitionList[]
   readonly warming: readonly PartitionList[]
   readonly coPartitioned: readonly (readonly string[])[]
+  readonly waitingSince: number | null
 }
 
 /** What the leader tells a member beside its partitions. */
@@ -41,13 +43,14 @@ export const noAssignmentExtension: AssignmentExtension = { added: [], waiting: 
  */
 export function extendUserData(standard: Uint8Array, extension: SubscriptionExtension): Uint8Array {
   const writer = new Writer()
-  writer.int16(version)
+  writer.int16(subscriptionVersion)
   writer.int16(flagsOf(extension.waiting, extension.leaving, extension.warmsUp))
   writer.nullableString(extension.version && isWritable(extension.version) ? extension.version : null)
   writer.topicPartitions(canonicalPartitions(extension.incoming))
   writer.topicPartitions(canonicalPartitions(extension.warming))
   writer.int32(extension.coPartitioned.length)
   for (const topics of extension.coPartitioned) writer.strings(canonicalTopics(topics))
+  writer.int32(extension.waitingSince ?? -1)
   writer.int32(writer.written.length)
   writer.int32(marker)
   return Uint8Array.from([...standard, ...writer.written])
@@ -68,7 +71,7 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
   const oversized: Problem = { field: 'extension', reason: 'oversized', offset: end }
   if (length < 0 || length > end) return { standard: userData, extension: null, problem: oversized }
   const reader = new Reader(userData.subarray(end - length, end), names)
-  reader.int16('extension.version')
+  const version = reader.int16('extension.version')
   const flags = reader.int16('extension.flags')
   const extension: SubscriptionExtension = {
     waiting: (flags & 1) !== 0,
@@ -80,6 +83,7 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
     coPartitioned: reader.array('extension.coPartitioned', 4, () =>
       reader.array('extension.coPartitioned', 2, () => reader.string('extension.coPartitioned')),
     ),
+    waitingSince: version >= 1 ? generationOrNull(reader.int32('extension.waitingSince')) : null,
   }
   const listed = extension.coPartitioned.flat()
   if (new Set(listed).size < listed.length) reader.fail('extension.coPartitioned', 'repeated', end - length)
@@ -93,7 +97,7 @@ export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>
   if (added.length + incoming.length === 0 && !waiting && !leaving) return null
   const writer = new Writer()
   writer.int32(marker)
-  writer.int16(version)
+  writer.int16(assignmentVersion)
   writer.int16(flagsOf(waiting, leaving))
   writer.topicPartitions(canonicalPartitions(added))
   writer.int32(incoming.length)
@@ -120,6 +124,8 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
   const extension = { added, waiting: (flags & 1) !== 0, leaving: (flags & 2) !== 0, incoming: incoming.flat() }
   return { extension: reader.problem ? null : extension, problem: reader.problem }
 }
+
+const generationOrNull = (generation: number) => (generation < 0 ? null : generation)
 
 /** Packs booleans into a bit field, the first into the lowest bit. */
 const flagsOf = (...bits: boolean[]): number => bits.reduce((flags, bit, i) => flags | (Number(bit) << i), 0)

@@ -113,7 +113,7 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
     handOvers: gauge('kafka_consumer_hand_over_members', 'Members that wait, warm up or leave in a hand-over', 'state'),
     handOverTimeouts: counter(
       'kafka_consumer_hand_over_timeouts_total',
-      'Waits that reached handOverTimeoutMs',
+      'Waits in a hand-over that timed out',
       'waiting_for',
     ),
     moved: counter(

@@ -17,7 +17,7 @@ export type Role =
  */
 export type HandOverState = 'waiting' | 'warming-up' | 'leaving'
 
-/** What a member was waiting for when `handOverTimeoutMs` ran out. */
+/** What a member was waiting for when its time ran out. */
 export type HandOverWait = 'predecessor' | 'warm-up' | 'successor'
 
 /** One round of a rebalance as one member saw it. Log lines, metrics and `onRebalance` all use this value. */

@@ -134,14 +134,15 @@ export function currentMembers(members: readonly LiveMember[]): PlanMember[] {
 
 /** What the member would say about hand-overs in a JoinGroup now: what it said last, updated by the leader's answer. */
 function handOverFields({ claims, assignment: { extension } }: LiveMember): Partial<PlanMember> {
-  const { version, leaving, warmsUp } = claims
+  const { version, leaving, waitingSince, warmsUp } = claims
   if (leaving === undefined) return {}
   const incoming = canonicalPartitions(
     extension?.incoming.map(({ topic, partitions }) => ({ topic, partitions })) ?? [],
   )
   const ready = subtract(claims.incoming ?? [], claims.warming ?? [])
   const waiting = claims.waiting && (extension?.waiting || incoming.length > 0)
-  return { version, waiting, leaving, warmsUp, incoming, warming: warmsUp ? subtract(incoming, ready) : [] }
+  const warming = warmsUp ? subtract(incoming, ready) : []
+  return { version, waiting, leaving, waitingSince, warmsUp, incoming, warming }
 }
 
 /** The members in the group's last rebalance, with the bytes that they sent in JoinGroup. */

@@ -39,6 +39,7 @@ const member = json.objectOf('a member', {
   version: name,
   waiting: flag,
   leaving: flag,
+  waitingSince: json.optional(json.integer('an integer or null')),
   warmsUp: flag,
   incoming: claims,
   warming: claims,

@@ -100,7 +100,7 @@ serve(config => {
       await consumer.run({ [mode]: handlersOf(consumer, config, state)[mode], ...config.run })
     },
     stop: () => consumer.stop(),
-    handOver: () => assignor!.handOver(),
+    handOver: options => assignor!.handOver(options),
     async shutDown() {
       if (config.handOver) await assignor?.handOver()
       await consumer.disconnect()

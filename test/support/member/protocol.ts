@@ -1,6 +1,6 @@
 /** What a `MemberProcess` and its child send to each other, as JSON lines: commands on stdin, reports on stdout. */
 import type { ConsumerConfig, ConsumerRunConfig, KafkaConfig } from 'kafkajs'
-import type { AssignorOptions, HandOverResult } from '../../../src'
+import type { AssignorOptions, HandOverOptions, HandOverResult } from '../../../src'
 import type { Assignment, RecordAt } from '../ledger'
 
 /** A strategy of this package, `stock` for kafkajs' own round robin, or `malformed` for an undecodable subscription. */
@@ -41,7 +41,7 @@ export interface Commands {
   create(config: MemberConfig): void
   run(): void
   stop(): void
-  handOver(): HandOverResult | Promise<HandOverResult>
+  handOver(options: HandOverOptions): HandOverResult | Promise<HandOverResult>
   delay(handlerDelayMs: number): void
   /** Blocks the event loop, as a long computation would, but without using CPU time. */
   block(ms: number): void

@@ -37,7 +37,7 @@ export function serve(createClient: (config: MemberConfig) => Client): void {
     },
     run: () => client!.run(),
     stop: () => client!.stop!(),
-    handOver: () => client!.handOver!(),
+    handOver: options => client!.handOver!(options),
     delay: ms => (delayMs = ms),
     block: ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
     resources() {

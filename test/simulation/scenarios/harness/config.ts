@@ -53,6 +53,12 @@ export class Config {
   cost: [usual: number, rare: number] | null = null
   /** How long onWarmUp takes; null if members have none. */
   warmUpMs: number | null = null
+  /** The `timeoutMs` of handOver(); null for the default. */
+  leaveTimeoutMs: number | null = null
+  /** How long a deleted pod's preStop hook delays SIGTERM. */
+  preStopMs = 0
+  /** When a deleted pod is killed, counted from the start of its hook; null if never. */
+  graceMs: number | null = null
   /** Whether the deploy must move each partition exactly once, to a warmed-up member, and without a timeout. */
   movesOnce?: boolean
   /** The longest pause of a partition that stays with its member. */

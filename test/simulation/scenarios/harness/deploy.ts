@@ -55,7 +55,7 @@ export class Deploys {
           starting--
           start(spec)
         })
-      } else if (old.length > 0 && available > replicas - maxUnavailable) random.pick(old).handOver()
+      } else if (old.length > 0 && available > replicas - maxUnavailable) random.pick(old).terminate()
       else if (starting === 0 && (created >= pausesAfter || (old.length === 0 && fresh >= replicas)))
         this.current = null
       sim.faultAt = Math.max(sim.faultAt, sim.clock.now)

@@ -102,10 +102,14 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
 const deployAt = ({ initialDelay, warmUpMs, latency }: Config) =>
   2 * initialDelay + 2 * (warmUpMs ?? 0) + 3000 + 100 * latency[1]
 
-/** Draws a deploy and sets what it needs in `config`. With faults it may pause or roll back, and waits may time out. */
+/** Draws a deploy and sets what it needs in `config`. With faults it may pause, roll back, time out or kill pods. */
 function deploySteps(random: Random, config: Config, hasFaults: boolean): Step[] {
   config.warmUpMs = random.chance(0.5) ? null : random.logUniform(1, hasFaults ? 6000 : 2000)
   config.options = { ...config.options, handOverTimeoutMs: hasFaults ? random.pick([2000, 5000, 20_000]) : 40_000 }
+  config.leaveTimeoutMs = hasFaults ? random.pick([null, null, 2000, 20_000]) : 40_000
+  config.preStopMs = random.chance(0.5) ? 0 : random.logUniform(100, hasFaults ? 10_000 : 2000)
+  // The grace period may end in the hook, in any round of the hand-over, or in disconnect().
+  if (hasFaults && random.chance(0.5)) config.graceMs = 0.95 * config.preStopMs + random.logUniform(10, 10_000)
   config.movesOnce = !hasFaults
   const at = Math.round(deployAt(config))
   config.durationMs = at + Math.min(config.durationMs, 8000)

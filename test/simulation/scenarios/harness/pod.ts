@@ -249,14 +249,34 @@ export class Pod extends PodFacts {
 
   // ---- Shutdown and faults
 
-  /** What a service does at SIGTERM. */
-  handOver() {
+  /** What a kubelet does with a deleted pod: the preStop hook, SIGTERM, and SIGKILL at the end of the grace period. */
+  terminate() {
     if (this.stopping || this.gone || this.isHandingOver) return
-    const { clock, config } = this.sim
+    const { sim } = this
+    const { clock, config } = sim
     this.isHandingOver = true
+    sim.faultAt = Math.max(sim.faultAt, clock.now + config.preStopMs)
+    if (config.preStopMs === 0) this.handOver()
+    else clock.at(clock.now + config.preStopMs, null, 3, () => this.handOver())
+    if (config.graceMs === null) return
+    clock.at(clock.now + config.graceMs, null, 3, () => {
+      if (this.gone) return
+      this.log('has used up its grace period')
+      sim.hadFault = true
+      sim.faultAt = Math.max(sim.faultAt, clock.now)
+      this.kill()
+    })
+  }
+
+  /** What a service does at SIGTERM. */
+  private handOver() {
+    if (this.stopping || this.gone) return
+    const { clock, config } = this.sim
     this.process.run(async () => {
-      const dueAt = clock.now + (config.options.handOverTimeoutMs ?? 20_000)
-      const { outcome, remaining } = (await this.service.assignor?.handOver()) ?? { outcome: 'stock', remaining: {} }
+      const timeoutMs = config.leaveTimeoutMs ?? undefined
+      const dueAt = clock.now + (timeoutMs ?? 8000)
+      const result = await this.service.assignor?.handOver({ timeoutMs })
+      const { outcome, remaining } = result ?? { outcome: 'stock', remaining: {} }
       this.log(`handOver(): ${outcome}`)
       if (clock.now > Math.max(dueAt, this.troubledUntil) + 2 * (config.cost?.[1] ?? 1))
         this.sim.fail('handOver() returns late', `${this.name}, due at ${Math.round(dueAt)}`)

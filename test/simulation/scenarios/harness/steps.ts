@@ -79,8 +79,8 @@ const steps = {
   start,
   stop: onMember((sim, member) => sim.live().length > 1 && member.stop()),
   restart: replace('stop'),
-  /** Calls handOver(), and then disconnect(). */
-  handOver: onMember((_, member) => member.handOver()),
+  /** Deletes a pod. At SIGTERM it calls handOver(), and then disconnect(). */
+  handOver: onMember((_, member) => member.terminate()),
   deploy: (sim, step: Rollout) => sim.deploys.begin(step, spec => startMember(sim, spec)),
 
   // ---- Calls of the consumer's API: pause(), seek() and describeGroup()

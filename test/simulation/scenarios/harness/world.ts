@@ -22,7 +22,7 @@ export class PodFacts {
   stopAt = -1
   stoppedAt = -1
   killed = false
-  /** Whether handOver() was called. The member is told to stop when that has resolved. */
+  /** Whether the pod is deleted. After its hook it calls handOver(), and is told to stop when that has resolved. */
   isHandingOver = false
   /** When its current part in a hand-over began. */
   handOverSince = -1
