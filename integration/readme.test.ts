@@ -17,7 +17,8 @@ const example = codeBlocks('README.md', 'ts')[0]!
 /** The example by the name that replaces its topic and group, because all test files share the broker. */
 const variants = {
   readme: example,
-  'readme-plans-only': example.replace('Assignor({', 'Assignor({ plansOnly: true,'),
+  'readme-laptop': example,
+  'readme-plans-only': example.replace('Assignor()', 'Assignor({ plansOnly: true })'),
 }
 
 const programs: Program[] = []
@@ -46,22 +47,32 @@ function start(variant: keyof typeof variants, env: Record<string, string> = {})
 
 const prints = ({ output }: Program, text: RegExp) =>
   until(`a line that matches ${text}`, () => output.some(line => text.test(line)), { explain: () => output.join('\n') })
+const pod = (HOSTNAME: string) => ({ HOSTNAME, KUBERNETES_SERVICE_HOST: '127.0.0.1' })
 const record = /^\d+ \{"order":\d+\}$/
 
 test('the example handles records, and at SIGTERM hands its partitions to the next version', async () => {
   await startTraffic('readme')
-  const old = start('readme', { GIT_SHA: 'a1' })
+  const old = start('readme', pod('readme-5d4f8c7b9-x2k8p'))
   await prints(old, record)
-  const next = start('readme', { GIT_SHA: 'b2' })
+  const next = start('readme', pod('readme-7c9b6d5f4-q9w4z'))
   await until('that the new process has joined', () => stableMembers(sharedAdmin, 'readme', 2))
   expect(await old.end('SIGTERM')).toBe(0)
   await prints(next, /took over 12 partitions/)
   await prints(next, record)
 })
 
-test('the example also runs with plansOnly where GIT_SHA is set', async () => {
+test('outside Kubernetes, Ctrl-C makes the example leave its group without waiting for a successor', async () => {
+  await startTraffic('readme-laptop')
+  const program = start('readme-laptop', { KUBERNETES_SERVICE_HOST: '' })
+  await prints(program, record)
+  expect(await program.end('SIGINT')).toBe(0)
+  expect(program.output.filter(line => line.includes('hand-over'))).toEqual([])
+  expect((await sharedAdmin.describeGroups(['readme-laptop'])).groups[0]!.members).toEqual([])
+})
+
+test("the example also runs with plansOnly in a Deployment's pod", async () => {
   await startTraffic('readme-plans-only')
-  const program = start('readme-plans-only', { GIT_SHA: 'a1' })
+  const program = start('readme-plans-only', pod('readme-5d4f8c7b9-x2k8p'))
   await prints(program, record)
   expect(await program.end('SIGTERM')).toBe(0)
 })
