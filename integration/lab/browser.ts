@@ -49,8 +49,8 @@ export async function open(url: string, { isMobile = false, ...media }: Options 
   await page.goto(href)
 }
 
-export const screenshot = (name: string) =>
-  page.screenshot({ path: join(root, `build/lab/${name}.png`), fullPage: true })
+export const screenshot = (name: string, clip?: Record<'x' | 'y' | 'width' | 'height', number>) =>
+  page.screenshot({ path: join(root, `build/lab/${name}.png`), fullPage: true, ...(clip && { clip }) })
 
 /** Finds a board (the card showing one assignment) by its label: a strategy's name, or `Members` on the live page. */
 export const board = (name: string) => page.locator(`[aria-label="${name}"]`)

@@ -50,6 +50,29 @@ browserTest('the page and inspect show who waits, warms up and leaves', async ()
   await Promise.all([handingOver, group.member('old-1').stop()])
 })
 
+browserTest(
+  'the page names members and versions, says who handed over and who restarted, and keeps a total',
+  async () => {
+    const options = (version: string) => ({ version, handOverTimeoutMs: 120_000 })
+    group = await startGroup({ topics: { deployed: 4 }, traffic: 0, handOver: true, options: options('v1') })
+    await group.add('old')
+    await group.settled()
+    await watch()
+    const untilLogged = (text: string) => page.getByRole('log').getByText(text).waitFor({ timeout: 120_000 })
+    await page.locator('.name', { hasText: /^old version v1/ }).waitFor()
+
+    await group.addWith('new', { options: options('v2') })
+    await untilLogged('new joined and waits')
+    await group.member('old').terminate()
+    await untilLogged('old handed over to new: 4 of 4 partitions moved')
+    await group.member('new').kill()
+    await group.addWith('again', { clientId: 'new', options: options('v2') })
+    await untilLogged('new restarted: no partition moved')
+    await page.getByRole('heading', { name: '4 partitions moved since' }).waitFor()
+    await screenshot('live-deploy')
+  },
+)
+
 browserTest('the page shows a live group, counts moves as its leader does, and survives an outage', async () => {
   const markup = '<img src=x onerror=alert(1)>'
   group = await startGroup({ topics: { 'lab-orders': 6, 'lab-audit': 2 }, assigner: 'sticky', traffic: 0 })
@@ -59,13 +82,14 @@ browserTest('the page shows a live group, counts moves as its leader does, and s
   await watch()
   await untilShown(before.owners)
   expect(await page.locator('header').textContent()).toContain('Stable · sticky · 2 members · 8 partitions')
-  expect(await page.getByText(markup).isVisible()).toBe(true)
+  expect(await page.getByText(markup).first().isVisible()).toBe(true)
 
   await group.add('api-2')
   const { owners, rebalance } = await group.settled()
   await untilShown(owners)
-  const change = new RegExp(`api-2-\\S+ joined; ${rebalance!.moved} moved .*, ${rebalance!.kept} stayed`)
-  expect(await page.getByRole('log').textContent()).toMatch(change)
+  const { moved } = rebalance!
+  expect(await page.getByRole('log').textContent()).toContain(`api-2 joined: ${moved} of 8 partitions moved`)
+  await page.getByRole('heading', { name: `${moved} partitions moved since` }).waitFor()
   await screenshot('live')
 
   await page.getByText('Try changes in the lab').click()

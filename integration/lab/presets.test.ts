@@ -1,7 +1,6 @@
 /**
  * Opens every built-in scenario (model/presets.ts) in a real browser, and checks at each step that the page shows the
- * assignments that `simulate` computes. Screenshots are saved in build/lab. docs/lab.png is the top of the screenshot
- * preset-deploy.png.
+ * assignments that `simulate` computes. Screenshots are saved in build/lab. docs/lab.png is a copy of readme.png.
  */
 
 import { expect } from '@jest/globals'
@@ -21,4 +20,12 @@ browserTest.each(presets)('shows every step of preset $key', async preset => {
     await page.keyboard.press('ArrowRight')
   }
   await screenshot(`preset-${preset.key}`)
+})
+
+// The README's table has measured figures for 72 partitions. A picture of another group cannot contradict them.
+browserTest('takes the picture of the README', async () => {
+  await open('#preset=one-crashes')
+  await page.setViewportSize({ width: 1280, height: 720 })
+  const boards = await page.locator('.boards').boundingBox()
+  await screenshot('readme', { x: 0, y: 0, width: 1280, height: boards!.y + boards!.height })
 })

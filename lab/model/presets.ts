@@ -7,6 +7,8 @@ interface Preset extends Scenario {
   readonly key: string
   readonly title: string
   readonly about: string
+  /** The step that the page opens on. By default the last. */
+  readonly opensAt?: number
 }
 
 const topicsOf = (counts: Record<string, number>): Topic[] =>
@@ -25,9 +27,10 @@ export const presets: readonly Preset[] = [
     key: 'deploy',
     title: 'A deploy of 8 pods over 72 partitions',
     about:
-      'Kubernetes replaces eight pods in waves. Every partition needs a new owner, so 72 moves are the least possible. With a hand-over, each partition moves once, to a pod that has warmed up.',
+      'Kubernetes replaces eight pods in waves. Every partition needs a new owner, so 72 moves are the least possible. With a hand-over, each partition moves once, to a pod that has warmed up. The other totals depend on the order of starts and stops.',
     start: deployed,
     steps: deployOf(pods),
+    opensAt: 3,
   },
   {
     key: 'deploy-surge',
@@ -35,6 +38,7 @@ export const presets: readonly Preset[] = [
     about: 'With maxSurge: 1 and maxUnavailable: 0, each new pod starts before an old one stops.',
     start: deployed,
     steps: deployOf(pods, 1, 0),
+    opensAt: 1,
   },
   {
     key: 'deploy-no-surge',
@@ -42,6 +46,7 @@ export const presets: readonly Preset[] = [
     about: 'With maxSurge: 0 and maxUnavailable: 1, each old pod is told to stop before a new one starts.',
     start: deployed,
     steps: deployOf(pods, 0, 1),
+    opensAt: 1,
   },
   {
     key: 'one-crashes',

@@ -1,5 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { presets } from './presets'
+import { deployTo } from './scenario'
+import { simulate } from './simulate'
 import { decode, encode } from './url'
 
 test.each([...presets])('preset $key can be opened by its key, and stored as a custom scenario', preset => {
@@ -7,6 +9,16 @@ test.each([...presets])('preset $key can be opened by its key, and stored as a c
   const position = { scenario: { start: preset.start, steps: preset.steps }, step: 1 }
   expect(decode(encode(position))).toEqual(position)
 })
+
+test.each(presets.filter(({ steps }) => steps.some(deployTo)))(
+  'preset $key opens on a step at which hand-overs do not look worse',
+  preset => {
+    const { step } = decode(`#preset=${preset.key}`)
+    const sticky = simulate(preset).filter(({ setup }) => setup.strategy === 'cooperative-sticky')
+    const moves = sticky.map(({ outcomes }) => outcomes[step]!.moved)
+    expect(moves.at(-1)).toBe(Math.min(...moves))
+  },
+)
 
 const group = (topics: object[], steps: object[]) =>
   `#group=${btoa(JSON.stringify({ start: { topics, consumers: [] }, steps }))}`

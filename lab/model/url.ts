@@ -29,7 +29,7 @@ export function decode(hash: string): Position {
   const scenario = preset ?? (group && readScenario(group))
   if (!scenario) throw new Error('it has neither a known preset nor a group')
   checkSize(scenario)
-  const step = Number(parameters.get('step') ?? scenario.steps.length)
+  const step = Number(parameters.get('step') ?? preset?.opensAt ?? scenario.steps.length)
   if (step !== 0 && !scenario.steps[step - 1]) throw new Error(`there is no step ${parameters.get('step')}`)
   return { scenario, step }
 }

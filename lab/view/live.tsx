@@ -1,19 +1,24 @@
 /** The entry point of live.html, served by `lab --group`. It shows a real group's assignment and logs its changes. */
 
-import { namesOf } from '../../src/report/topics'
+import { counted, namesOf } from '../../src/report/topics'
 import type { PollResponse, Snapshot } from '../../src/tools/lab/poller'
-import { describeChange, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
+import { type Change, changeBetween, isBetweenRounds } from '../model/changes'
+import { nameOf, ownersOf, scenarioOf, topicsOf } from '../model/snapshot'
 import { checkSize, encode } from '../model/url'
 import { draw } from './draw'
-import { hueOf, Rows, topicLabel } from './rows'
+import { hueOf, Legend, Rows, topicLabel } from './rows'
 
 const MAX_CHANGES = 200
 
 let latest: Snapshot | undefined
 /** The latest snapshot outside a rebalance. The page draws it, because brokers return no assignments during one. */
 let stable: Snapshot | undefined
+/** The snapshot that the next change is measured from. */
+let settled: Snapshot | undefined
 /** The changes of members and assignment that the page has seen since it was opened, the newest first. */
-let changes: { before: Snapshot; at: number; text: string }[] = []
+let changes: (Change & { before: Snapshot; at: number })[] = []
+const openedAt = Date.now()
+let totalMoved = 0
 
 /** Requests the group's latest snapshot from the server, redraws the page, and schedules the next request. */
 async function poll(): Promise<void> {
@@ -23,11 +28,19 @@ async function poll(): Promise<void> {
   setTimeout(poll, nextInMs)
   latest = snapshot ?? latest
   if (snapshot?.state === 'Stable' || snapshot?.state === 'Empty') {
-    const text = stable && describeChange(stable, snapshot)
-    if (stable && text) changes = [{ before: stable, at: snapshot.at, text }, ...changes].slice(0, MAX_CHANGES)
     stable = snapshot
+    if (!isBetweenRounds(snapshot)) record(snapshot)
   }
   draw(<LivePage problem={problem} />)
+}
+
+function record(snapshot: Snapshot): void {
+  const before = settled ?? snapshot
+  const change = changeBetween(before, snapshot)
+  settled = snapshot
+  if (!change) return
+  totalMoved += change.moved
+  changes = [{ ...change, before, at: snapshot.at }, ...changes].slice(0, MAX_CHANGES)
 }
 
 const LivePage = ({ problem }: { problem: string | null | undefined }) => (
@@ -51,7 +64,9 @@ const LivePage = ({ problem }: { problem: string | null | undefined }) => (
         </p>
       ))}
       {stable && <Members snapshot={stable} />}
-      <h2>Changes</h2>
+      <h2>
+        {counted(totalMoved, 'partition')} moved since {timeOf(openedAt)}
+      </h2>
       <p class="faint">The group is polled, so several quick rebalances can appear as one change, or as none.</p>
       <div role="log">
         {changes.map(change => (
@@ -66,10 +81,8 @@ const LivePage = ({ problem }: { problem: string | null | undefined }) => (
 
 function describeState({ at, state, protocol, members, topics }: Snapshot): string {
   const partitions = Object.values(topics).reduce((sum, count) => sum + count, 0)
-  const generation = Math.max(-1, ...members.map(({ claimed }) => claimed.generation ?? -1))
-  const claims = generation >= 0 && `joined with claims of generation ${generation}`
-  const size = [`${members.length} members`, `${partitions} partitions`]
-  return listed(state, protocol, ...size, claims, `seen at ${timeOf(at)}`)
+  const size = [counted(members.length, 'member'), counted(partitions, 'partition')]
+  return listed(state, protocol, ...size, `seen at ${timeOf(at)}`)
 }
 
 const listed = (...facts: unknown[]): string => facts.filter(Boolean).join(' · ')
@@ -89,15 +102,22 @@ function LabLink({ snapshot }: { snapshot: Snapshot }) {
 
 function Members({ snapshot }: { snapshot: Snapshot }) {
   const topics = topicsOf(snapshot)
-  const rows = snapshot.members.map(({ memberId: id, clientId, host, subscription, lag, handOver, ...member }) => {
+  const rows = snapshot.members.map(member => {
+    const { memberId: id, host, subscription, version, lag, handOver } = member
     const owned = new Set(namesOf(member.assigned))
-    const suffix = id.startsWith(clientId) ? id.slice(clientId.length) : ` ${id}`
-    const details = [suffix, host.replace(/^\//, ''), subscription.rackId, member.version].join(' ')
-    const name = [<b key="client">{clientId}</b>, details]
-    const count = owned.size || (!handOver && 'idle')
-    const summary = listed(handOver?.replace('-', ' '), count, lag && `lag ${lag.records}`)
+    const { rackId } = subscription
+    const details = listed(version && `version ${version}`, rackId && `rack ${rackId}`, host.replace(/^\//, ''))
+    const name = (
+      <>
+        <b>{nameOf(member, snapshot)}</b> <small>{details}</small>
+      </>
+    )
+    const count = owned.size > 0 ? counted(owned.size, 'partition') : !handOver && 'idle'
+    const summary = listed(handOver?.replace('-', ' '), count, lag && owned.size > 0 && `lag ${lag.records}`)
     return { id, name, summary, owned, coming: new Set(namesOf(member.incoming)) }
   })
+  const { before: earlier = snapshot, ownersBefore: before = ownersOf(snapshot) } = changes[0] ?? {}
+  const names = new Map([earlier, snapshot].flatMap(each => each.members.map(one => [one.memberId, nameOf(one, each)])))
   return (
     <section class="card" aria-label="Members">
       <p class="line">
@@ -107,7 +127,8 @@ function Members({ snapshot }: { snapshot: Snapshot }) {
           </span>
         ))}
       </p>
-      <Rows board="live" topics={topics} rows={rows} before={ownersOf(changes[0]?.before ?? snapshot)} />
+      <Rows board="live" topics={topics} rows={rows} before={before} nameOf={id => names.get(id) ?? id} />
+      <Legend>Point at a partition to see where it came from.</Legend>
     </section>
   )
 }

@@ -5,6 +5,7 @@ import { Button, CopyButton } from './controls'
 import { draw } from './draw'
 import { GroupStrip } from './group-strip'
 import { handleShortcut, Player } from './player'
+import { Legend } from './rows'
 import { Scores } from './scores'
 import { lastStep, loadUrl, runs, service, state, stepTitle, update } from './state'
 
@@ -18,11 +19,12 @@ const App = () => (
           <Button label="×" class="quiet" aria-label="Dismiss" onClick={() => update({ note: undefined })} />
         </div>
       )}
-      <Player />
       <Scores />
+      <Player />
+      <Legend>Point at a partition to see why. The figures are for this step.</Legend>
       <Boards />
       <GroupStrip />
-      <Legend />
+      <Notes />
     </main>
     <p class="visually-hidden" aria-live="polite">
       {screenReaderSummary()}
@@ -58,12 +60,8 @@ function Header() {
   )
 }
 
-const Legend = () => (
-  <section class="legend faint" aria-label="Legend">
-    <p>
-      <b>Solid</b> partitions have just moved, <b>dashed</b> ones are on their way, and <b>pale</b> ones stayed. Point
-      at one to see why. <b>Too many</b> counts the moves beyond the least possible, over a whole deploy.
-    </p>
+const Notes = () => (
+  <section class="notes faint" aria-label="Notes">
     <p>
       A partition stops until every member has noticed the rebalance. That takes up to one heartbeat interval: 3 s in
       kafkajs, 1 s with cooperativeStickyAssignor. After a crash, the session has to time out first.

@@ -23,9 +23,11 @@ interface RowsProps {
   readonly before: Owners
   /** The planner's explanations, each of which starts with the name of a partition. */
   readonly reasons?: readonly string[]
+  /** What a chip's tooltip calls the consumer with this id. By default the id itself. */
+  readonly nameOf?: (id: string) => string
 }
 
-export function Rows({ board, topics, rows, before, reasons }: RowsProps) {
+export function Rows({ board, topics, rows, before, reasons, nameOf = id => id }: RowsProps) {
   const owners = new Map(rows.flatMap(({ id, owned }) => [...owned].map(name => [name, id])))
   const placed = new Set(rows.flatMap(({ owned, coming }) => [...owned, ...coming]))
   const all = topics.map(topic => partitionsOf([topic]))
@@ -34,10 +36,11 @@ export function Rows({ board, topics, rows, before, reasons }: RowsProps) {
 
   function statusOf(name: string, { id, coming }: Row) {
     const [from, owner] = [before.get(name), owners.get(name)]
-    if (coming.has(name)) return ['coming', `${name}: comes from ${owner ?? from}`]
+    const who = (id: string | undefined) => (id === undefined ? 'nobody' : nameOf(id))
+    if (coming.has(name)) return ['coming', `${name}: comes from ${who(owner ?? from)}`]
     if (id === undefined) return ['kept', `${name}: unassigned`]
     if (from === owner) return ['kept', `${name}: stays`]
-    return ['moved', reasons?.find(line => line.startsWith(`${name}: `)) ?? `${name}: ${from ?? 'nobody'} → ${id}`]
+    return ['moved', reasons?.find(line => line.startsWith(`${name}: `)) ?? `${name}: ${who(from)} → ${who(id)}`]
   }
 
   const chipsOf = (row: Row, t: number) =>
@@ -70,6 +73,18 @@ export function Rows({ board, topics, rows, before, reasons }: RowsProps) {
     </div>
   )
 }
+
+/** Explains the three looks of a chip. `children` is a further hint. */
+export const Legend = ({ children }: { children: string }) => (
+  <p class="legend line faint" style={hueOf(0)}>
+    {Object.entries({ moved: 'just moved', coming: 'on its way', kept: 'stayed' }).map(([status, meaning]) => (
+      <span key={status}>
+        <span class="swatch" data-status={status} /> {meaning}
+      </span>
+    ))}
+    <span>{children}</span>
+  </p>
+)
 
 const hues = [250, 155, 55, 320, 195, 105, 285, 20]
 export const hueOf = (topicIndex: number): string => `--hue:${hues[topicIndex % hues.length]}`

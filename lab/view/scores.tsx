@@ -1,15 +1,12 @@
-/** A bar table that shows, for each strategy, how many partitions moved and how many paused up to this step. */
+/** A bar table that shows, for each strategy, how many partitions moved and how many paused in the whole scenario. */
 
 import { totalOf } from '../model/simulate'
-import { lastStep, runs, state } from './state'
+import { runs } from './state'
 
 export function Scores() {
-  const { step } = state
-  // A full bar stands for the highest total at the scenario's end, so that the scale does not change from step to step.
-  const ends = runs.map(({ outcomes }) => totalOf(outcomes))
-  const mostMoved = Math.max(1, ...ends.map(({ moved }) => moved))
-  const mostStopped = Math.max(1, ...ends.map(({ stopped }) => stopped))
-  const rows = runs.map(run => ({ ...run, ...totalOf(run.outcomes.slice(0, step + 1)) }))
+  const rows = runs.map(run => ({ ...run, ...totalOf(run.outcomes) }))
+  const mostMoved = Math.max(1, ...rows.map(({ moved }) => moved))
+  const mostStopped = Math.max(1, ...rows.map(({ stopped }) => stopped))
   // Each strategy starts a step from its own last assignment, so their minima can differ.
   const minima = new Set(rows.flatMap(({ refusal, least }) => (refusal ? [] : least)))
   return (
@@ -17,7 +14,7 @@ export function Scores() {
       <table>
         <thead>
           <tr>
-            <th scope="col">{step === lastStep() ? 'Total' : `After step ${step}`}</th>
+            <th scope="col">All steps together</th>
             <th scope="col">Partitions that moved {minima.size === 1 && `(least possible: ${[...minima]})`}</th>
             <th scope="col">Partitions that stopped</th>
             <th scope="col" class="wide-only">

@@ -1,0 +1,41 @@
+import { expect, test } from '@jest/globals'
+import { type FakeMember, fakeCluster, groupOf, inspectJson } from '../../src/tools/testing/fake-broker'
+import { changeBetween, isBetweenRounds } from './changes'
+
+type Members = Record<string, FakeMember>
+
+/** A member's client id is the first letter of its member id. */
+async function snapshot(members: Members) {
+  const group = groupOf(members)
+  for (const member of group.members) member.clientId = member.memberId[0]!
+  fakeCluster({ t: 4 }, group)
+  return { at: 0, ...(await inspectJson()).group! }
+}
+const has = (t: number[], says: FakeMember['says'] = {}): FakeMember => ({ topics: ['t'], assigned: { t }, says })
+const [v1, v2] = [{ version: 'v1' }, { version: 'v2' }]
+const waits = { ...has([], v2), told: { waiting: true } }
+const two = { a: has([0, 1], v1), b: has([2, 3], v1) }
+
+test.each<[string | undefined, number | undefined, Members, Members]>([
+  [undefined, undefined, two, two],
+  ['a and b joined: 4 partitions got an owner.', 0, {}, two],
+  ['a and b left: 4 partitions became unassigned.', 0, two, {}],
+  ['c joined: 1 of 4 partitions moved.', 1, two, { ...two, b: has([2]), c: has([3]) }],
+  ['b left: 2 of 4 partitions moved.', 2, two, { a: has([0, 1, 2, 3], v1) }],
+  ['Rebalance: 2 of 4 partitions moved.', 2, two, { a: has([0, 2], v1), b: has([1, 3], v1) }],
+  ['c joined and waits for a hand-over: no partition moved.', 0, two, { ...two, c: waits }],
+  ['b handed over to c: 2 of 4 partitions moved.', 2, { ...two, c: waits }, { a: two.a, c: has([2, 3], v2) }],
+  ['b handed over to c: 2 of 4 partitions moved.', 2, two, { ...two, b: has([], { leaving: true }), c: has([2, 3]) }],
+  ['c joined, b left: 2 of 4 partitions moved.', 2, two, { a: two.a, c: two.b }],
+  ['b restarted: no partition moved.', 0, two, { a: two.a, b2: two.b }],
+  ['b restarted: 2 of 4 partitions moved.', 2, two, { a: has([0, 2]), b2: has([1, 3]) }],
+  ['b #1234 joined: 1 of 4 partitions moved.', 1, two, { ...two, b: has([2]), 'b-1234': has([3]) }],
+])('a change reads %s', async (text, moved, before, after) => {
+  const change = changeBetween(await snapshot(before), await snapshot(after))
+  expect([change?.text, change?.moved]).toEqual([text, moved])
+})
+
+test('a cooperative rebalance is not over while a partition is unassigned', async () => {
+  expect(isBetweenRounds(await snapshot({ ...two, b: has([2]), c: has([]) }))).toBe(true)
+  expect(isBetweenRounds(await snapshot(two))).toBe(false)
+})

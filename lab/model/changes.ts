@@ -1,0 +1,92 @@
+/** Tells what has happened to a live group between two of the server's snapshots. */
+
+import { counted, namesOf } from '../../src/report/topics'
+import type { Snapshot } from '../../src/tools/lab/poller'
+import { enumerate } from './scenario'
+import type { Owners } from './simulate'
+import { type Member, nameOf, ownersOf } from './snapshot'
+
+export interface Change {
+  readonly text: string
+  /** The partitions that went from one member to another. One that moved repeatedly in between counts once. */
+  readonly moved: number
+  /** The earlier owners, where a member that has restarted has its new id. */
+  readonly ownersBefore: Owners
+}
+
+/** Whether moving partitions are revoked and not yet assigned, so that it is too early to tell what has changed. */
+export const isBetweenRounds = ({ protocol, verdict }: Snapshot): boolean =>
+  protocol === 'cooperative-sticky' && namesOf(verdict?.unassigned ?? {}).length > 0
+
+/** Returns undefined if both snapshots have the same members, with the same partitions. */
+export function changeBetween(before: Snapshot, after: Snapshot): Change | undefined {
+  const [gone, arrived] = [onlyIn(before, after), onlyIn(after, before)]
+  const owners = ownersOf(after)
+  const successors = new Map(
+    before.members.flatMap(old => {
+      const successor = successorOf(old, before, after)
+      return successor ? [[old, successor]] : []
+    }),
+  )
+  const restarts = restartsAmong(
+    gone.filter(old => !successors.has(old)),
+    arrived,
+  )
+  const ownersBefore = new Map([...ownersOf(before)].map(([name, id]) => [name, restarts.get(id) ?? id]))
+
+  const restarted = arrived.filter(({ memberId }) => [...restarts.values()].includes(memberId))
+  const joined = arrived.filter(member => !restarted.includes(member) && ![...successors.values()].includes(member))
+  const waiting = joined.filter(({ handOver }) => handOver === 'waiting')
+  const left = gone.filter(old => !successors.has(old) && !restarts.has(old.memberId))
+  const phrase = (members: Member[], snapshot: Snapshot, verb: string) =>
+    members.length > 0 ? [`${enumerate(members.map(member => nameOf(member, snapshot)))} ${verb}`] : []
+  const causes = [
+    ...[...successors].map(([old, next]) => `${nameOf(old, before)} handed over to ${nameOf(next, after)}`),
+    ...phrase(restarted, after, 'restarted'),
+    ...phrase(
+      joined.filter(member => !waiting.includes(member)),
+      after,
+      'joined',
+    ),
+    ...phrase(waiting, after, `joined and ${waiting.length > 1 ? 'wait' : 'waits'} for a hand-over`),
+    ...phrase(left, before, 'left'),
+  ]
+
+  const assigned = [...owners.keys()].filter(name => !ownersBefore.has(name)).length
+  const moved = [...owners].filter(([name, id]) => (ownersBefore.get(name) ?? id) !== id).length
+  const dropped = [...ownersBefore.keys()].filter(name => !owners.has(name)).length
+  if (causes.length + assigned + moved + dropped === 0) return undefined
+  const effects = [
+    moved > 0 && `${moved} of ${counted(owners.size, 'partition')} moved`,
+    assigned > 0 && `${counted(assigned, 'partition')} got an owner`,
+    dropped > 0 && `${counted(dropped, 'partition')} became unassigned`,
+  ]
+  const text = `${causes.join(', ') || 'Rebalance'}: ${effects.filter(Boolean).join(', ') || 'no partition moved'}.`
+  return { text, moved, ownersBefore }
+}
+
+const findIn = ({ members }: Snapshot, id: string | undefined) => members.find(({ memberId }) => memberId === id)
+const onlyIn = ({ members }: Snapshot, other: Snapshot) => members.filter(({ memberId }) => !findIn(other, memberId))
+
+/**
+ * The member to which `old` has handed all its partitions over, if any. A hand-over can begin and end between two
+ * snapshots. It then shows only in that the new owner runs another version, and had no partitions before.
+ */
+function successorOf(old: Member, before: Snapshot, after: Snapshot): Member | undefined {
+  const owners = ownersOf(after)
+  const [id, ...others] = new Set(namesOf(old.assigned).map(name => owners.get(name)))
+  const next = findIn(after, id)
+  if (!next || others.length > 0 || namesOf(findIn(before, id)?.assigned ?? {}).length > 0) return undefined
+  const wasLeaving = [old, findIn(after, old.memberId)].some(member => member?.handOver === 'leaving')
+  return wasLeaving || (old.version && next.version && old.version !== next.version) ? next : undefined
+}
+
+/** Maps the ids of members that are `gone` to those of members that `arrived` with the same client id and host. */
+function restartsAmong(gone: Member[], arrived: Member[]): Map<string, string> {
+  const restarts = new Map<string, string>()
+  for (const { memberId, clientId, host } of arrived) {
+    const old = gone.find(each => each.clientId === clientId && each.host === host && !restarts.has(each.memberId))
+    if (old) restarts.set(old.memberId, memberId)
+  }
+  return restarts
+}
