@@ -1,6 +1,7 @@
-// A NestJS microservice that consumes orders. Run it with: BROKERS=host:port npm start Nest's decorators are called as
-// plain functions, so that this file runs without a compiler. In TypeScript, write them with @.
+// A NestJS microservice that consumes orders. Run it with: BROKERS=host:port VERSION=1 node main.js
+// Nest's decorators are called as plain functions, so that this file runs without a compiler. In TypeScript, use @.
 import 'reflect-metadata'
+import { hostname } from 'node:os'
 import { Controller, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import { Ctx, EventPattern, Payload, Transport } from '@nestjs/microservices'
@@ -18,6 +19,8 @@ Payload()(Orders.prototype, 'handle', 0)
 Ctx()(Orders.prototype, 'handle', 1)
 
 const assignor = cooperativeStickyAssignor({
+  // Anything that differs between releases, such as a commit hash. In a Kubernetes Deployment, leave it out.
+  version: process.env.VERSION,
   onRebalance: ({ assigned }) => console.log('mine now', JSON.stringify(assigned)),
 })
 
@@ -33,7 +36,11 @@ Module({ controllers: [Orders] })(App)
 const app = await NestFactory.createMicroservice(App, {
   transport: Transport.KAFKA,
   options: {
-    client: { brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') },
+    client: {
+      // The log lines call each member by its client id. Nest's default is the same for all.
+      clientId: `${hostname()}-${process.pid}`,
+      brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(','),
+    },
     consumer: {
       // Nest appends "-server" to this id, so the broker sees the group `nestjs-server`.
       groupId: 'nestjs',
