@@ -1,6 +1,6 @@
-# Runs a Kafka broker, a producer and any number of consumers using this package. examples/README.md has a walkthrough.
-#   docker compose up -d --scale consumer=3
-# Needs Compose v2, or docker-compose 1.29.
+# `docker compose up` runs a Kafka broker, a producer and three consumers, and logs how many partitions move with this
+# package and with kafkajs' default assigner. examples/README.md has a walkthrough.
+# Needs Compose v2 or newer, or docker-compose 1.29.
 services:
   kafka:
     image: ${KAFKA_IMAGE:-apache/kafka:4.3.1}
@@ -25,6 +25,8 @@ services:
       KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: "0"
       KAFKA_BROKER_SESSION_TIMEOUT_MS: "3000"
       KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: "500"
+      # At the level INFO, the broker's lines would bury all others.
+      KAFKA_LOG4J_LOGGERS: kafka=WARN,org.apache.kafka=WARN,state.change.logger=WARN
       KAFKA_HEAP_OPTS: -Xms64m -Xmx256m
       # The log cleaner's buffer is 8 MB, because its default of 128 MB would take half of the heap.
       KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: "8388608"
@@ -35,9 +37,11 @@ services:
       retries: 60
 
   topics:
-    image: localhost/kafkajs-sticky-assignor-orders
-    # `topics`, `producer` and `consumer` share one image, and only `topics` builds it. If several services built it,
-    # Compose v2 would see a changed image at the next `up`, and would recreate the consumers.
+    <<: &orders-image
+      image: localhost/kafkajs-sticky-assignor-orders
+      pull_policy: never
+    # Several services share this image, and only `topics` builds it. If they all built it, Compose v2 would see a
+    # changed image at the next `up`, and would recreate the consumers.
     build:
       context: .
       args:
@@ -45,15 +49,13 @@ services:
     command: examples/orders/topics.js
     environment: &environment
       BROKERS: kafka:19092
-      # The assignor: cooperative-sticky, sticky, range, roundrobin, or `kafkajs` for stock kafkajs' round robin.
-      ASSIGNOR: ${ASSIGNOR:-cooperative-sticky}
       LOG_LEVEL: ${LOG_LEVEL:-info}
     depends_on:
       kafka:
         condition: service_healthy
 
   producer:
-    image: localhost/kafkajs-sticky-assignor-orders
+    <<: *orders-image
     command: examples/orders/producer.js
     init: true
     environment: *environment
@@ -62,20 +64,26 @@ services:
         condition: service_completed_successfully
 
   consumer:
-    image: localhost/kafkajs-sticky-assignor-orders
-    command: examples/orders/consumer.js
+    <<: *orders-image
+    command: examples/orders/side-by-side.js
     init: true
-    # How long a consumer has after SIGTERM to hand its partitions over and leave the group, before Docker kills it.
-    stop_grace_period: 10s
+    deploy:
+      replicas: 3
+    restart: on-failure
     environment:
       <<: *environment
       METRICS_PORT: "9400"
       VERSION: ${VERSION:-1}
-      # How long handOver() waits for a successor. `docker compose down` starts none, and takes this long.
-      HAND_OVER_TIMEOUT_MS: "5000"
     depends_on: *after-topics
 
-  # `docker compose --profile monitoring up -d` adds a dashboard of the consumers at http://127.0.0.1:3000.
+  moves:
+    <<: *orders-image
+    command: examples/orders/moves.js
+    init: true
+    environment: *environment
+    depends_on: *after-topics
+
+  # `docker compose up -d grafana` adds a dashboard of the consumers at http://127.0.0.1:3000.
   prometheus:
     image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0}
     profiles: [monitoring]

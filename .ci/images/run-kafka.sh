@@ -5,10 +5,12 @@ set -euo pipefail
 export CLUSTER_ID=5L6g3nShT-eMCtK--X86sw
 config=/opt/kafka/config
 read -ra options <<<"${KAFKA_HEAP_OPTS:--Xmx1G} ${KAFKA_JVM_PERFORMANCE_OPTS-}"
-java=(/opt/java/bin/java "${options[@]}" -Dlog4j2.configurationFile=/etc/kafka/log4j2.yaml -cp '/opt/kafka/libs/*')
+java=(/opt/java/bin/java "${options[@]}" -cp '/opt/kafka/libs/*')
 # build.sh sets ARCHIVE, to have the class archives written instead of read.
 archive=-XX:${ARCHIVE:-SharedArchiveFile}=/opt/kafka
 
-[ -f /tmp/kafka-logs/meta.properties ] || "${java[@]}" "$archive/setup.jsa" kafka.docker.KafkaDockerWrapper setup \
+[ -f /tmp/kafka-logs/meta.properties ] || "${java[@]}" "$archive/setup.jsa" \
+  -Dlog4j2.configurationFile=/etc/kafka/log4j2.yaml kafka.docker.KafkaDockerWrapper setup \
   --default-configs-dir /etc/kafka --mounted-configs-dir /mnt/shared/config --final-configs-dir "$config"
-exec "${java[@]}" "$archive/broker.jsa" kafka.Kafka "$config/server.properties"
+exec "${java[@]}" "$archive/broker.jsa" -Dlog4j2.configurationFile="$config/log4j2.yaml" \
+  kafka.Kafka "$config/server.properties"

@@ -5,33 +5,26 @@ const { createServer } = require('node:http')
 const client = require('prom-client')
 const assignors = require('kafkajs-sticky-assignor')
 const { prometheusMetrics } = require('kafkajs-sticky-assignor/metrics')
-const { kafka, logger, topic } = require('./settings')
+const { groupId, kafka, logger, timeouts, topic } = require('./settings')
 
-const { ASSIGNOR = 'cooperative-sticky', GROUP, VERSION, HAND_OVER_TIMEOUT_MS, METRICS_PORT } = process.env
+const { ASSIGNOR = 'cooperative-sticky', VERSION, HAND_OVER_TIMEOUT_MS, METRICS_PORT } = process.env
 const timeoutMs = HAND_OVER_TIMEOUT_MS ? Number(HAND_OVER_TIMEOUT_MS) : undefined
 const choices = {
   sticky: assignors.stickyAssignor,
   'cooperative-sticky': assignors.cooperativeStickyAssignor,
   range: assignors.rangeAssignor,
   roundrobin: assignors.roundRobinAssignor,
-  kafkajs: () => undefined,
 }
 if (!choices[ASSIGNOR]) throw new Error(`ASSIGNOR must be one of ${Object.keys(choices).join(', ')}`)
 
 const assignor = choices[ASSIGNOR]({
   logger,
   version: VERSION,
-  handOverTimeoutMs: timeoutMs,
+  // How long a new version waits for an old one to stop. In the walkthrough, that is up to whoever is typing.
+  handOverTimeoutMs: 120_000,
   metrics: prometheusMetrics({ client }),
 })
-const consumer = kafka.consumer({
-  groupId: GROUP ?? 'orders-service',
-  partitionAssigners: assignor && [assignor],
-  sessionTimeout: 6000,
-  heartbeatInterval: 500,
-  // Below the default of 5 s: an idle stock kafkajs consumer notices a rebalance or stop() only when a fetch returns.
-  maxWaitTimeInMs: 500,
-})
+const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor], ...timeouts })
 
 const metricsServer = createServer(async (_, response) => {
   response.setHeader('content-type', client.register.contentType)
@@ -50,9 +43,9 @@ async function main() {
 }
 
 async function stop() {
-  await assignor?.handOver({ timeoutMs })
+  await assignor.handOver({ timeoutMs })
   await consumer.disconnect()
-  process.exit()
+  metricsServer.close()
 }
 process.once('SIGTERM', stop).once('SIGINT', stop)
 

@@ -1,9 +1,9 @@
 'use strict'
 // Writes orders at a steady rate, to each partition in turn.
 const { setTimeout: sleep } = require('node:timers/promises')
-const { kafka, partitions, topic } = require('./settings')
+const { partitions, silentKafka, topic } = require('./settings')
 
-const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1, retry: { retries: 100 } })
+const producer = silentKafka.producer({ idempotent: true, maxInFlightRequests: 1, retry: { retries: 100 } })
 
 async function main() {
   await producer.connect()

@@ -13,7 +13,13 @@ exports.logger = logger
 exports.topic = env.TOPIC ?? 'orders'
 exports.partitions = Number(env.PARTITIONS ?? 12)
 
-exports.kafka = new Kafka({
+exports.groupId = env.GROUP ?? 'orders-service'
+exports.stockGroupId = `${exports.groupId}-stock`
+// All are below kafkajs' defaults, so that the demo reacts sooner. An idle stock consumer notices a rebalance or stop()
+// only when a fetch returns.
+exports.timeouts = { sessionTimeout: 6000, heartbeatInterval: 500, maxWaitTimeInMs: 500 }
+
+const config = {
   clientId: name,
   brokers: (env.BROKERS ?? '127.0.0.1:9092').split(','),
   // kafkajs logs through pino too, but only warnings and errors: this package's lines already describe each rebalance.
@@ -24,4 +30,8 @@ exports.kafka = new Kafka({
       logger[label.toLowerCase()]({ namespace, ...fields }, message),
   // Retries are few and short, so that the client soon gives up on a dead broker, restarts and finds the live brokers.
   retry: { retries: 5, initialRetryTime: 100, maxRetryTime: 1000 },
-})
+}
+
+exports.kafka = new Kafka(config)
+/** For requests that are expected to fail now and then, because kafkajs logs an error for each. */
+exports.silentKafka = new Kafka({ ...config, logLevel: logLevel.NOTHING })

@@ -50,28 +50,27 @@ browserTest('the page and inspect show who waits, warms up and leaves', async ()
   await Promise.all([handingOver, group.member('old-1').stop()])
 })
 
-browserTest(
-  'the page names members and versions, says who handed over and who restarted, and keeps a total',
-  async () => {
-    const options = (version: string) => ({ version, handOverTimeoutMs: 120_000 })
-    group = await startGroup({ topics: { deployed: 4 }, traffic: 0, handOver: true, options: options('v1') })
-    await group.add('old')
-    await group.settled()
-    await watch()
-    const untilLogged = (text: string) => page.getByRole('log').getByText(text).waitFor({ timeout: 120_000 })
-    await page.locator('.name', { hasText: /^old version v1/ }).waitFor()
+browserTest('the page shows versions, hand-overs, restarts and the total of moves', async () => {
+  const options = (version: string) => ({ version, handOverTimeoutMs: 120_000 })
+  group = await startGroup({ topics: { deployed: 4 }, traffic: 0, handOver: true, options: options('v1') })
+  await group.add('old')
+  await group.settled()
+  await watch()
+  const untilLogged = (text: string) => page.getByRole('log').getByText(text).waitFor({ timeout: 120_000 })
+  await page.locator('.name', { hasText: /^old version v1/ }).waitFor()
 
-    await group.addWith('new', { options: options('v2') })
-    await untilLogged('new joined and waits')
-    await group.member('old').terminate()
-    await untilLogged('old handed over to new: 4 of 4 partitions moved')
-    await group.member('new').kill()
-    await group.addWith('again', { clientId: 'new', options: options('v2') })
-    await untilLogged('new restarted: no partition moved')
-    await page.getByRole('heading', { name: '4 partitions moved since' }).waitFor()
-    await screenshot('live-deploy')
-  },
-)
+  // A static member with a long session is still in the group when it restarts, however slow the machine is.
+  const next = { options: { ...options('v2'), groupInstanceId: 'pod' }, consumer: { sessionTimeout: 300_000 } }
+  await group.addWith('new', next)
+  await untilLogged('new joined and waits')
+  await group.member('old').terminate()
+  await untilLogged('old handed over to new: 4 of 4 partitions moved')
+  await group.member('new').kill()
+  await group.addWith('again', { ...next, clientId: 'new' })
+  await untilLogged('new restarted: no partition moved')
+  await page.getByRole('heading', { name: '4 partitions moved since' }).waitFor()
+  await screenshot('live-deploy')
+})
 
 browserTest('the page shows a live group, counts moves as its leader does, and survives an outage', async () => {
   const markup = '<img src=x onerror=alert(1)>'

@@ -1,61 +1,69 @@
-/** Runs the commands of the compose walkthrough in examples/README.md. */
+/** Pastes the walkthrough of examples/README.md into a shell, all at once, and reads what the shell prints. */
 import { spawnSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
-import { adminOf, stableOwners } from '../../test/support/broker-view'
-import { run } from '../../test/support/cache'
 import { freePort } from '../../test/support/kafka/ports'
-import { parseRecord } from '../../test/support/program'
+import { codeBlocks } from '../../test/support/pages'
 import { root } from '../../test/support/root'
-import { until } from '../../test/support/wait'
-import { removeOnExit } from '../../test/support/watchdog'
+import { removeOnExit, spawnWatched } from '../../test/support/watchdog'
 
 const isInstalled = (command: string) => spawnSync('sh', ['-c', `${command} version`]).status === 0
 const compose = ['docker compose', 'docker-compose'].find(isInstalled)
 const testWithCompose = compose && process.env.KAFKA_BROKER === 'container' ? test : test.skip
 
-const readme = readFileSync(join(root, 'examples/README.md'), 'utf8')
-const commands = [...readme.matchAll(/```sh\n([\s\S]*?)```/g)].flatMap(([, block]) => block!.trim().split('\n'))
+const page = 'examples/README.md'
 
-testWithCompose('scale to 4, kill one, and read the moves in the logs (needs an engine with compose)', async () => {
-  const [up3, log3, up4, log4, kill, logAfterKill, down, ...more] = commands
-  expect([down, more]).toEqual(['docker compose down -v', []])
-  const env = { ...process.env, COMPOSE_PROJECT_NAME: `walk-${process.pid}`, KAFKA_PORT: String(await freePort()) }
-  removeOnExit('label', `com.docker.compose.project=${env.COMPOSE_PROJECT_NAME}`)
-  const admin = adminOf({ brokers: [`127.0.0.1:${env.KAFKA_PORT}`] })
+/** Runs `commands` until one fails, and returns the output of all. Throws with that output if one fails or hangs. */
+async function paste(commands: string[], env: NodeJS.ProcessEnv): Promise<string> {
+  const { child, exited, end } = spawnWatched('bash', ['-e'], { cwd: root, env })
+  let output = ''
+  for (const stream of [child.stdout!, child.stderr!]) stream.on('data', data => (output += data))
+  child.stdin!.end(commands.join('\n').replaceAll('docker compose', compose!))
+  const timer = setTimeout(end, 480_000, 'SIGKILL')
+  const status = await exited.finally(() => clearTimeout(timer))
+  if (status !== 0) throw new Error(`The shell ended with status ${status}:\n${output}`)
+  return output
+}
 
-  async function shell(command: string): Promise<string> {
-    const line = command.replaceAll('docker compose', compose!)
-    return (await run('bash', ['-c', line], { cwd: root, env, maxBuffer: 2 ** 26 })).stdout
+testWithCompose('the walkthrough shows the moves that it promises (needs an engine with compose)', async () => {
+  const project = `walk-${process.pid}`
+  removeOnExit('label', `com.docker.compose.project=${project}`)
+  const env = {
+    COMPOSE_PROJECT_NAME: project,
+    KAFKA_PORT: String(await freePort()),
+    PROMETHEUS_PORT: String(await freePort()),
+    GRAFANA_PORT: String(await freePort()),
+    // The test is about what these services do to the others, so any image that is at hand serves.
+    PROMETHEUS_IMAGE: process.env.NODE_IMAGE,
+    GRAFANA_IMAGE: process.env.NODE_IMAGE,
   }
+  const steps = codeBlocks(page, 'sh')
+  const down = steps.pop()!
+  const output = await paste(
+    [
+      // An image of an earlier run would be used as it is.
+      'docker rmi -f localhost/kafkajs-sticky-assignor-orders >/dev/null 2>&1 || true',
+      ...steps,
+      'running=$(docker compose ps -q consumer)',
+      'docker compose up -d grafana',
+      'test "$(docker compose ps -q consumer)" = "$running"',
+      down,
+      `test -z "$(docker ps -aqf label=com.docker.compose.project=${project})"`,
+    ],
+    env,
+  )
 
-  async function lastRebalance(logCommand: string, members: number) {
-    await stableOwners(admin, 'orders-service', members, ['orders'])
-    return until(`a rebalance of ${members} members in the log`, async () => {
-      const record = parseRecord((await shell(logCommand)).trim().split('\n').at(-1)!)
-      return record?.members === members && record
-    })
-  }
-
-  try {
-    // An image of an earlier run would be used as it is.
-    await shell('docker rmi -f localhost/kafkajs-sticky-assignor-orders || true')
-    await shell(up3!)
-    await admin.connect()
-    expect(await lastRebalance(log3!, 3)).toMatchObject({ strategy: 'cooperative-sticky', partitions: 12 })
-
-    // A second `docker compose up` must not recreate the consumer containers, which would cause needless rebalances.
-    const running = await shell('docker compose ps -q consumer')
-    await shell('docker compose up -d --scale consumer=3')
-    expect(await shell('docker compose ps -q consumer')).toBe(running)
-
-    await shell(up4!)
-    expect(await lastRebalance(log4!, 4)).toMatchObject({ moved: 3, kept: 9, minimumMoves: 3 })
-    await shell(kill!)
-    expect(await lastRebalance(logAfterKill!, 3)).toMatchObject({ moved: 3, kept: 9, minimumMoves: 3 })
-  } finally {
-    await admin.disconnect()
-    await shell(down!)
-  }
+  const changes = [...output.matchAll(/\d consumers \((.*)\): this package moved (\d+), kafkajs' default (\d+)/g)]
+  expect(changes.map(([, what, moved]) => [what!.replace(/^[0-9a-f]{12}/, 'one'), Number(moved)])).toEqual([
+    ['visitor left', 3],
+    ['one joined', 3],
+    ['one restarted', 0],
+    ['one left', 3],
+    ['3 joined, 3 left', 12],
+  ])
+  const withStock = changes.reduce((sum, [, , , moved]) => sum + Number(moved), 0)
+  expect(withStock).toBeGreaterThan(21)
+  const withoutNumbers = (text: string) => text.replace(/\d+/g, 'N')
+  expect(withoutNumbers(codeBlocks(page, 'text')[0]!)).toContain(withoutNumbers(changes[0]![0]))
+  expect(output.match(/took over 4 partitions/g)).toHaveLength(3)
+  expect(output).not.toMatch(/pull|error/i)
 })

@@ -1,0 +1,18 @@
+'use strict'
+// Runs consumer.js, and beside it a consumer with kafkajs' default assigner in a group of its own. Every start, stop and
+// crash of the process thus hits both groups alike, and moves.js can compare them.
+const { silentKafka, stockGroupId, timeouts, topic } = require('./settings')
+
+require('./consumer')
+
+const stock = silentKafka.consumer({ groupId: stockGroupId, ...timeouts })
+
+async function main() {
+  await stock.connect()
+  await stock.subscribe({ topics: [topic], fromBeginning: true })
+  await stock.run({ eachMessage: async () => {} })
+}
+
+for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => stock.disconnect())
+
+main()
