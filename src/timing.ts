@@ -75,6 +75,11 @@ export class Condition {
     for (const wake of this.waiters) wake()
   }
 
+  /** Resolves as soon as `isTrue()`, which is asked now and after each `notify()`, or at `deadline` (by `now()`). */
+  async until(isTrue: () => boolean, deadline = Number.POSITIVE_INFINITY): Promise<void> {
+    while (!isTrue() && now() < deadline) await this.wait(deadline - now())
+  }
+
   /** Resolves at the next `notify()`, or after `ms`. */
   wait(ms = Number.POSITIVE_INFINITY): Promise<void> {
     return new Promise(resolve => {

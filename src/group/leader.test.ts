@@ -28,7 +28,7 @@ const member = (memberId: string, claims = {}, groupInstanceId: string | null = 
 test('if the planner throws, the leader falls back to round robin and still withholds held partitions', async () => {
   const { leader, lines } = createLeader()
   const members = [member('a', { ownedPartitions: orders(0, 1, 2, 3), generationId: 1 }), member('b')]
-  const { assignments, report } = await leader.plan('cooperative-sticky', members)
+  const { assignments, report } = (await leader.plan('cooperative-sticky', members))!
   expect(assignments.map(each => decodeAssignment(each.memberAssignment).partitions)).toEqual([orders(0, 2), []])
   expect(report).toMatchObject({ fallback: true, kept: 2, withheld: 2, minimumMoves: 2 })
   expect(lines.map(({ fields }) => fields.event)).toEqual(['plan-failed'])
@@ -40,6 +40,6 @@ test.each([
 ])('under range, the previous plan stands in for the missing claims of %s', async (_, before, after) => {
   const { leader } = createLeader()
   const first = await leader.plan('range', before)
-  first.accepted()
-  expect((await leader.plan('range', after)).report).toMatchObject({ moved: 0, kept: 4, minimumMoves: 0 })
+  first!.accepted()
+  expect((await leader.plan('range', after))!.report).toMatchObject({ moved: 0, kept: 4, minimumMoves: 0 })
 })

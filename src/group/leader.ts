@@ -75,7 +75,8 @@ export class Leader {
 
   /**
    * Computes all members' assignments. Throws only if the consumer has stopped or is denied access. A malformed
-   * subscription never causes an exception, because the same bytes would crash each new leader in turn.
+   * subscription never causes an exception, because the same bytes would crash each new leader in turn. After any
+   * other error the result is null, and the caller has to start another round.
    *
    * @param previous the leader and the protocol of this member's previous round, as far as they are known
    */
@@ -83,7 +84,7 @@ export class Leader {
     strategy: Strategy,
     members: readonly GroupMember[],
     previous: { readonly leaderId?: string; readonly protocol: string } = { protocol: strategy },
-  ): Promise<GroupPlan> {
+  ): Promise<GroupPlan | null> {
     const start = timers.now()
     const logFailure = (error: unknown, consequence: string) =>
       this.reporter.error('plan-failed', { strategy, error: describeError(error) }, `Planning failed; ${consequence}`)
@@ -135,8 +136,8 @@ export class Leader {
       }
     } catch (error) {
       if (kindOf(error) !== 'fatal') throw error
-      logFailure(error, 'no partitions are assigned')
-      return noPlan(members)
+      logFailure(error, 'the leader starts another round')
+      return null
     }
   }
 

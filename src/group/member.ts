@@ -1,22 +1,24 @@
 import {
   Backoff,
+  backoffMs,
   isFenced,
-  isInconsistentProtocol,
   isMembershipLost,
   isRebalancing,
+  isTransient,
   isUnknownMember,
   typeOf,
 } from '../cluster/failures'
-import { describeError } from '../errors'
 import { now } from '../timing'
+import { logFailedJoin } from './failed-joins'
 import { HandOver } from './hand-over'
-import { leave, sendLeaveGroup } from './leave'
-import type { MemberListener, Membership, PartitionConsumer } from './membership'
-import { Ownership } from './ownership'
+import { Heartbeats } from './heartbeats'
+import { leaveGroup, sendLeaveGroup } from './leave'
+import type { Group, MemberListener, Membership, PartitionConsumer } from './membership'
+import { Ownership, secondRound } from './ownership'
 import { ProtocolProbe } from './protocol-probe'
 import { Rounds } from './rounds'
-import { adviceFor } from './subscription'
 import { TopicWatch } from './topic-watch'
+import { Waits } from './waits'
 
 /** How long `start()` waits for a second round. In a cooperative rebalance, a new member gets partitions only then. */
 const secondRoundMs = 2000
@@ -25,251 +27,258 @@ const secondRoundMs = 2000
  * coordinator would reject the SyncGroup of slower members that have not finished the previous round yet.
  */
 const betweenRoundsMs = 25
-/** A failed join is logged after this many consecutive failures, and each time the count doubles: at 4, 8, 16, ... */
-const failuresToLog = 4
-const minHeartbeatMs = 20
 
 const groupIsRebalancing = 'the group is rebalancing'
 
-/** Keeps a consumer in its group during one `consumer.run()`: joins, rejoins, heartbeats, and recovers from errors. */
+/** These two interrupt the loop, like an error from the coordinator. */
+const stopped = Symbol('the consumer is stopped')
+const stuck = Symbol('a handler makes no progress')
+
+/**
+ * Keeps a consumer in its group during one `consumer.run()`. `live()` makes every change of the membership. Heartbeats,
+ * handlers and timers only report to it: they ask for a round with `Membership.rejoin()`, or interrupt its wait.
+ */
 export class Member {
   readonly handOver: HandOver
+  private readonly waits: Waits
+  private readonly heartbeats: Heartbeats
   private readonly ownership: Ownership
   private readonly probe: ProtocolProbe
   private readonly rounds: Rounds
   private readonly topicWatch: TopicWatch
   private readonly backoff = new Backoff()
+  /** The end of the back-off after a failed round, by `now()`. */
+  private retryAt = 0
   private wasFenced = false
-  private loops: Promise<unknown> = Promise.resolve()
+  private isStopped = false
+  private life: Promise<void> | undefined
 
   constructor(
     private readonly membership: Membership,
+    private readonly group: Group,
     private readonly consumer: PartitionConsumer,
     private readonly listener: MemberListener,
   ) {
-    this.topicWatch = new TopicWatch(membership.group, reason => membership.rejoin(reason))
-    this.ownership = new Ownership(membership, consumer, listener)
+    this.waits = new Waits(membership.changed)
+    this.topicWatch = new TopicWatch(group, reason => membership.rejoin(reason))
+    this.ownership = new Ownership(membership, group, consumer, listener)
     this.handOver = new HandOver(membership)
-    this.probe = new ProtocolProbe(membership)
-    this.rounds = new Rounds(membership, this.ownership, this.handOver, this.topicWatch, listener)
+    this.probe = new ProtocolProbe(membership, group)
+    this.rounds = new Rounds(membership, group, this.handOver, this.topicWatch)
+    this.heartbeats = new Heartbeats(membership, group.coordinator, {
+      due: () => void (membership.isActive && consumer.isStuck() && this.waits.interrupt(stuck)),
+      acknowledged: () => {
+        listener.heartbeat()
+        if (membership.state === 'consuming') void this.topicWatch.checkForDeleted()
+      },
+      refused: error => (isRebalancing(error) ? membership.rejoin(groupIsRebalancing) : this.waits.interrupt(error)),
+    })
   }
 
   /** Joins the group. Resolves after the first round (but see `secondRoundMs`), or when the member stops or fails. */
   async start(): Promise<void> {
     const { membership } = this
-    const { group, options } = membership
-    group.coordinator.open(options.instanceId())
-    membership.enter('joining')
-    this.loops = Promise.all([this.joinWhenNeeded(), this.sendHeartbeats()])
-    await this.waitWhile(() => !membership.lastRound)
-    await this.waitWhile(() => this.expectsPartitions, now() + secondRoundMs)
-    await group.reporter.callbacksDone()
+    const { changed } = membership
+    this.life = this.live()
+    await changed.until(() => !membership.isActive || membership.lastRound !== null)
+    await changed.until(() => !membership.isActive || !this.expectsPartitions, now() + secondRoundMs)
+    const { assigned } = this.group.partitions
+    await changed.until(() => !membership.isActive || assigned.every(({ phase }) => phase !== 'waiting'))
   }
 
   /** Commits, releases the partitions and leaves the group. Call it only once, after all handlers have returned. */
   async stop(): Promise<void> {
-    if (this.membership.state === 'out') return
-    this.topicWatch.stop()
-    await leave(this.membership, this.ownership, this.consumer)
-    this.membership.heartbeatDue.notify()
-    await this.loops
-    this.membership.group.coordinator.generation = -1
+    this.isStopped = true
+    this.waits.interrupt(stopped)
+    await this.life
   }
 
-  private async joinWhenNeeded(): Promise<void> {
+  /** A member's whole life. An interruption ends whichever step is waiting, and is thrown like a failed request. */
+  private async live(): Promise<void> {
     const { membership } = this
-    while (membership.isAlive) {
+    const { coordinator } = this.group
+    coordinator.open(membership.options.instanceId())
+    membership.enter('joining')
+    const heartbeats = this.heartbeats.run()
+    while (!this.isStopped) {
       try {
-        // A member that is leaving, or whose handler is stuck, sends no JoinGroup. If a leaving member rejoined, the
-        // leader could reassign partitions on which its `onPartitionsRevoked` is still working.
-        if (membership.isActive && membership.rejoinReason) await this.rebalance()
-        else await membership.changed.wait()
-      } catch (error) {
-        await this.recover(error).catch(fatal => this.refused(fatal))
+        if (membership.state === 'stuck') await this.stayOutWhileStuck()
+        await this.consumeUntilRejoin()
+        await this.releaseBeforeJoin()
+        const gained = await this.joinAndSync()
+        await this.releaseRevoked()
+        void this.ownership.accept(gained)
+      } catch (problem) {
+        this.recover(problem)
       }
+    }
+    await this.leave()
+    await heartbeats
+    coordinator.generation = -1
+  }
+
+  /** Waits until a round is needed. Meanwhile releases each revoked partition whose slow handler has returned. */
+  private async consumeUntilRejoin(): Promise<void> {
+    const { membership, waits, probe } = this
+    // After a fatal error nothing is left to do, but to wait for the stop that follows it.
+    if (membership.failure) await waits.forInterruption()
+    await waits.forInterruption(this.retryAt)
+    while (true) {
+      this.ownership.releaseIdle()
+      if (membership.rejoinReason) return
+      if (probe.isReloadCheckDue) await waits.forRequest(() => probe.checkAfterReload())
+      else await waits.forChange()
     }
   }
 
-  /** Runs one rebalance. If a round revokes partitions, the member releases them and joins again, so they can move. */
-  private async rebalance(): Promise<void> {
-    const { membership } = this
-    await this.waitWhileFailing()
-    if (!membership.isActive) return
-    do {
-      const isCooperative = await this.probe.mayKeepPartitions()
-      await this.ownership.beforeJoin(isCooperative)
-      const earliest = membership.syncedAt + betweenRoundsMs
-      if (membership.lastRound && now() < earliest) await membership.group.coordinator.sleep(earliest - now())
-      if (!membership.isActive) return
-      await this.rounds.joinAndSync()
-      this.backoff.succeeded()
-      this.membership.heartbeatDue.notify()
-    } while (membership.group.partitions.draining.length > 0 && membership.isActive)
-  }
-
   /**
-   * Delays the JoinGroup while the handlers are failing, for at most half the session timeout. If a shared database is
-   * down, all members crash at about the same time. With the delay, one rebalance covers all their restarts, and no
-   * partition moves to a member that is about to crash.
+   * A cooperative member gives the releases that are under way a moment, so that this round can move their partitions.
+   * It joins with whatever it still holds then. An eager member has to release everything.
    */
-  private waitWhileFailing(): Promise<void> {
-    const { sessionTimeout, rebalanceTimeout } = this.membership.config
-    return this.waitWhile(() => this.consumer.isFailing(), now() + Math.min(sessionTimeout, rebalanceTimeout) / 2)
+  private async releaseBeforeJoin(): Promise<void> {
+    const { membership, waits, ownership, rounds } = this
+    // After a round that broke off, the coordinator may accept no commit until this member has joined again.
+    const mayJoin = () => !ownership.isReleasing || rounds.isUnfinished
+    await waits.until(mayJoin, ownership.releasedAt + membership.options.drainTimeoutMs)
+    if (await waits.forRequest(() => this.probe.mayKeepPartitions())) return
+    this.group.partitions.revokeAll()
+    membership.revokedAllAt = now()
+    await waits.until(() => !ownership.isDraining)
+    ownership.releaseIdle()
+    await waits.until(mayJoin)
   }
 
-  /** Waits while `isTrue()`, but not beyond `deadline`, and only as long as the member takes part in rebalances. */
-  private async waitWhile(isTrue: () => boolean, deadline = Number.POSITIVE_INFINITY): Promise<void> {
+  /** Takes part in one round, and applies its assignment. Returns the gained partitions, which are not yet consumed. */
+  private async joinAndSync() {
+    const { membership, waits, rounds, listener } = this
+    if (membership.lastRound) await waits.forInterruption(membership.syncedAt + betweenRoundsMs)
+    const synced = await waits.forRequest(() => {
+      this.topicWatch.stop()
+      membership.enter('joining')
+      listener.joining(membership.rejoinReason!)
+      return rounds.joinAndSync()
+    })
+    this.backoff.succeeded()
+    const { round, gained, assignedTopics } = rounds.apply(synced)
+    membership.enter('consuming')
+    membership.heartbeatDue.notify()
+    this.consumer.assigned(gained)
+    this.group.callbacks.rebalanced(this.group.reporter.rebalanced(round))
+    listener.joined(round, assignedTopics)
+    // The group has fallen back to an eager protocol, and nobody gets partitions until this member holds none.
+    if (!round.isCooperative && this.group.partitions.draining.length > 0) membership.rejoin(secondRound)
+    return gained
+  }
+
+  /** Waits up to `drainTimeoutMs` for the handlers of the revoked partitions, so that one round can move them all. */
+  private async releaseRevoked(): Promise<void> {
+    const { ownership } = this
+    await this.waits.until(() => !ownership.isDraining, now() + this.membership.options.drainTimeoutMs)
+    ownership.releaseIdle()
+  }
+
+  /** Leaves the group because a handler is stuck, as Java does after `max.poll.interval.ms`, until none is stuck. */
+  private async stayOutWhileStuck(): Promise<void> {
+    const { membership, waits } = this
+    await sendLeaveGroup(this.group.coordinator)
+    while (this.consumer.isStuck()) await waits.forChange(membership.options.heartbeatIntervalMs)
+    membership.enter('joining')
+    membership.rejoin('the handlers make progress again')
+  }
+
+  /** Decides what follows from a failed request or an interruption. Never waits. */
+  private recover(problem: unknown): void {
     const { membership } = this
-    while (membership.isActive && isTrue() && now() < deadline) await membership.changed.wait(deadline - now())
-  }
-
-  /** Handles a failed round: backs off and requests another join. Rethrows an error that must not be retried. */
-  private async recover(error: unknown): Promise<void> {
-    if (!this.membership.isAlive) return
-    if (isRebalancing(error) || isMembershipLost(error)) return this.refused(error)
-    const delayMs = this.backoff.failed(error)
-    await this.logFailedJoin(error, this.backoff.failures)
-    await this.membership.group.coordinator.sleep(delayMs)
-    this.membership.rejoin(groupIsRebalancing)
-  }
-
-  /** Handles an error that a retry would not fix. Rejoins if that can help, else reports it as fatal. */
-  private refused(error: unknown): void {
-    const { membership } = this
-    if (!membership.isAlive) return
-    if (isRebalancing(error)) membership.rejoin(groupIsRebalancing)
-    else if (isMembershipLost(error)) {
-      const reason = `the coordinator responded with ${typeOf(error)}`
-      if (isUnknownMember(error)) membership.group.coordinator.memberId = ''
+    const { coordinator } = this.group
+    if (problem === stopped || membership.failure) return
+    if (problem === stuck) {
+      membership.enter('stuck')
+      this.lose('no progress within maxPollIntervalMs')
+    } else if (isRebalancing(problem)) membership.rejoin(groupIsRebalancing)
+    else if (isMembershipLost(problem)) {
+      const reason = `the coordinator responded with ${typeOf(problem)}`
+      if (isUnknownMember(problem)) coordinator.memberId = ''
       this.lose(reason)
       membership.rejoin(reason)
-    } else if (isFenced(error) && !membership.lastRound && !this.wasFenced) {
+    } else if (isFenced(problem) && !membership.lastRound && !this.wasFenced) {
       // FENCED_INSTANCE_ID normally means that another process has this instance id. But at start-up, a coordinator
       // that just took over may still map it to the old process. A join without a member id replaces that entry.
       this.wasFenced = true
-      membership.group.coordinator.memberId = ''
+      coordinator.memberId = ''
       this.lose('the new coordinator does not know this member')
       membership.rejoin('the new coordinator does not know this member')
-    } else {
-      if (isFenced(error)) this.lose('another consumer has the same groupInstanceId')
-      membership.failure = error
-      membership.changed.notify()
-      this.listener.failed(error)
+    } else if (this.heartbeats.hasGivenUpOn(problem)) this.fail(problem)
+    else this.retryOrFail(problem)
+  }
+
+  private retryOrFail(error: unknown): void {
+    const { membership, backoff } = this
+    try {
+      this.retryAt = now() + backoff.failed(error)
+      void logFailedJoin(this.group, error, backoff.failures)
+      membership.rejoin(groupIsRebalancing)
+    } catch {
+      this.fail(error)
     }
+  }
+
+  private fail(error: unknown): void {
+    if (isFenced(error)) this.lose('another consumer has the same groupInstanceId')
+    this.membership.failure = error
+    this.membership.changed.notify()
+    this.listener.failed(error)
   }
 
   private lose(reason: string): void {
+    const { coordinator, partitions, reporter } = this.group
+    if (this.membership.isInRound) coordinator.abortJoin()
+    coordinator.generation = -1
+    this.membership.wasLost = true
+    if (partitions.held.length > 0) reporter.lost(reason, partitions.held.length)
     this.handOver.lost()
-    this.ownership.lose(reason)
+    this.ownership.lose()
   }
 
-  private async logFailedJoin(error: unknown, failures: number): Promise<void> {
-    const { coordinator, subscription, reporter } = this.membership.group
-    if (failures < failuresToLog || !Number.isInteger(Math.log2(failures))) return
-    if (isInconsistentProtocol(error)) {
-      const speaks = (await coordinator.describeGroup().catch(() => undefined))?.protocol ?? 'something else'
-      const offers = subscription.strategies.join(', ')
-      reporter.error(
-        'protocol-refused',
-        { speaks, offers },
-        `The group uses the protocol ${speaks}, and this member offers ${offers}: ${adviceFor(speaks)}; retrying`,
+  /** Releases all partitions, or loses them if the session has expired, and then leaves the group. */
+  private async leave(): Promise<void> {
+    const { membership, ownership, rounds } = this
+    const { partitions, callbacks, reporter } = this.group
+    const held = partitions.held.length
+    const wasRebalancing = rounds.isUnfinished || partitions.draining.length > 0
+    this.topicWatch.stop()
+    membership.enter('leaving')
+    partitions.revokeAll()
+    if (membership.hasSession) ownership.releaseIdle()
+    else ownership.lose()
+    void this.finishRound()
+    while (partitions.held.length > 0) await this.waits.forChange().catch(problem => this.recover(problem))
+    await callbacks.finished()
+    membership.enter('out')
+    membership.heartbeatDue.notify()
+    const remains = await leaveGroup(membership, this.group, wasRebalancing)
+    if (membership.lastRound) reporter.left(held, remains)
+  }
+
+  /** Repeats a round that breaks off while the member is leaving, because its last commit depends on that round. */
+  private async finishRound(): Promise<void> {
+    const { membership, rounds } = this
+    const { coordinator, partitions } = this.group
+    await this.waits.requestEnded
+    for (let failures = 1; rounds.isUnfinished && partitions.held.length > 0 && membership.isAlive; failures++) {
+      membership.rejoin(groupIsRebalancing)
+      const error = await rounds.joinAndSync().then(
+        () => null,
+        error => error,
       )
-    } else if (typeOf(error) === 'UNKNOWN')
-      reporter.error(
-        'group-too-large',
-        { failures },
-        'The coordinator cannot store the group. Its record is probably larger than max.message.bytes of the topic __consumer_offsets: raise that; retrying',
-      )
-    else
-      reporter.warn(
-        'coordinator-unreachable',
-        { failures, error: describeError(error) },
-        `${failures} attempts to join the group have failed (${describeError(error)}); retrying`,
-      )
-  }
-
-  /**
-   * Sends heartbeats from a background loop, which goes on while handlers run and during rebalances. Resolves when the
-   * member has stopped or has had a fatal error.
-   */
-  private async sendHeartbeats(): Promise<void> {
-    const { membership } = this
-    const { coordinator } = membership.group
-    const backoff = new Backoff()
-    let due = membership.heartbeatDue.wait(intervalOf(membership))
-    while (membership.isAlive) {
-      await due
-      await this.leaveIfStuck()
-      const { lastContact, generation } = coordinator
-      const isMember = membership.isAlive && membership.state !== 'stuck' && generation >= 0
-      const retryMs = isMember ? await this.heartbeat(backoff).catch(error => void this.refused(error)) : undefined
-      if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? intervalOf(membership))
-      // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another
-      // heartbeat at once. This loop would miss the request if `due` were not set already.
-      if (coordinator.lastContact > lastContact) membership.changed.notify()
-    }
-  }
-
-  /** Sends one heartbeat. Returns a back-off in ms if it should be retried. Throws the errors that are not retried. */
-  private async heartbeat(backoff: Backoff): Promise<number | undefined> {
-    const { membership, listener } = this
-    const { coordinator } = membership.group
-    const { generation } = coordinator
-    const sentAt = now()
-    try {
-      await coordinator.heartbeat()
-      membership.stableAt = Math.max(membership.stableAt, sentAt)
-      listener.heartbeat()
-      if (!membership.isInRound) {
-        void this.topicWatch.checkForDeleted()
-        if (membership.isLeader) await this.probe.checkAfterReload()
-      }
-      backoff.succeeded()
-    } catch (error) {
-      if (isRebalancing(error)) listener.heartbeat()
-      if (generation !== coordinator.generation) return undefined
-      if (membership.isInRound) {
-        if (!isUnknownMember(error)) return undefined
-        // The coordinator has removed this member, so abort its JoinGroup or SyncGroup. The response to that request
-        // may have been lost, and the member would then wait until the long request timeout.
-        coordinator.abortJoin()
-      }
-      // ILLEGAL_GENERATION is no loss if the response to a JoinGroup went missing: the member is about to resend it.
-      if (coordinator.hasUnansweredJoin && isMembershipLost(error) && !isUnknownMember(error)) return undefined
-      if (isRebalancing(error) || isMembershipLost(error)) throw error
-      return backoff.failed(error)
-    }
-    return undefined
-  }
-
-  /** Leaves the group if a handler is stuck, as Java does after `max.poll.interval.ms`. Rejoins when none is stuck. */
-  private async leaveIfStuck(): Promise<void> {
-    const { membership } = this
-    const isStuck = this.consumer.isStuck()
-    if (isStuck && membership.isActive) {
-      membership.enter('stuck')
-      this.lose('no progress within maxPollIntervalMs')
-      await sendLeaveGroup(membership)
-      // A JoinGroup may still be pending. The member has left, so stop waiting for the response.
-      membership.group.coordinator.abortJoin()
-    } else if (!isStuck && membership.state === 'stuck') {
-      membership.enter('joining')
-      membership.rejoin('the handlers make progress again')
+      if (!isTransient(error)) return
+      await coordinator.sleep(backoffMs(failures))
     }
   }
 
   private get expectsPartitions(): boolean {
-    const { group, isInRound, isLeader, withheld, handOver } = this.membership
-    if (handOver || group.partitions.assigned.length > 0 || group.subscription.topics.length === 0) return false
+    const { isInRound, isLeader, withheld, handOver } = this.membership
+    const { partitions, subscription } = this.group
+    if (handOver || partitions.assigned.length > 0 || subscription.topics.length === 0) return false
     return isInRound || !isLeader || withheld > 0
   }
-}
-
-/**
- * The time to the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A cooperative
- * rebalance is often followed by a second one at once, and the member learns of it only from a heartbeat.
- */
-function intervalOf({ syncedAt, options, config }: Membership): number {
-  const afterRound = minHeartbeatMs + (now() - syncedAt) / 4
-  return Math.max(minHeartbeatMs, Math.min(afterRound, options.heartbeatIntervalMs, config.sessionTimeout / 3))
 }

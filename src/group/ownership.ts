@@ -1,92 +1,138 @@
-import { now } from '../timing'
-import type { MemberListener, Membership, PartitionConsumer } from './membership'
+import { now, within } from '../timing'
+import type { PartitionsChange } from './callbacks'
+import type { Group, MemberListener, Membership, PartitionConsumer } from './membership'
 import { listOf, type Partition } from './partitions'
-import type { PartitionsCallbackName } from './reporter'
 import { unitOf } from './units'
 
-/** Starts consuming assigned partitions, gives up revoked ones, and calls the user's partition callbacks for both. */
+/** How long a stopping member waits for its last commit. kafkajs' default `retry` settings give up about as soon. */
+const commitTimeoutMs = 10_000
+
+/** The reason for the JoinGroup with which a cooperative member hands its revoked partitions over. */
+export const secondRound = 'revoked partitions were released'
+
+/**
+ * Carries out the three changes of ownership that `Member` orders: accept, release and lose. Each returns at once, and
+ * queues its partition callback before it does. So the service sees the changes in the order in which they were made,
+ * and only the partitions concerned wait for a callback.
+ */
 export class Ownership {
+  /** When the latest release began, by `now()`. */
+  releasedAt = 0
+  /** Resolves when the callbacks up to the latest loss have finished. */
+  private afterLoss: Promise<unknown> = Promise.resolve()
+
   constructor(
     private readonly membership: Membership,
+    private readonly group: Pick<Group, 'partitions' | 'callbacks' | 'subscription' | 'coordinator' | 'reporter'>,
     private readonly consumer: PartitionConsumer,
-    private readonly listener: MemberListener,
+    private readonly listener: Pick<MemberListener, 'releasing'>,
   ) {}
 
-  /**
-   * Calls `onPartitionsAssigned` for newly assigned partitions, and then makes them active, so that they are consumed.
-   * The caller does not await this method, so a slow callback does not delay the rebalance.
-   */
+  /** Whether a revoked partition still has a running handler. */
+  get isDraining(): boolean {
+    return this.group.partitions.draining.some(partition => this.consumer.isBusy(partition))
+  }
+
+  /** Whether a revoked partition still waits for its commit or for `onPartitionsRevoked`. */
+  get isReleasing(): boolean {
+    return this.group.partitions.draining.some(({ isReleasing }) => isReleasing)
+  }
+
+  /** Calls `onPartitionsAssigned` for newly assigned partitions, and then lets them be consumed. */
   async accept(gained: readonly Partition[]): Promise<void> {
-    this.consumer.assigned(gained)
-    await this.call('onPartitionsAssigned', gained)
-    for (const partition of gained) this.membership.group.partitions.activate(partition)
-    this.consumer.phasesChanged()
+    if (gained.length === 0) return
+    const { partitions, callbacks } = this.group
+    for (const partition of gained) partition.isAnnounced = true
+    const change = this.changeOf(gained)
+    // `onPartitionsLost` may discard all that the service has buffered. So no record is handled until it has finished,
+    // even if there is no `onPartitionsAssigned` to queue behind it.
+    await Promise.all([callbacks.partitions('onPartitionsAssigned', this.callbackMs, () => change), this.afterLoss])
+    for (const partition of gained) partitions.activate(partition)
+    this.changed()
   }
 
-  /**
-   * Before a JoinGroup, waits for the running handlers of the revoked partitions, and then gives these partitions up.
-   * An eager member does so for all its partitions. A cooperative member stops waiting after `drainTimeoutMs`: it gives
-   * up the revoked partitions that have no running handler, and keeps the others until a later JoinGroup.
-   */
-  async beforeJoin(isCooperative: boolean): Promise<void> {
-    const { membership, consumer } = this
-    const { partitions, subscription } = membership.group
-    // Co-partitioned partitions are given up together.
+  /** Starts to release the revoked partitions without a running handler. Co-partitioned ones wait for each other. */
+  releaseIdle(): void {
+    const { partitions, subscription } = this.group
+    const draining = partitions.draining.filter(({ isReleasing }) => !isReleasing)
+    if (draining.length === 0) return
     const unit = (partition: Partition) => unitOf(subscription.coPartitioned, partition)
-    if (!isCooperative && membership.isActive) partitions.revokeAll()
-    membership.revokedAllAt = isCooperative ? Number.POSITIVE_INFINITY : now()
-    const deadline = isCooperative ? now() + membership.options.drainTimeoutMs : Number.POSITIVE_INFINITY
-    while (membership.isActive && partitions.draining.length > 0) {
-      const { draining } = partitions
-      const busy = new Set(draining.filter(partition => consumer.isBusy(partition)).map(unit))
-      const idle = draining.filter(partition => !busy.has(unit(partition)))
-      const isLate = now() >= deadline
-      if (idle.length === draining.length || (isLate && idle.length > 0)) return this.release(idle)
-      // `drainTimeoutMs` is over, and every revoked partition still has a running handler. If the member needs to
-      // rejoin, it does so now and keeps these partitions. Otherwise the whole group would wait for the handlers.
-      if (isLate && membership.rejoinReason) return
-      await membership.changed.wait(isLate ? undefined : deadline - now())
-    }
+    const busy = new Set(draining.filter(partition => this.consumer.isBusy(partition)).map(unit))
+    const idle = draining.filter(partition => !busy.has(unit(partition)))
+    if (idle.length > 0) void this.release(idle)
   }
 
-  private async release(partitions: readonly Partition[]): Promise<void> {
-    await this.listener.releasing(partitions)
-    await this.consumer.flush(partitions)
-    await this.announceEnd('onPartitionsRevoked', partitions)
-    // Flush again, because `onPartitionsRevoked` may have started a commit without awaiting it.
-    await this.consumer.flush(partitions)
-    this.giveUp(partitions.filter(({ phase }) => phase === 'draining'))
+  /** Commits, calls `onPartitionsRevoked`, gives the partitions up, and asks for the round in which they can move. */
+  private async release(revoked: readonly Partition[]): Promise<void> {
+    this.releasedAt = now()
+    for (const partition of revoked) partition.isReleasing = true
+    const committed = this.listener.releasing().then(() => this.commit(revoked))
+    // The membership can be lost at each step. `lose` has then taken over the partitions.
+    const stillHeld = () => revoked.filter(({ phase }) => phase !== 'gone')
+    await this.group.callbacks.partitions('onPartitionsRevoked', this.callbackMs, async () => {
+      await committed
+      return this.endOf(stillHeld())
+    })
+    // Commit again, because `onPartitionsRevoked` may have started a commit without awaiting it.
+    if (await committed) await this.commit(stillHeld())
+    const released = stillHeld()
+    if (released.length === 0) return
+    this.giveUp(released)
+    this.membership.rejoin(secondRound)
+  }
+
+  /** Waits for the partitions' last commits. Returns false if the member is stopping, and has waited long enough. */
+  private async commit(partitions: readonly Partition[]): Promise<boolean> {
+    const { membership } = this
+    let hasEnded = false
+    const ended = this.consumer.flush(partitions).then(() => {
+      hasEnded = true
+      membership.changed.notify()
+    })
+    while (!hasEnded && membership.state !== 'leaving') await membership.changed.wait()
+    if (!hasEnded) await within(ended, commitTimeoutMs)
+    if (!hasEnded)
+      this.group.reporter.warn(
+        'commit-failed',
+        { timeoutMs: commitTimeoutMs },
+        'The last commit was not accepted in time; its records may be handled again',
+      )
+    return hasEnded
   }
 
   /** Drops all partitions and calls `onPartitionsLost`. Commits nothing, because other members may already own them. */
-  lose(reason: string): void {
-    const { coordinator, partitions, reporter } = this.membership.group
-    const lost = partitions.held
-    coordinator.generation = -1
-    this.membership.wasLost = true
-    this.giveUp(lost)
-    if (lost.length === 0) return
-    reporter.lost(reason, lost.length)
-    void this.announceEnd('onPartitionsLost', lost)
+  lose(): void {
+    const { partitions, callbacks } = this.group
+    const { held } = partitions
+    const change = this.endOf(held)
+    this.giveUp(held)
+    void callbacks.partitions('onPartitionsLost', this.callbackMs, () => change)
+    this.afterLoss = callbacks.finished()
   }
 
-  giveUp(partitions: readonly Partition[]): void {
-    this.membership.group.partitions.giveUp(partitions)
+  private giveUp(partitions: readonly Partition[]): void {
+    this.group.partitions.giveUp(partitions)
+    this.changed()
+  }
+
+  private changed(): void {
     this.consumer.phasesChanged()
+    this.membership.changed.notify()
   }
 
-  /** Calls `callback`, but leaves out partitions already reported as revoked or lost, so none is reported twice. */
-  announceEnd(callback: 'onPartitionsRevoked' | 'onPartitionsLost', all: readonly Partition[]): Promise<void> {
-    const partitions = all.filter(({ wasRevoked }) => !wasRevoked)
-    for (const partition of partitions) partition.wasRevoked = true
-    return this.call(callback, partitions)
+  /** The event that ends the service's ownership. Each partition that it was told of is in exactly one such event. */
+  private endOf(partitions: readonly Partition[]): PartitionsChange {
+    const announced = partitions.filter(({ isAnnounced }) => isAnnounced)
+    for (const partition of announced) partition.isAnnounced = false
+    return this.changeOf(announced)
   }
 
-  private async call(callback: PartitionsCallbackName, partitions: readonly Partition[]): Promise<void> {
-    if (partitions.length === 0) return
-    const { group, config } = this.membership
+  private changeOf(partitions: readonly Partition[]): PartitionsChange {
     const generation = partitions.reduce((latest, each) => Math.max(latest, each.generation), -1)
-    const event = { memberId: group.coordinator.memberId, generation, partitions: listOf(partitions) }
-    await group.reporter.callService(callback, event, config.sessionTimeout / 2)
+    return { memberId: this.group.coordinator.memberId, generation, partitions: listOf(partitions) }
+  }
+
+  private get callbackMs(): number {
+    return this.membership.config.sessionTimeout / 2
   }
 }

@@ -19,8 +19,10 @@ export class Partition {
   generation = -1
   /** True once `onPartitionsAssigned` has returned for the partition. */
   wasActivated = false
-  /** True once `onPartitionsRevoked` or `onPartitionsLost` has been called for the partition. */
-  wasRevoked = false
+  /** True from the partition's `onPartitionsAssigned` until its `onPartitionsRevoked` or `onPartitionsLost`. */
+  isAnnounced = false
+  /** True once its release has begun. That cannot be undone: if it is assigned again, it comes with the next round. */
+  isReleasing = false
   /**
    * True once this member's metadata have listed the partition. If it is missing from them after that, its topic was
    * probably deleted. If it is missing before that, the metadata are just older than the group leader's.
@@ -76,7 +78,8 @@ export class Partitions {
         if (partition.generation < 0) gained.push(partition)
         this.byName.set(partition.name, partition)
         partition.generation = generation
-        if (partition.phase === 'draining') this.move(partition, partition.wasActivated ? 'active' : 'waiting')
+        if (partition.phase === 'draining' && !partition.isReleasing)
+          this.move(partition, partition.wasActivated ? 'active' : 'waiting')
         named.add(partition)
       }
     for (const partition of this.held) if (!named.has(partition)) this.move(partition, 'draining')

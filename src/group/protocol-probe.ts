@@ -4,7 +4,7 @@ import { describeError } from '../errors'
 import { stockName } from '../report/rebalance-report'
 import { now, within } from '../timing'
 import { probeId } from './coordinator'
-import type { Membership } from './membership'
+import type { Group, Membership } from './membership'
 import type { Round } from './reporter'
 import { cooperativeName } from './subscription'
 
@@ -27,30 +27,43 @@ export class ProtocolProbe {
   private isSupported: boolean | null = null
   /** The last probe's result for stock kafkajs' protocol. It is valid until a newer round than `round` ends. */
   private lastStockProbe: { readonly round: Round | null; readonly isOffered: boolean } | null = null
+  /** When `checkAfterReload` last ended, by `now()`. */
+  private checkedAt = 0
 
-  constructor(private readonly membership: Membership) {}
+  constructor(
+    private readonly membership: Membership,
+    private readonly group: Pick<Group, 'coordinator' | 'subscription' | 'partitions' | 'reporter'>,
+  ) {}
 
   /**
    * Whether this member may keep consuming in the next round. That needs all members to offer `cooperative-sticky`.
    * Otherwise the round is eager and the leader may reassign any partition at once. Throws if the coordinator is down.
    */
   async mayKeepPartitions(): Promise<boolean> {
-    const { subscription, partitions } = this.membership.group
+    const { subscription, partitions } = this.group
     return subscription.isCooperative && (partitions.held.length === 0 || this.allOffer(cooperativeName))
+  }
+
+  /** Whether this member leads, has had a heartbeat accepted since its last check, and has something to check. */
+  get isReloadCheckDue(): boolean {
+    const { isLeader, stableAt, syncedAt, lastRound } = this.membership
+    if (!isLeader || stableAt <= Math.max(syncedAt, this.checkedAt) || this.isSupported === false) return false
+    return this.lastStockProbe?.round !== lastRound || this.group.coordinator.mayHaveReloaded
   }
 
   /**
    * Keeps a rollback to stock kafkajs possible. After a restart or failover, the coordinator reloads only the group's
    * chosen protocol. It forgets that the members also offer stock kafkajs' protocol, and would reject a stock member.
-   * So the leader calls this method after heartbeats, to probe for the stock protocol. If the coordinator has forgotten
-   * it, the leader starts a rebalance, in which the members send all their protocols again.
+   * So the leader calls this method between rounds, to probe for the stock protocol. If the coordinator has forgotten
+   * it, the leader starts a rebalance, in which the members send all their protocols again. Never rejects.
    */
   async checkAfterReload(): Promise<void> {
-    const { group, lastRound: round } = this.membership
-    const { coordinator } = group
+    const { lastRound: round } = this.membership
+    const { coordinator } = this.group
     const wasOffered = this.lastStockProbe?.round === round ? this.lastStockProbe.isOffered : null
-    if (this.isSupported === false || (wasOffered !== null && !coordinator.mayHaveReloaded)) return
-    const isOffered = await this.allOffer(stockName)
+    const isOffered = await this.allOffer(stockName).catch(() => null)
+    this.checkedAt = now()
+    if (isOffered === null) return
     if (this.isSupported && !isOffered && (wasOffered ?? coordinator.mayHaveReloaded))
       this.membership.rejoin('the coordinator has forgotten which protocols members offer')
     this.lastStockProbe = { round, isOffered }
@@ -62,7 +75,7 @@ export class ProtocolProbe {
     for (let failures = 1; this.isSupported !== false; failures++) {
       const result = await within(this.probe(protocol), limitMs)
       if (typeof result === 'boolean') return result
-      if (result === undefined) this.membership.group.coordinator.abortJoin()
+      if (result === undefined) this.group.coordinator.abortJoin()
       const checkedAt = now()
       // The probe timed out or got an unexpected response. That also happens with Apache Kafka, if it is unavailable or
       // the group is empty. So the failure counts only if the coordinator responds and still lists this member.
@@ -76,8 +89,8 @@ export class ProtocolProbe {
 
   /** Returns whether all members offer `protocol`, or a string that describes an unexpected response. */
   private async probe(protocol: string): Promise<boolean | string> {
-    const { group, lastRound } = this.membership
-    const { subscription } = group
+    const { lastRound } = this.membership
+    const { subscription } = this.group
     // First test the broker, once, with two probes whose correct results are known. Skip the test if the last round had
     // no leader. Then the broker assigned the partitions itself (KIP-848), and is assumed to be Apache Kafka.
     if (this.isSupported === null && lastRound?.leaderId !== '') {
@@ -91,8 +104,8 @@ export class ProtocolProbe {
   }
 
   private send(groupProtocols: GroupProtocol[]): Promise<boolean | string> {
-    const { group, config } = this.membership
-    return group.coordinator
+    const { config } = this.membership
+    return this.group.coordinator
       .send(broker => broker.joinGroup({ ...config, memberId: probeId, groupProtocols }), 'join')
       .then(
         () => 'accepts unknown ids',
@@ -106,7 +119,7 @@ export class ProtocolProbe {
    * broker has mistaken it for a real member. Then the probe is removed from the group and probing is turned off.
    */
   private async isStillMember(): Promise<boolean> {
-    const { coordinator } = this.membership.group
+    const { coordinator } = this.group
     const ids = (await coordinator.describeGroup())?.members.map(({ memberId }) => memberId) ?? []
     for (const memberId of ids.filter(id => id.startsWith(probeId))) {
       this.giveUp('accepts unknown ids')
@@ -117,8 +130,8 @@ export class ProtocolProbe {
 
   private giveUp(response: string): void {
     this.isSupported = false
-    if (this.membership.group.subscription.isCooperative)
-      this.membership.group.reporter.warnOnce(
+    if (this.group.subscription.isCooperative)
+      this.group.reporter.warnOnce(
         'not-cooperative',
         { response },
         'This broker does not reveal which protocols the members offer. The assignment is sticky, but all partitions pause during a rebalance',

@@ -169,20 +169,6 @@ test('a logger that throws, rejects or has no debug method is ignored', async ()
     expect(await reporter.log(level, { event: 'left', message: 'Left the group' })).toBeUndefined()
 })
 
-test('a callback that times out and then throws is counted once', async () => {
-  const callbackFailed = jest.fn()
-  const metrics = { rebalanced() {}, ended() {}, stormed() {}, callbackFailed }
-  const late = () => new Promise<void>((_, reject) => setTimeout(reject, 30, new Error('late')))
-  const { reporter, lines } = new ReportedGroup('sticky', { metrics, onPartitionsRevoked: late })
-  await reporter.callService('onPartitionsRevoked', { memberId: a, generation: 1, partitions: [] }, 5)
-  await new Promise(resolve => setTimeout(resolve, 60))
-  expect(lines.map(({ message }) => message)).toEqual([
-    'onPartitionsRevoked did not finish within 5 ms; the group continues',
-    'onPartitionsRevoked threw Error: late',
-  ])
-  expect(callbackFailed).toHaveBeenCalledTimes(1)
-})
-
 test('a rolling deploy of 20 members triggers no storm warning', () => {
   const group = new ReportedGroup('cooperative-sticky')
   let members = Array.from({ length: 20 }, (_, i) => `old-${i}`)

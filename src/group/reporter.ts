@@ -1,6 +1,6 @@
 import { channel } from 'node:diagnostics_channel'
 import { describeError } from '../errors'
-import type { AssignorOptions, PartitionsEvent } from '../options'
+import type { AssignorOptions } from '../options'
 import type { PartitionList } from '../protocol'
 import { type PlannedRound, RebalanceTotals } from '../report/finished-rebalance'
 import { assignmentLine, type LogFields, type LogLine, leftLine, rebalanceLine, roundLine } from '../report/log-lines'
@@ -8,19 +8,12 @@ import type { ConsumerLabels, HandOverState, HandOverWait, RebalanceMetrics } fr
 import { type RebalanceReport, stockName } from '../report/rebalance-report'
 import { StormWatch } from '../report/storm-watch'
 import { partitionsByTopic, subtract } from '../report/topics'
-import { now, timers, within } from '../timing'
-
-/** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */
-const onRebalanceMs = 30_000
+import { now } from '../timing'
 
 const stateChannel = channel('kafkajs-sticky-assignor:state')
 const rebalanceChannel = channel('kafkajs-sticky-assignor:rebalance')
 
 type Level = 'debug' | 'info' | 'warn' | 'error'
-
-export type PartitionsCallbackName = 'onPartitionsAssigned' | 'onPartitionsRevoked' | 'onPartitionsLost'
-
-type PartitionsChange = Pick<PartitionsEvent, 'memberId' | 'generation'> & { partitions: readonly PartitionList[] }
 
 /** One JoinGroup and SyncGroup exchange, as this member saw it. */
 export interface Round extends PlannedRound, Pick<RebalanceReport, 'memberId' | 'generation' | 'durationMs'> {
@@ -30,21 +23,19 @@ export interface Round extends PlannedRound, Pick<RebalanceReport, 'memberId' | 
   readonly isCooperative: boolean
   /** The part of `durationMs` up to the JoinGroup response. */
   readonly joinMs: number
+  /** The ms spent in the service's partition callbacks since the previous round. */
+  readonly callbackMs: { readonly revoke: number; readonly assign: number }
   readonly afterLoss: boolean
   /** `before` is this member's assignment from the previous round, and `assigned` is its assignment from this round. */
   readonly before: readonly PartitionList[]
   readonly assigned: readonly PartitionList[]
 }
 
-/** Sends a consumer's events to the log, metrics, diagnostics channels and the user's callbacks. Never throws. */
+/** Sends a consumer's events to the log, metrics and diagnostics channels. Never throws. */
 export class Reporter {
   private options: AssignorOptions = {}
   /** The `client_id` label of metrics. `Consumer` sets it later, as kafkajs reveals it only asynchronously. */
   clientId = ''
-  /** Each partition callback is chained to this, so it starts only after the one before has ended or timed out. */
-  private callbackQueue: Promise<void> = Promise.resolve()
-  /** The ms spent in the user's partition callbacks since the last report of a round. The next report includes them. */
-  private spent = { revoke: 0, assign: 0 }
   private totals = new RebalanceTotals()
   private lastStrategy = ''
   private readonly storms = new StormWatch()
@@ -87,8 +78,8 @@ export class Reporter {
     this.logged.delete(event)
   }
 
-  /** Reports a completed round. Does not wait for `onRebalance`. */
-  rebalanced(round: Round): void {
+  /** Reports a completed round, and returns the report. */
+  rebalanced(round: Round): RebalanceReport {
     const report = this.reportOf(round)
     try {
       this.logRound(report)
@@ -97,13 +88,13 @@ export class Reporter {
     }
     this.measure(metrics => metrics.rebalanced(this, this.labels, report))
     rebalanceChannel.publish(report)
-    const { stormWatch, onRebalance } = this.options
+    const { stormWatch } = this.options
     const storm = stormWatch !== false && this.storms.observe(report, now(), stormWatch)
     if (storm) {
       this.log('warn', storm)
       this.measure(metrics => metrics.stormed(this.labels))
     }
-    if (onRebalance) void this.call('onRebalance', () => onRebalance(report), onRebalanceMs)
+    return report
   }
 
   private logRound(report: RebalanceReport): void {
@@ -124,8 +115,6 @@ export class Reporter {
   private reportOf(round: Round): RebalanceReport {
     const { memberId, leaderId, durationMs, joinMs, afterLoss, before, assigned, plan } = round
     const planMs = plan?.planMs ?? 0
-    const { spent } = this
-    this.spent = { revoke: 0, assign: 0 }
     return {
       groupId: this.groupId,
       memberId,
@@ -135,7 +124,7 @@ export class Reporter {
       role: !leaderId ? 'broker-assigned' : leaderId === memberId ? 'leader' : 'follower',
       reason: round.reason,
       durationMs,
-      phasesMs: { join: joinMs, plan: planMs, sync: durationMs - joinMs - planMs, ...spent },
+      phasesMs: { join: joinMs, plan: planMs, sync: durationMs - joinMs - planMs, ...round.callbackMs },
       assigned: partitionsByTopic(assigned),
       gained: partitionsByTopic(subtract(assigned, afterLoss ? [] : before)),
       gaveUp: partitionsByTopic(subtract(before, afterLoss ? [] : assigned)),
@@ -176,41 +165,6 @@ export class Reporter {
     this.totals = new RebalanceTotals()
     this.log('info', leftLine(gaveUp, remains))
     this.measure(metrics => metrics.ended(this, this.labels))
-  }
-
-  /** Queues a call of one of the user's partition callbacks. Resolves when it has finished or timed out. */
-  callService(callback: PartitionsCallbackName, about: PartitionsChange, timeoutMs: number): Promise<void> {
-    const call = this.options[callback]
-    if (!call) return Promise.resolve()
-    const event = { ...about, groupId: this.groupId, partitions: partitionsByTopic(about.partitions) }
-    this.callbackQueue = this.callbackQueue.then(async () => {
-      const start = timers.now()
-      await this.call(callback, () => call(event), timeoutMs)
-      this.spent[callback === 'onPartitionsAssigned' ? 'assign' : 'revoke'] += timers.now() - start
-    })
-    return this.callbackQueue
-  }
-
-  callbacksDone(): Promise<void> {
-    return this.callbackQueue
-  }
-
-  private async call(name: string, callback: () => unknown, timeoutMs: number): Promise<void> {
-    let isCounted = false
-    const failed = (what: string) => {
-      this.callbackFailed(name, what, isCounted)
-      isCounted = true
-    }
-    // The error is caught inside `run`, so that it is logged even if the callback rejects after the timeout.
-    const run = async () => {
-      try {
-        await callback()
-      } catch (error) {
-        failed(`threw ${describeError(error)}`)
-      }
-      return true
-    }
-    if (!(await within(run(), timeoutMs))) failed(`did not finish within ${timeoutMs} ms; the group continues`)
   }
 
   private measure(record: (metrics: RebalanceMetrics) => void): void {

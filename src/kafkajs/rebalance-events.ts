@@ -1,6 +1,6 @@
 import type { Membership } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import { quickMs, type Rewinds } from '../records/rewinds'
+import type { Rewinds } from '../records/rewinds'
 import type { RunState } from '../records/state'
 import { timers, within } from '../timing'
 import type { Events } from './events'
@@ -50,15 +50,14 @@ export class RebalanceEvents {
     this.update()
   }
 
-  /** Resolves when the partitions may be released. A listener may still commit their uncommitted records. */
-  async releasing(partitions: readonly Partition[]): Promise<void> {
+  /** Resolves when revoked partitions may be released. A listener may still commit their uncommitted records. */
+  async releasing(): Promise<void> {
     const { events, records, membership } = this
-    const hasUncommitted = ({ name }: Partition) => records.partitions.get(name)?.hasUncommitted
     if (!records.isRunning) return
     this.awaitsRound = Number.isFinite(membership.revokedAllAt)
     this.update()
     if (this.emitting && events.hasListeners('rebalancing'))
-      await within(this.emitting, partitions.some(hasUncommitted) ? membership.options.drainTimeoutMs : quickMs)
+      await within(this.emitting, membership.options.drainTimeoutMs)
   }
 
   private update(): void {

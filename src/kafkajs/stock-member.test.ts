@@ -12,10 +12,12 @@ const memberAssignment = toBuffer(encodeAssignment({ partitions: [{ topic: 'orde
 
 test('a plan whose SyncGroup failed is not reported with the next round', async () => {
   const assigned: string[] = []
-  const { reporter, reports } = new ReportedGroup('sticky', {
+  const { reporter, reports } = new ReportedGroup('sticky')
+  const group = createGroup(new Cluster(null as never, 1000), reporter)
+  group.callbacks.configure({
+    onRebalance: report => void reports.push(report),
     onPartitionsAssigned: ({ memberId }) => void assigned.push(memberId),
   })
-  const group = createGroup(new Cluster(null as never, 1000), reporter)
   group.topics.read = async () => ({ found: new Map([['orders', [[], []]]]), failed: new Map() })
   const stockMember = new StockMember(group, () => {})
   let leaderId = 'a'

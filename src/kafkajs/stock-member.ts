@@ -1,8 +1,8 @@
-import { isMembershipLost } from '../cluster/failures'
+import { isMembershipLost, retriableError } from '../cluster/failures'
 import type { Broker, GroupMember, JoinGroupRequest, JoinGroupResponse, SyncGroupRequest } from '../cluster/requests'
-import type { GroupPlan } from '../group/leader'
+import type { PartitionsCallbackName } from '../group/callbacks'
+import { type GroupPlan, noPlan } from '../group/leader'
 import type { Group } from '../group/membership'
-import type { PartitionsCallbackName } from '../group/reporter'
 import { holdsPartitions, strategyOf, toBuffer } from '../group/subscription'
 import { checkSubscription, reportSplitUnit } from '../group/units'
 import { decodeAssignment, encodeAssignment, type PartitionList } from '../protocol'
@@ -12,6 +12,8 @@ import { dateOf, now } from '../timing'
 import type { KafkaJSCluster } from './internals'
 
 type State = 'out' | 'joining' | 'consuming'
+
+const planAgain = () => Object.assign(retriableError('Planning failed'), { type: 'REBALANCE_IN_PROGRESS' })
 
 /**
  * The fallback for a consumer that this package does not take over (see "Falling back" in docs/operations.md). kafkajs
@@ -26,6 +28,8 @@ export class StockMember {
   private splitUnit: string | null = null
   private joined!: JoinGroupResponse & { startedAt: number; joinMs: number; sessionMs: number }
   private plan: GroupPlan | null = null
+  /** True from a plan that failed until the next JoinGroup, which a rejected heartbeat makes kafkajs send. */
+  private mustPlanAgain = false
 
   constructor(
     private readonly group: Group,
@@ -78,14 +82,17 @@ export class StockMember {
     cluster.open([])
     coordinator.open(null)
     this.plan = await leader.plan(strategy, members, { protocol: groupProtocol }).finally(() => this.closeConnections())
-    return this.plan.assignments
+    // An exception would end the consumer. So without a plan nobody gets a partition, until the next round.
+    this.mustPlanAgain = !this.plan
+    return (this.plan ?? noPlan(members)).assignments
   }
 
   observe(coordinator: Broker): Broker {
     const observed: Partial<Broker> = {
       joinGroup: request => this.join(coordinator, request).catch(this.noteLoss),
       syncGroup: request => this.sync(coordinator, request).catch(this.noteLoss),
-      heartbeat: request => coordinator.heartbeat(request).catch(this.noteLoss),
+      heartbeat: request =>
+        this.mustPlanAgain ? Promise.reject(planAgain()) : coordinator.heartbeat(request).catch(this.noteLoss),
       leaveGroup: async request => {
         const gaveUp = sizeOf(this.assigned)
         await this.end()
@@ -100,6 +107,7 @@ export class StockMember {
     const { subscription } = this.group
     checkSubscription(subscription.coPartitioned, subscription.topics)
     this.onJoin()
+    this.mustPlanAgain = false
     await this.release('joining')
     // Also offer the protocol of stock kafkajs' default assigner, `stockName`. The other members may run stock kafkajs,
     // and the coordinator admits a member only if it has a protocol in common with them.
@@ -114,14 +122,14 @@ export class StockMember {
   }
 
   private async sync(coordinator: Broker, request: SyncGroupRequest): Promise<{ memberAssignment: Buffer }> {
-    const { subscription, reporter, leader } = this.group
+    const { subscription, reporter, callbacks, leader } = this.group
     const { plan } = this
     // The plan is cleared before the request, so that it is not reported with a later round if this SyncGroup fails.
     this.plan = null
     const response = await coordinator.syncGroup(request)
     const { partitions } = decodeAssignment(response.memberAssignment)
     const { startedAt, joinMs, memberId, leaderId, groupProtocol } = this.joined
-    reporter.rebalanced({
+    const report = reporter.rebalanced({
       memberId,
       generation: request.generationId,
       leaderId,
@@ -130,6 +138,7 @@ export class StockMember {
       reason: 'kafkajs joined by itself',
       durationMs: now() - startedAt,
       joinMs,
+      callbackMs: callbacks.takeSpentMs(),
       afterLoss: this.wasLost,
       stableAt: 0,
       sessionMs: 0,
@@ -137,6 +146,7 @@ export class StockMember {
       assigned: partitions,
       plan: plan?.report ?? null,
     })
+    callbacks.rebalanced(report)
     if (plan) plan.accepted()
     else leader.follow()
     subscription.last = { generation: request.generationId, partitions }
@@ -184,7 +194,6 @@ export class StockMember {
   private async callService(callback: PartitionsCallbackName): Promise<void> {
     const { generation, partitions } = this.group.subscription.last!
     const { memberId, sessionMs } = this.joined
-    if (partitions.length > 0)
-      await this.group.reporter.callService(callback, { memberId, generation, partitions }, sessionMs / 2)
+    await this.group.callbacks.partitions(callback, sessionMs / 2, () => ({ memberId, generation, partitions }))
   }
 }

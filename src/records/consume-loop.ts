@@ -71,7 +71,7 @@ export class ConsumeLoop implements PartitionConsumer {
     this.run.stop()
     this.fetcher.close()
     this.commits.autoCommitIdlePartitions()
-    while (this.run.turns.size > 0) await this.run.membership.changed.wait()
+    await this.run.handlersReturned()
   }
 
   private readonly update = (changed: readonly PartitionState[], isAll: boolean): void => {
@@ -122,9 +122,5 @@ export class ConsumeLoop implements PartitionConsumer {
 
   isStuck(): boolean {
     return this.progress.isStuck()
-  }
-
-  isFailing(): boolean {
-    return this.retries.isFailing
   }
 }

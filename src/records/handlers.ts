@@ -153,7 +153,7 @@ export class HandlerTurn implements Turn {
    * the handler is making progress, and rejects with REBALANCE_IN_PROGRESS if the handler should stop.
    */
   private readonly heartbeat = async (): Promise<void> => {
-    this.run.heartbeatCalledAt = this.progressAt = now()
+    this.progressAt = now()
     if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     if (this.run.turns.get(this.state.name) !== this || !this.shouldInterrupt()) return
     // A handler may catch the error below and return normally. If it has resolved offsets, it has probably stopped

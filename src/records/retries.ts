@@ -5,7 +5,6 @@ import type { PartitionState, RunState } from './state'
 
 /** The consecutive errors of one partition's handler. kafkajs' retrier counts them and sets the delays. */
 class Streak {
-  readonly since = now()
   /** Reports this retry's outcome to the retrier. Null during a back-off, when the handler must not be called. */
   attempt: { resolve(): void; reject(error: unknown): void } | null = null
   /**
@@ -124,14 +123,6 @@ export class Retries {
    */
   forgiveAll(): void {
     for (const streak of this.streaks.values()) streak.isForgiven = true
-  }
-
-  get isFailing(): boolean {
-    const { run, streaks } = this
-    const progressAt = Math.max(run.handledAt, run.heartbeatCalledAt)
-    for (const [state, { since }] of streaks)
-      if (since >= progressAt && run.isWanted(state) && state.buffer.mayHaveRecords) return true
-    return false
   }
 
   isBackingOff(state: PartitionState): boolean {

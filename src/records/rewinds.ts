@@ -4,8 +4,6 @@ import type { Commits } from './commits'
 import type { Seeks } from './seeks'
 import type { PartitionState, RunState } from './state'
 
-/** How long all partitions wait for the running handler calls, before those count as slow. */
-export const quickMs = 100
 /** How long the handlers wait for an async listener to commit or seek. In stock kafkajs a round gives it that time. */
 const listenerMs = 300
 const pollMs = 10
@@ -23,19 +21,10 @@ export class Rewinds {
     private readonly seeks: Seeks,
   ) {}
 
-  /** Resolves when no handler runs. While it waits for slow calls, the partitions with quick handlers are consumed. */
-  async finishCalls(): Promise<void> {
-    const { turns, partitions, membership } = this.run
-    const consumed = [...partitions.values()].filter(state => !state.awaitsEvents)
-    const deadline = now() + quickMs
-    for (const state of consumed) state.awaitsEvents = true
-    while (turns.size > 0 && now() < deadline) await membership.changed.wait(deadline - now())
-    const slow = [...turns.values()]
-    for (const state of consumed) state.awaitsEvents = turns.has(state.name)
-    if (slow.length > 0) this.run.wake()
-    while (slow.some(turn => turns.get(turn.state.name) === turn)) await membership.changed.wait()
-    for (const state of consumed) state.awaitsEvents = true
-    while (turns.size > 0) await membership.changed.wait()
+  /** Lets no further handler call start until `announced()`, and resolves when the running ones have ended. */
+  finishCalls(): Promise<void> {
+    for (const state of this.run.partitions.values()) state.awaitsEvents = true
+    return this.run.handlersReturned()
   }
 
   /** Calls `emit`, gives its listeners a moment, and rewinds the partitions they have neither committed nor sought. */

@@ -120,7 +120,6 @@ export class RunState {
   stoppedAt = Number.POSITIVE_INFINITY
   /** When a handler last finished a record; 0 if none has. */
   handledAt = 0
-  heartbeatCalledAt = 0
   private timer: NodeJS.Timeout | undefined
   private timerAt = Number.POSITIVE_INFINITY
   /** What the next pass has to look at; null if no pass is scheduled. */
@@ -142,6 +141,11 @@ export class RunState {
 
   get idleWorkers(): number {
     return this.service.concurrency - this.turns.size
+  }
+
+  /** Resolves when no handler is running. */
+  handlersReturned(): Promise<void> {
+    return this.membership.changed.until(() => this.turns.size === 0)
   }
 
   /** Whether the partition should be read: the consumer is running, and the partition is active and not paused. */

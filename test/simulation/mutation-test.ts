@@ -41,8 +41,8 @@ const mutants: Mutant[] = [
   {
     what: 'a partition is handed over before its commits are acknowledged',
     file: 'dist/group/ownership.js',
-    from: /await this\.consumer\.flush\b/g,
-    to: 'void this.consumer.flush',
+    from: 'this.consumer.flush(partitions)',
+    to: 'Promise.resolve(void $&)',
     saved: 'hand-over-while-commits-queue',
     kind: 'repeatedWithoutCause',
   },

@@ -24,7 +24,7 @@ export class ReportedGroup {
     const logger = { debug: write('debug'), info: write('info'), warn: write('warn'), error: write('error') }
     this.reporter = new Reporter('orders-service', console)
     this.reporter.clientId = 'orders-1'
-    this.reporter.configure({ logger, onRebalance: report => void this.reports.push(report), ...options })
+    this.reporter.configure({ logger, ...options })
   }
 
   /** Runs one round as seen by the first member. That member is also the leader, unless `leaderId` is given. */
@@ -48,7 +48,7 @@ export class ReportedGroup {
     const report = { ...planned.report, ...changes, planMs: 1, fallback: false, unreadableMembers: [] }
     const before = this.owned.get(own) ?? []
     this.owned = new Map(memberIds.map(memberId => [memberId, planned.assignment(memberId)]))
-    this.reporter.rebalanced({
+    const reported = this.reporter.rebalanced({
       memberId: own,
       generation: ++this.generation,
       leaderId,
@@ -57,6 +57,7 @@ export class ReportedGroup {
       reason: 'the group is rebalancing',
       durationMs: 12,
       joinMs: 7,
+      callbackMs: { revoke: 0, assign: 0 },
       afterLoss,
       stableAt,
       sessionMs: 10_000,
@@ -64,6 +65,7 @@ export class ReportedGroup {
       assigned: planned.assignment(own),
       plan: leaderId === own ? report : null,
     })
+    this.reports.push(reported)
     if (leaderId === own) this.last = plannedGroup(request)
   }
 

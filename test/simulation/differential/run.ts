@@ -32,9 +32,9 @@ export async function runDifferential(task: DifferentialTask, modules: Modules, 
 
   if (script || calls) {
     const play = script ? scripts[script]! : randomCalls(seed)
-    await run('stock', play)
+    if (!(script && scripts[script]!.isWithoutStock)) await run('stock', play)
     await run('the package', play)
-    if (findings.length === 0) findings.push(...judge(name, sims[0]!, sims[1]!))
+    if (findings.length === 0) findings.push(...judge(name, sims[0]!, sims.at(-1)!))
   } else {
     const spec = generate(seed)
     trace?.(JSON.stringify(spec))
@@ -44,10 +44,10 @@ export async function runDifferential(task: DifferentialTask, modules: Modules, 
     if (stock && ours) findings.push(...compare({ spec, stock, ours }))
   }
   return {
-    figures: `stock ${show(sims[0]!.figures)}, ours ${show(sims[1]!.figures)}`,
+    figures: `stock ${show(sims[0]!.figures)}, ours ${show(sims.at(-1)!.figures)}`,
     violations: findings.filter(({ allowedAs }) => !allowedAs),
     allowed: [...new Set(findings.flatMap(({ allowedAs }) => allowedAs ?? []))],
-    hash: mix(sims[0]!.clock.hash, sims[1]!.clock.hash),
+    hash: mix(sims[0]!.clock.hash, sims.at(-1)!.clock.hash),
     hours: sum(sims.map(sim => sim.now)) / 3.6e6,
     events: sum(sims.map(sim => sim.clock.events)),
     records: sum(sims.flatMap(sim => sim.emitted('END_BATCH_PROCESS').map(({ batchSize }) => batchSize))),

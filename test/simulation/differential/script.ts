@@ -9,7 +9,10 @@ import type { Setup, Testbed } from './testbed'
  * it, and says with `sim.expect()` and `sim.check()` what must have come of that.
  */
 export type Script<Result = void> = (testbed: (setup?: Setup) => Testbed) => Promise<Result>
-export type Scripts = Record<string, Script>
+export type Scripts = Record<string, Script & { isWithoutStock?: true }>
+
+/** Marks a script about something that only the package has, such as the partition callbacks. It is called once. */
+export const withoutStock = (script: Script) => Object.assign(script, { isWithoutStock: true as const })
 
 /** Something that a differential test has noticed. It fails the test, unless `allowedAs` says why it need not. */
 export interface Finding {

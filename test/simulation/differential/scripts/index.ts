@@ -6,6 +6,7 @@ import handlers from './handlers'
 import lifecycle from './lifecycle'
 import listeners from './listeners'
 import liveness from './liveness'
+import membership from './membership'
 import positions from './positions'
 import rebalances from './rebalances'
 import scale from './scale'
@@ -27,6 +28,7 @@ export const scripts: Scripts = {
   ...positions,
   ...commits,
   ...rebalances,
+  ...membership,
   ...failures,
   ...brokers,
   ...lifecycle,

@@ -1,7 +1,7 @@
 // Tests of services whose REBALANCING and GROUP_JOIN listeners rely on when stock kafkajs emits these events.
 import type { Batch } from 'kafkajs'
 import type { EachMessage, RunOptions, Service, ServiceOptions } from '../../driver/service'
-import { at, atMost, below, joinsInTraffic, quick, sleep, topic } from '../helpers'
+import { at, atMost, joinsInTraffic, quick, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 
 const patient = { ...quick, sessionTimeout: 30_000 }
@@ -32,7 +32,7 @@ function handle({ sim }: Service, { partition, messages }: Batch) {
  */
 function duringLongCall(ahead: number, duplicates: number): Script {
   return async testbed => {
-    const sim = testbed({ partitions: 4, difference: 'rebalance' })
+    const sim = testbed({ partitions: 4 })
     const start = () => {
       const service = sim.service(patient)
       const eachMessage: EachMessage = async ({ partition, message }) => {
@@ -47,7 +47,7 @@ function duringLongCall(ahead: number, duplicates: number): Script {
     void start()
     await sleep(25_000)
     const waitMs = sim.longestWait(({ partition }) => partition !== 0)
-    sim.check('waitMs', waitMs, below(1500))
+    sim.check('waitMs', waitMs, atMost(1))
     sim.expect({ duplicates: atMost(0, duplicates) })
   }
 }
@@ -121,21 +121,35 @@ export default {
     sim.check('isLeader', members[2]!.emitted('GROUP_JOIN').at(-1)!.isLeader, true)
   },
 
-  'a service that commits before its handler returns notices no rebalance': duringLongCall(1, 0),
+  'a service that commits before its handler returns repeats nothing, and waits no longer than with stock':
+    duringLongCall(1, 0),
   // Each of the four partitions repeats its last record, as with stock kafkajs.
-  "a service that commits its record's offset, as NestJS advises, holds up no other partition": duringLongCall(0, 4),
+  "a service that commits its record's offset, as NestJS advises, waits no longer than with stock": duringLongCall(
+    0,
+    4,
+  ),
 
-  'a partition with a backlog does not wait with the events for a long call of another partition': async testbed => {
-    const sim = testbed({ partitions: 4, records: 100, difference: 'rebalance' })
-    const run: RunOptions = {
-      partitionsConsumedConcurrently: 4,
-      eachMessage: ({ partition, message }) => sleep(partition === 0 && message.offset === '0' ? 20_000 : 50),
+  'a sink that discards at REBALANCING loses nothing beside two long calls': async testbed => {
+    const sim = testbed({ partitions: 4 })
+    let buffer: string[] = []
+    const slow = new Set([0, 1])
+    const eachMessage: EachMessage = async ({ partition, message }) => {
+      if (message.offset === '3' && slow.delete(partition)) await sleep(8000)
+      buffer.push(`${partition}@${message.offset}`)
     }
-    await sim.start(run, patient)
-    sim.send(1, 100)
-    void sim.start(run, patient)
-    await sleep(15_000)
-    sim.check('handled', sim.handled.filter(({ partition }) => partition === 1).length, 200)
+    const run = { eachMessage, autoCommit: false, partitionsConsumedConcurrently: 4 }
+    await sim
+      .service()
+      .on('REBALANCING', () => (buffer = []))
+      .start(run)
+    sim.send(0, 4)
+    sim.send(1, 3)
+    await sleep(1000)
+    void sim.start(run)
+    await sleep(4000)
+    sim.send(1)
+    await sleep(40_000)
+    sim.check('kept', new Set(buffer).size, 8)
   },
 
   'a record after GROUP_JOIN does not overtake the uncommitted ones that are delivered again': async testbed => {

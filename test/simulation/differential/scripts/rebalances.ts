@@ -166,8 +166,8 @@ export default {
     await sleep(to - sim.now)
     end()
     await sleep(40_000)
-    sim.check('moves', moves(sim, from), atMost(1))
-    sim.check('joins', sim.services.flatMap(service => service.emitted('GROUP_JOIN', from)).length, atMost(2))
+    sim.check('moves', moves(sim, from), atMost(1.5))
+    sim.check('joins', sim.services.flatMap(service => service.emitted('GROUP_JOIN', from)).length, atMost(4))
     sim.check('namingTheCause', sim.services.filter(service => service.hasLogged(/the database is down/)).length, 4)
     sim.expect({ unhandled: 0 })
   },

@@ -1,0 +1,82 @@
+import { Backoff, isMembershipLost, isRebalancing, isUnknownMember } from '../cluster/failures'
+import { now } from '../timing'
+import type { Coordinator } from './coordinator'
+import type { Membership } from './membership'
+
+const minHeartbeatMs = 20
+
+export interface HeartbeatListener {
+  /** Called each time that a heartbeat is due, even if none is sent because the consumer is no member. */
+  due(): void
+  /** Called when the coordinator has acknowledged a heartbeat, even with the response REBALANCE_IN_PROGRESS. */
+  acknowledged(): void
+  /** Called with an error that another heartbeat would not fix: a rebalance, a lost membership, or a fatal error. */
+  refused(error: unknown): void
+}
+
+/** Sends heartbeats in the background, also while handlers run and during rebalances, and reports what they reveal. */
+export class Heartbeats {
+  private readonly backoff = new Backoff()
+
+  constructor(
+    private readonly membership: Membership,
+    private readonly coordinator: Coordinator,
+    private readonly listener: HeartbeatListener,
+  ) {}
+
+  /** Resolves when the member has stopped or has had a fatal error. */
+  async run(): Promise<void> {
+    const { membership, coordinator, listener } = this
+    let due = membership.heartbeatDue.wait(this.intervalMs)
+    while (membership.isAlive) {
+      await due
+      listener.due()
+      const { lastContact, generation } = coordinator
+      const isMember = membership.isAlive && generation >= 0
+      const retryMs = isMember ? await this.send().catch(error => void listener.refused(error)) : undefined
+      if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? this.intervalMs)
+      // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another
+      // heartbeat at once. This loop would miss the request if `due` were not set already.
+      if (coordinator.lastContact > lastContact) membership.changed.notify()
+    }
+  }
+
+  /** Whether `error` is one for which the heartbeats have already used up the retries that it allows. */
+  hasGivenUpOn(error: unknown): boolean {
+    return error === this.backoff.error
+  }
+
+  /** Sends one heartbeat. Returns a back-off in ms if it should be retried. Throws the errors that are not retried. */
+  private async send(): Promise<number | undefined> {
+    const { membership, coordinator, listener, backoff } = this
+    const { generation } = coordinator
+    const sentAt = now()
+    try {
+      await coordinator.heartbeat()
+    } catch (error) {
+      if (isRebalancing(error)) listener.acknowledged()
+      if (generation !== coordinator.generation) return undefined
+      // A removed member must not wait for its round. The response to its JoinGroup or SyncGroup may have been lost.
+      if (isUnknownMember(error)) throw error
+      if (membership.isInRound) return undefined
+      // ILLEGAL_GENERATION is no loss if the response to a JoinGroup went missing: the member is about to resend it.
+      if (coordinator.hasUnansweredJoin && isMembershipLost(error)) return undefined
+      if (isRebalancing(error) || isMembershipLost(error)) throw error
+      return backoff.failed(error)
+    }
+    membership.stableAt = Math.max(membership.stableAt, sentAt)
+    backoff.succeeded()
+    listener.acknowledged()
+    return undefined
+  }
+
+  /**
+   * The time to the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A
+   * cooperative rebalance is often followed by a second one at once, and the member learns of it only from a heartbeat.
+   */
+  private get intervalMs(): number {
+    const { syncedAt, options, config } = this.membership
+    const afterRound = minHeartbeatMs + (now() - syncedAt) / 4
+    return Math.max(minHeartbeatMs, Math.min(afterRound, options.heartbeatIntervalMs, config.sessionTimeout / 3))
+  }
+}

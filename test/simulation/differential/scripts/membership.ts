@@ -1,0 +1,241 @@
+// Tests of the order of a member's transitions and callbacks, and of members that must not hold up their group.
+import type { AssignorOptions } from '../../../../src'
+import type { EachMessage, Service } from '../../driver/service'
+import type { Link } from '../../runtime/network'
+import { at, below, fail, range, sleep, topic } from '../helpers'
+import { type Scripts, withoutStock } from '../script'
+import type { Testbed } from '../testbed'
+
+/** Calls `action` instead of sending the response to the service's first JoinGroup that ends `generation`. */
+function atJoinResponse(
+  sim: Testbed,
+  service: Service,
+  generation: number,
+  action: (link: Link, send: () => void) => void,
+) {
+  let isDone = false
+  service.onRequest = (api, link) => {
+    if (api !== 'JoinGroup') return
+    const respond = Object.getPrototypeOf(link).respond.bind(link)
+    link.respond = bytes => {
+      if (isDone || sim.group.generation <= generation) return respond(bytes)
+      isDone = true
+      action(link, () => respond(bytes))
+    }
+  }
+}
+
+/** Closes the connection of a leader that has its JoinGroup response, so that its SyncGroup never arrives. */
+function loseSyncGroup(service: Service, link: Link) {
+  service.atNext('Metadata', () => {
+    link.peer!.closed = true
+    setTimeout(() => link.reset(true), 5)
+  })
+}
+
+/**
+ * Builds a test in which a leader rejoins while a revoked partition has a slow handler. A message of that round is
+ * lost, and then the handler returns. Its commit can only succeed after another round. With `stops`, that is the
+ * member's last commit.
+ */
+const losesWhileDraining = (lost: 'JoinGroup response' | 'SyncGroup request', stops = false) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 6 })
+    let finish = () => {}
+    const slow = new Promise<void>(resolve => (finish = resolve))
+    const eachMessage: EachMessage = ({ partition, message }) => partition === 5 && message.offset === '0' && slow
+    const run = { eachMessage, partitionsConsumedConcurrently: 6 }
+    let losses = 0
+    const first = await sim.start(run, { assignor: { onPartitionsLost: () => losses++ } })
+    sim.send(5)
+    const end = sim.stream(100)
+    await sleep(2000)
+    let wasLost = false
+    atJoinResponse(sim, first, 2, (link, send) => {
+      wasLost = true
+      setTimeout(finish, stops ? 0 : 200)
+      if (stops) void first.consumer.disconnect()
+      if (lost === 'JoinGroup response') return link.reset(true)
+      send()
+      loseSyncGroup(first, link)
+    })
+    void sim.start(run)
+    await sleep(70_000)
+    end()
+    await sleep(2000)
+    sim.check('wasLost', wasLost, true)
+    sim.check('waitMs', sim.longestWait(), below(5000))
+    sim.check('losses', losses, 0)
+    sim.expect({ duplicates: 0, unhandled: 0 })
+  })
+
+/** The three callbacks, each of which takes `ms` and notes its start and its end in `calls`. */
+function noting(calls: string[], ms: number): AssignorOptions {
+  const callback = (name: string) => async () => {
+    calls.push(name)
+    await sleep(ms)
+    calls.push(`${name} ends`)
+  }
+  return {
+    onPartitionsAssigned: callback('assigned'),
+    onPartitionsRevoked: callback('revoked'),
+    onPartitionsLost: callback('lost'),
+  }
+}
+
+/** Builds a test in which the leader's first Metadata response for a plan cannot be decoded. */
+const failsToPlan = (plansOnly: boolean) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2, records: 5 })
+    const service = sim.service({ plansOnly })
+    atJoinResponse(sim, service, 0, (_, send) => {
+      send()
+      const known = new Set(plansOnly ? service.requests.map(({ link }) => link) : [])
+      service.onRequest = (api, link) => {
+        // With `plansOnly`, kafkajs asks for metadata on its own connections first.
+        if (api !== 'Metadata' || known.has(link)) return
+        service.onRequest = null
+        const respond = link.respond.bind(link)
+        link.respond = bytes => {
+          link.respond = respond
+          // The size and the correlation id stay intact.
+          respond(Buffer.from(bytes).fill(0x7f, 8))
+        }
+      }
+    })
+    await service.start()
+    await sleep(15_000)
+    sim.check('hasFailed', service.hasLogged(/plan-failed/), true)
+    sim.expect({ handled: 10, crashes: 0 })
+  })
+
+export default {
+  'no record is handled while onPartitionsLost runs, even without onPartitionsAssigned': withoutStock(async testbed => {
+    const sim = testbed()
+    let buffer: number[] = []
+    const onPartitionsLost = () => sleep(3000).then(() => (buffer = []))
+    const eachMessage: EachMessage = ({ message }) => buffer.push(Number(message.offset))
+    const assignor = { serviceKeepsUncommittedRecords: true, onPartitionsLost }
+    await sim.start({ eachMessage, autoCommit: false }, { assignor })
+    sim.send(0, 10)
+    await sleep(1000)
+    sim.network.cuts.set('m0', sim.now + 35_000)
+    await sleep(60_000)
+    sim.send(0, 5)
+    await sleep(1000)
+    sim.check('buffer', buffer, range(15))
+  }),
+
+  'a lost JoinGroup response does not stall a member whose partition drains': losesWhileDraining('JoinGroup response'),
+  "a leader's lost SyncGroup does not stall the group while a partition drains":
+    losesWhileDraining('SyncGroup request'),
+  'a member that stops commits although its JoinGroup response is lost': losesWhileDraining('JoinGroup response', true),
+  'a leader that stops commits although its SyncGroup is lost': losesWhileDraining('SyncGroup request', true),
+
+  'a poison record does not delay a hand-over between other members': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 6 })
+    let poisoned = -1
+    const eachMessage: EachMessage = ({ partition }) => partition === poisoned && fail('a poison record')
+    const start = (version: string) => sim.start({ eachMessage }, { assignor: { version }, retry: { retries: 10 } })
+    const [healthy, sick] = [await start('1'), await start('1')]
+    await sleep(10_000)
+    const busy = healthy.assigned
+    const traffic = setInterval(() => busy.map(partition => sim.send(partition)), 100)
+    poisoned = sick.assigned[0]!
+    sim.send(poisoned)
+    await sleep(1000)
+    void start('2')
+    await sleep(500)
+    sim.check('handOverMs', await sim.time(healthy.assignor!.handOver()), below(3000))
+    await healthy.consumer.disconnect()
+    await sleep(20_000)
+    clearInterval(traffic)
+    const waitMs = sim.longestWait(({ partition }) => busy.includes(partition))
+    sim.check('waitMs', waitMs, below(3000))
+  }),
+
+  'a slow onPartitionsRevoked does not hold up the next round': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 6 })
+    await sim.start({}, { assignor: { onPartitionsRevoked: () => sleep(12_000) } })
+    const second = sim.service()
+    void second.start()
+    await sleep(3000)
+    const { generation } = sim.group
+    void sim.start()
+    sim.check('roundMs', await sim.until(() => sim.group.generation > generation), below(2000))
+    sim.check('movedEarly', second.assigned, [])
+    await sleep(30_000)
+    sim.check(
+      'shares',
+      sim.services.map(({ assigned }) => assigned.length),
+      [2, 2, 2],
+    )
+  }),
+
+  'a partition that comes back during its onPartitionsRevoked is assigned after it': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const calls: string[] = []
+    await sim.start({ eachMessage: () => calls.push('record') }, { assignor: noting(calls, 5000) })
+    const second = await sim.start()
+    await second.consumer.disconnect()
+    sim.send(1)
+    await sleep(20_000)
+    sim.check('calls', calls.slice(2), ['revoked', 'revoked ends', 'assigned', 'assigned ends', 'record'])
+  }),
+
+  'a round that takes and gives partitions calls onPartitionsRevoked first': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2 })
+    sim.createTopic('audit', 2)
+    const calls: string[] = []
+    const subscribed = async (topics: string[], assignor?: AssignorOptions) => {
+      const service = sim.service({ assignor })
+      await service.consumer.connect()
+      await service.consumer.subscribe({ topics, fromBeginning: true })
+      return service
+    }
+    const audit = await subscribed(['audit'])
+    await audit.run()
+    const both = await subscribed([topic, 'audit'], noting(calls, 100))
+    await both.run()
+    const orders = await subscribed([topic])
+    await sleep(5000)
+    // One member leaves as another joins. So `both` gives `orders` up and gets `audit` in the same round.
+    calls.length = 0
+    await Promise.all([audit.consumer.disconnect(), orders.run()])
+    await sleep(5000)
+    sim.check('calls', calls.slice(0, 4), ['revoked', 'revoked ends', 'assigned', 'assigned ends'])
+  }),
+
+  'a partition moves only after a commit that onPartitionsRevoked did not await': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2, records: 5 })
+    const onPartitionsRevoked = () => {
+      sim.group.failOver(2000)
+      void first.consumer.commitOffsets([at(5, 1)])
+    }
+    const first = sim.service({ assignor: { onPartitionsRevoked, serviceKeepsUncommittedRecords: true } })
+    await first.start({ autoCommit: false })
+    await sleep(1000)
+    const second = await sim.start({ autoCommit: false })
+    await sleep(10_000)
+    sim.check('moved', second.assigned, [1])
+    sim.expect({ duplicates: 0 })
+  }),
+
+  'a group is assigned its partitions after a plan has failed': failsToPlan(false),
+  'a group is assigned its partitions after a plan has failed, with plansOnly': failsToPlan(true),
+
+  "a leader's check of the group's protocols does not abort its own JoinGroup": withoutStock(async testbed => {
+    const sim = testbed({ assigner: 'sticky' })
+    const leader = await sim.start({}, { metadataMaxAge: 200 })
+    // While the first probe is under way, the topic grows. The next round waits for a member that is cut off.
+    leader.atNext('JoinGroup', link => {
+      sim.delayResponse(link, 1500)
+      sim.createTopic(topic, 2)
+      const slow = sim.service()
+      slow.atNext('JoinGroup', () => sim.network.cuts.set(slow.name, sim.now + 6000))
+      void slow.start()
+    })
+    await sleep(5000)
+    sim.check('joinConnections', new Set(leader.sent('JoinGroup').map(({ link }) => link)).size, 1)
+  }),
+} satisfies Scripts
