@@ -178,7 +178,9 @@ export class Pod extends PodFacts {
     sim.lostSession(this, more.reason)
     sim.recorder.note('noticed', this)
     this.lostAt = sim.recorder.now()
-    this.mayBeEvictedUntil = Math.min(this.mayBeEvictedUntil, sim.clock.now)
+    // The cause of this loss excuses no further one. But a living member with the same instance id is a cause each time.
+    const hasDuplicate = sim.members.some(other => other !== this && !other.gone && other.instance === this.instance)
+    if (!(this.instance && hasDuplicate)) this.mayBeEvictedUntil = Math.min(this.mayBeEvictedUntil, sim.clock.now)
   }
 
   /** Called by the broker at each JoinGroup of this member. */
