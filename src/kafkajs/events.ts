@@ -1,9 +1,24 @@
+import type { MemberIdentity, Offsets } from '../cluster/requests'
 import { describeError } from '../errors'
 import type { Group } from '../group/membership'
 import { listOf, type Partition } from '../group/partitions'
 import type { Round } from '../group/reporter'
 import type { BatchSummary, RecordEvents } from '../records/service'
 import type { Runner } from './internals'
+
+/** The names of kafkajs' consumer events, without the prefix `consumer.`. */
+type EventName =
+  | 'connect'
+  | 'crash'
+  | 'rebalancing'
+  | 'group_join'
+  | 'received_unsubscribed_topics'
+  | 'heartbeat'
+  | 'fetch_start'
+  | 'fetch'
+  | 'start_batch_process'
+  | 'end_batch_process'
+  | 'commit_offsets'
 
 /** Emits the instrumentation events and log lines of a kafkajs consumer, with stock kafkajs' payloads and texts. */
 export class Events implements RecordEvents {
@@ -13,7 +28,7 @@ export class Events implements RecordEvents {
   ) {}
 
   /** Emits a consumer event. A listener's error is only logged, so that it cannot break a rebalance or a handler. */
-  emit(event: string, payload?: object): void {
+  emit(event: EventName, payload?: object): void {
     try {
       this.runner.instrumentationEmitter.emit(`consumer.${event}`, payload)
     } catch (error) {
@@ -25,7 +40,7 @@ export class Events implements RecordEvents {
     }
   }
 
-  hasListeners(event: string): boolean {
+  hasListeners(event: EventName): boolean {
     return this.runner.instrumentationEmitter.emitter.listenerCount(`consumer.${event}`) > 0
   }
 
@@ -61,12 +76,25 @@ export class Events implements RecordEvents {
     logger.warn('Consumer group received unsubscribed topics', payload)
   }
 
+  fetchStarted(nodeId: number): void {
+    this.emit('fetch_start', { nodeId: String(nodeId) })
+  }
+
+  /** Emits FETCH. Its field `numberOfBatches` is always 0, because stock kafkajs 2.2 always reports 0 too. */
+  fetchEnded(nodeId: number, duration: number): void {
+    this.emit('fetch', { numberOfBatches: 0, duration, nodeId: String(nodeId) })
+  }
+
   batchStarted(batch: BatchSummary): void {
     if (this.hasListeners('start_batch_process')) this.emit('start_batch_process', payloadOf(batch))
   }
 
   batchEnded(batch: BatchSummary, duration: number): void {
     if (this.hasListeners('end_batch_process')) this.emit('end_batch_process', { ...payloadOf(batch), duration })
+  }
+
+  committed(request: MemberIdentity & Offsets): void {
+    this.emit('commit_offsets', request)
   }
 
   handlerFailed({ topic, id: partition }: Partition, offset: bigint, error: unknown): void {

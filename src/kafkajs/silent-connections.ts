@@ -16,7 +16,27 @@ const rememberMs = 30_000
  * The raised response timeouts of one slow but live broker, so that its connections are not closed again and again. A
  * timeout is stored for each API (Fetch, Metadata, ...) that was slow, and the longest one applies to all requests.
  */
-type LearnedTimeouts = Map<string, { ms: number; expiresAt: number; isGuess: boolean }>
+class LearnedTimeouts {
+  private readonly byApi = new Map<string, { ms: number; expiresAt: number; isGuess: boolean }>()
+
+  longestAt(time: number): number {
+    return Math.max(0, ...[...this.byApi.values()].map(({ ms, expiresAt }) => (time < expiresAt ? ms : 0)))
+  }
+
+  /** Doubles the timeout. It is not known whether the broker was slow or the connection dead, so that is a guess. */
+  timedOut(apiName: string, afterMs: number): void {
+    this.byApi.set(apiName, { ms: 2 * afterMs, expiresAt: now() + rememberMs, isGuess: true })
+  }
+
+  /**
+   * Sets the timeout to twice the time of a slow response. A quick response replaces only a guess, because a broker may
+   * be slow for only some of its requests.
+   */
+  responded(apiName: string, afterMs: number, usualMs: number): void {
+    if (2 * afterMs > usualMs || this.byApi.get(apiName)?.isGuess)
+      this.byApi.set(apiName, { ms: 2 * afterMs, expiresAt: now() + rememberMs, isGuess: false })
+  }
+}
 
 /**
  * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one
@@ -34,10 +54,8 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
     const inFlight: ProtocolRequest[] = []
     let timer: NodeJS.Timeout | undefined
     let oldestSince = 0
-    const learned: LearnedTimeouts = byBroker.get(connection.broker) ?? new Map()
+    const learned = byBroker.get(connection.broker) ?? new LearnedTimeouts()
     byBroker.set(connection.broker, learned)
-    const learn = ({ request }: ProtocolRequest, tookMs: number, isGuess: boolean) =>
-      learned.set(request.apiName, { ms: 2 * tookMs, expiresAt: now() + rememberMs, isGuess })
     const hasCommit = () => inFlight.some(({ request }) => request.apiName === 'OffsetCommit')
 
     const watchOldest = (silentSince = now()) => {
@@ -47,8 +65,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       if (!oldest) return
       const { socket } = connection
       const bytesRead = socket?.bytesRead
-      const learnedMs = [...learned.values()].map(({ ms, expiresAt }) => (oldestSince < expiresAt ? ms : 0))
-      const limitMs = Math.max(hasCommit() ? commitMs : usualMs(), ...learnedMs)
+      const limitMs = Math.max(hasCommit() ? commitMs : usualMs(), learned.longestAt(oldestSince))
       const dueAt = silentSince + limitMs + mayWaitMs(oldest)
       const check = () => {
         if (timer !== thisTimer) return
@@ -58,8 +75,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
         if (socket?.bytesRead !== bytesRead || wasThrottled || now() - dueAt > limitMs / 4) return watchOldest()
         // An OffsetCommit was sent after this timer started. The timer is set again with the longer timeout `commitMs`.
         if (limitMs < commitMs && hasCommit()) return watchOldest(silentSince)
-        // It is not known whether the broker was slow or the connection dead, so the doubled timeout is only a guess.
-        learn(oldest, limitMs, true)
+        learned.timedOut(oldest.request.apiName, limitMs)
         // Destroying the socket with an error makes kafkajs log a connection error, and reject the requests in flight.
         socket?.destroy(
           Object.assign(new Error(`no response for ${Math.round(limitMs / 1000)} s`), { code: 'ETIMEDOUT' }),
@@ -79,9 +95,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       }
       try {
         const response = await send(request)
-        const tookMs = now() - oldestSince - mayWaitMs(request)
-        // A quick response replaces only a guess, because a broker may be slow for only some of its requests.
-        if (2 * tookMs > usualMs() || learned.get(request.request.apiName)?.isGuess) learn(request, tookMs, false)
+        learned.responded(request.request.apiName, now() - oldestSince - mayWaitMs(request), usualMs())
         return response
       } finally {
         inFlight.splice(inFlight.indexOf(request), 1)

@@ -1,6 +1,7 @@
 import { retriableError, typeOf } from '../cluster/failures'
 import { type Address, byName, byTopic, type Connection, type FetchedPartition } from '../cluster/requests'
 import { now, whileOverdue } from '../timing'
+import { fetchBudget } from './fetch-budget'
 import { FetchEvents } from './fetch-events'
 import type { Retries } from './retries'
 import type { PartitionState, RunState } from './state'
@@ -17,8 +18,6 @@ const lingerMs = 100
 const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
 const overdueMs = 500
-/** A partition is prefetched until this share of `maxBytesPerPartition`, nearly a full batch, is in its buffer. */
-const fullShare = 0.8
 
 /** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if any. */
 interface FetchConnection {
@@ -29,8 +28,16 @@ interface FetchConnection {
 const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
   inFlight?.get(state) === state.buffer.fetchOffset
 
-/** The partitions of one broker that are to be read (`wanted`), and those for which there is room (`fetchable`). */
-type Demand = NonNullable<ReturnType<BrokerFetcher['demandOf']>>
+/** Which partitions of one broker can be fetched at this moment, and with which size limits. */
+interface Demand {
+  /** The partitions to read: those with a known fetch offset that are not paused, revoked or backing off. */
+  readonly wanted: readonly PartitionState[]
+  /** The partitions in `wanted` for which there is room (`fetchBudget`). */
+  readonly fetchable: readonly PartitionState[]
+  /** Whether the start offsets of further partitions are being looked up. */
+  readonly isStarting: boolean
+  readonly size: { minBytes: number; maxBytes: number }
+}
 
 /**
  * Fetches from one broker, over two connections. The main connection sends long polls: Fetch requests that wait at the
@@ -60,7 +67,7 @@ export class BrokerFetcher {
   ) {
     this.main = { connection: run.cluster.connect(address), inFlight: null }
     this.second = { connection: run.cluster.connect(address), inFlight: null }
-    this.events = new FetchEvents(String(address.nodeId), run)
+    this.events = new FetchEvents(address.nodeId, run)
   }
 
   close(): void {
@@ -90,13 +97,15 @@ export class BrokerFetcher {
   }
 
   /** Determines which of this broker's partitions can be fetched now. Returns null if no Fetch should be sent yet. */
-  private demandOf(states: readonly PartitionState[]) {
-    const { minBytes } = this.run.service.fetch
+  private demandOf(states: readonly PartitionState[]): Demand | null {
+    const { service, idleWorkers } = this.run
+    const { minBytes } = service.fetch
     const running = states.filter(state => !this.isSuspended(state))
     const wanted = running.filter(({ lookup, retryAt }) => !lookup && this.run.isDueOrWake(retryAt))
     // The start offsets of these partitions are being looked up, so they will be added to `wanted` shortly.
     const starting = running.filter(({ lookup, retryAt }) => lookup && retryAt === 0)
-    const { fetchable, maxBytes, isFull } = this.budget(states, wanted)
+    const { expectedBytes } = this
+    const { fetchable, maxBytes, isFull } = fetchBudget(service, { states, wanted, expectedBytes, idleWorkers })
     if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
     // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is
     // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So await the lookup.
@@ -156,38 +165,10 @@ export class BrokerFetcher {
     return !this.run.isWanted(state) || this.retries.isBackingOff(state)
   }
 
-  /**
-   * Limits the memory for prefetched records. Returns which of the `wanted` partitions may be fetched now, the
-   * `maxBytes` of that Fetch, and whether the buffers are full. Together, the buffers of a broker's partitions
-   * (`states`) hold at most twice the consumer's `maxBytes`, plus one batch for each handler that may run concurrently.
-   */
-  private budget(states: readonly PartitionState[], wanted: readonly PartitionState[]) {
-    const { fetch, maxBytesPerPartition, concurrency, eachMessage } = this.run.service
-    const buffered = states.reduce((sum, { buffer }) => sum + buffer.bytes, 0)
-    // The Fetch requests in flight are expected to return a full batch for each partition with a backlog.
+  /** The Fetch requests in flight are expected to return a full batch for each partition with a backlog. */
+  private get expectedBytes(): number {
     const asked = [this.main, this.second].flatMap(({ inFlight }) => [...(inFlight?.keys() ?? [])])
-    const expectedBytes = asked.filter(({ buffer }) => buffer.hasBacklog).length * maxBytesPerPartition
-
-    // Case 1: the buffers hold less than `maxBytes`. Prefetch every partition whose own buffer has room.
-    if (buffered + expectedBytes < fetch.maxBytes) {
-      const hasRoom = ({ buffer, resolvesInPart }: PartitionState) =>
-        buffer.isEmpty || (!resolvesInPart && buffer.waitingBytes < fullShare * maxBytesPerPartition)
-      return { fetchable: wanted.filter(hasRoom), maxBytes: fetch.maxBytes, isFull: false }
-    }
-
-    // Case 2: the buffers are full, but the records are in so few partitions that some workers (`unfedWorkers`) have
-    // nothing to do. Fetch the partitions whose buffer is empty, but only one batch for each of these workers.
-    const empty = wanted.filter(({ buffer }) => buffer.isEmpty)
-    const withRecords = states.filter(({ buffer }) => !buffer.isEmpty)
-    const unfedWorkers = Math.min(this.run.idleWorkers, concurrency - withRecords.length)
-    const maxBytes = Math.min(fetch.maxBytes, Math.max(1, unfedWorkers) * maxBytesPerPartition)
-    if (unfedWorkers > 0) return { fetchable: empty, maxBytes, isFull: true }
-
-    // Case 3: the buffers are full, and no worker lacks records. With `eachMessage`, still fetch partitions without a
-    // backlog. A worker can interrupt a long batch to handle their records, so other backlogs do not delay them.
-    const mayOvertake = eachMessage && buffered < 2 * fetch.maxBytes
-    const fetchable = mayOvertake ? empty.filter(({ buffer }) => !buffer.mayHaveBacklog) : []
-    return { fetchable, maxBytes, isFull: true }
+    return asked.filter(({ buffer }) => buffer.hasBacklog).length * this.run.service.maxBytesPerPartition
   }
 
   /** Frees memory for others: discards the buffers of paused or backing-off partitions, to refetch them later. */

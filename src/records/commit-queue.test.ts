@@ -27,7 +27,7 @@ function start() {
       })
     })
   const coordinator = { send: (request: (broker: object) => unknown) => request({ offsetCommit }), failed() {} }
-  const service = { events: { emit() {} }, rebalanceError: () => createErrorFromCode(27) }
+  const service = { events: { committed() {} }, rebalanceError: () => createErrorFromCode(27) }
   const run = { stoppedAt: Number.POSITIVE_INFINITY, service, coordinator, membership: {} }
   const queue = new CommitQueue(run as unknown as RunState)
   const states = [0, 1].map(id => ({ partition: new Partition('t', id) }) as PartitionState)

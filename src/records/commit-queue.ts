@@ -112,7 +112,7 @@ export class CommitQueue {
       if (errors[i]) this.failed(pending, errors[i])
       else this.settle(pending, null)
     })
-    if (accepted.length > 0) this.run.service.events.emit('commit_offsets', requestOf(accepted))
+    if (accepted.length > 0) this.run.service.events.committed(requestOf(accepted))
     this.changed.notify()
     this.send()
   }

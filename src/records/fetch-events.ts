@@ -15,7 +15,7 @@ export class FetchEvents {
   private batchesEnded = -1
 
   constructor(
-    private readonly nodeId: string,
+    private readonly nodeId: number,
     private readonly run: RunState,
   ) {}
 
@@ -35,15 +35,13 @@ export class FetchEvents {
     // if no batch has ended since the previous one, but records may remain.
     if (!hasProgress && unpaused().some(({ buffer }) => buffer.mayHaveRecords)) return
     this.startedAt = now()
-    run.service.events.emit('fetch_start', { nodeId: this.nodeId })
+    run.service.events.fetchStarted(this.nodeId)
     if (isIdle) run.wake()
   }
 
-  /** Emits FETCH. Its field `numberOfBatches` is always 0, because stock kafkajs 2.2 always reports 0 too. */
   ended(): void {
     const { startedAt, nodeId } = this
     this.startedAt = null
-    if (startedAt !== null)
-      this.run.service.events.emit('fetch', { numberOfBatches: 0, duration: now() - startedAt, nodeId })
+    if (startedAt !== null) this.run.service.events.fetchEnded(nodeId, now() - startedAt)
   }
 }

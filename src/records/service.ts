@@ -1,4 +1,4 @@
-import type { FetchedPartition, FetchSettings } from '../cluster/requests'
+import type { FetchedPartition, FetchSettings, MemberIdentity, Offsets } from '../cluster/requests'
 import type { Partition } from '../group/partitions'
 
 /** The options and handlers of the application ("the service"). `src/kafkajs/service.ts` reads them from kafkajs. */
@@ -37,9 +37,11 @@ export interface Service {
 
 /** The consume loop calls these methods to emit kafkajs' instrumentation events and log lines. No method throws. */
 export interface RecordEvents {
-  emit(event: 'fetch_start' | 'fetch' | 'commit_offsets', payload: object): void
+  fetchStarted(nodeId: number): void
+  fetchEnded(nodeId: number, durationMs: number): void
   batchStarted(batch: BatchSummary): void
   batchEnded(batch: BatchSummary, durationMs: number): void
+  committed(request: MemberIdentity & Offsets): void
   handlerFailed(partition: Partition, offset: bigint, error: unknown): void
   offsetOutOfRange(partition: Partition, offset: bigint, resetTo: bigint): void
   readReplicaChanged(partition: Partition, nodeId: number): void
