@@ -200,7 +200,6 @@ export class BrokerFetcher {
       const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
       const results = byName(await whileOverdue(response, timing, () => cluster.refresh(states)))
       const hasRecords = [...results.values()].some(({ records }) => records.length > 0)
-      if (hasRecords) this.retries.receivedAt.set(this.address.nodeId, now())
       if (hasRecords) this.shortWaitMs = shortWait.minMs
       else if (maxWaitTime <= this.shortWaitMs) this.shortWaitMs = Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
       this.retryAt = 0

@@ -75,10 +75,7 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   private readonly update = (changed: readonly PartitionState[], isAll: boolean): void => {
-    if (isAll) {
-      this.run.cluster.refreshIfOld()
-      this.retries.update()
-    }
+    if (isAll) this.run.cluster.refreshIfOld()
     for (const state of changed) this.seeks.update(state)
     void this.positions.update(changed)
     const started = this.workers.update(changed)

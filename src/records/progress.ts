@@ -44,7 +44,7 @@ export class Progress {
     // Stock kafkajs is also evicted if its heartbeats stop. It sends them from its fetch loops, so they stop once
     // records from every broker are held up by hanging handlers.
     const waitingForWorker = silent.length === service.concurrency ? this.withRecords : []
-    return this.run.brokersWithout([...silent.map(({ state }) => state), ...waitingForWorker]).length === 0
+    return this.brokersWithout([...silent.map(({ state }) => state), ...waitingForWorker]).length === 0
   }
 
   /**
@@ -57,8 +57,17 @@ export class Progress {
     const { run } = this
     const silences = [...run.turns.values()].map(silenceOf)
     if (silences.length === 0 || Math.min(...silences, now() - run.handledAt) <= ms) return false
-    if (run.brokersWithout(this.withRecords).length > 0) return false
+    if (this.brokersWithout(this.withRecords).length > 0) return false
     return run.idleWorkers === 0 || this.longestSilenceMs > run.membership.config.sessionTimeout
+  }
+
+  /**
+   * The brokers that serve none of these partitions. Stock kafkajs has one fetch loop for each broker, which stalls
+   * until its records are handled. So these are the brokers whose loop would go on while the partitions are held up.
+   */
+  private brokersWithout(states: readonly PartitionState[]): number[] {
+    const serving = new Set(states.map(state => this.run.brokerOf(state)))
+    return [...this.run.cluster.brokers.keys()].filter(nodeId => !serving.has(nodeId))
   }
 
   private get withRecords(): PartitionState[] {

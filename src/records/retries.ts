@@ -1,6 +1,6 @@
 import { isMembershipLost, isRebalancing, kindOf, retriableError } from '../cluster/failures'
 import { describeError } from '../errors'
-import { Condition, now } from '../timing'
+import { now } from '../timing'
 import type { PartitionState, RunState } from './state'
 
 /** The consecutive errors of one partition's handler. kafkajs' retrier counts them and sets the delays. */
@@ -8,15 +8,12 @@ class Streak {
   /** Reports this retry's outcome to the retrier. Null during a back-off, when the handler must not be called. */
   attempt: { resolve(): void; reject(error: unknown): void } | null = null
   /**
-   * When the back-off before the second or a later retry ended. As in stock kafkajs, such a retry also awaits pending
-   * fetches: until all brokers without a failing partition have returned records, or for `maxWaitTimeInMs`. Otherwise
-   * retries would run out sooner, and a database outage that stock kafkajs survives could cause a crash.
+   * The earliest time, by `now()`, of that attempt. From the third attempt on it is `maxWaitTimeInMs` after the
+   * back-off. In stock kafkajs a retry can wait that long for other brokers, and retries must not run out sooner here.
    */
-  awaitsFetchesSince = 0
+  dueAt = 0
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
   isForgiven = false
-  /** True once kafkajs' retrier has given up on this streak. The consumer is then about to crash. */
-  isOver = false
 
   constructor(public error: unknown) {}
 }
@@ -24,22 +21,10 @@ class Streak {
 /** Decides when to retry a partition whose handler, Fetch or offset lookup failed, and when to crash the consumer. */
 export class Retries {
   private readonly streaks = new Map<PartitionState, Streak>()
-  private readonly backoffEnded = new Condition()
-  /** By broker id, when that broker last returned records. `Fetcher` writes it. */
-  readonly receivedAt = new Map<number, number>()
-  /** The earliest `receivedAt` among the brokers without a failing partition. */
-  private othersReceivedAt = 0
   /** When the latest back-off after a failed request ends. */
   private retryAt = 0
-  private isGivingUp = false
 
   constructor(private readonly run: RunState) {}
-
-  update(): void {
-    if (this.streaks.size === 0) return
-    const others = this.run.brokersWithout([...this.streaks.keys()])
-    this.othersReceivedAt = Math.min(...others.map(nodeId => this.receivedAt.get(nodeId) ?? 0))
-  }
 
   /**
    * Backs the partition off after its offset lookup or Fetch has failed. It joins the back-off that is running, unless
@@ -89,26 +74,10 @@ export class Retries {
       new Promise<void>((resolve, reject) => {
         if (attempts++ === 0) return reject(error)
         streak.attempt = { resolve, reject }
-        if (attempts > 2) streak.awaitsFetchesSince = now()
-        this.backoffEnded.notify()
+        if (attempts > 2) streak.dueAt = now() + this.run.service.fetch.maxWaitTime
         this.run.wake(state)
       })
-    this.run.service.retry(attempt).catch(final => this.giveUp(streak, final))
-  }
-
-  /**
-   * Crashes the consumer after the retrier gives up on one partition. If the error was retried, this first waits until
-   * the other failing partitions end their back-off. Back-offs are random, so among many partitions one runs out of
-   * retries early. Without the wait, a consumer with many partitions would crash sooner in an outage than one with few.
-   */
-  private async giveUp(streak: Streak, error: { retryCount?: number }): Promise<void> {
-    streak.isOver = true
-    this.backoffEnded.notify()
-    if (error.retryCount && this.isGivingUp) return
-    this.isGivingUp = true
-    const all = [...this.streaks.values()]
-    while (error.retryCount && all.some(({ attempt, isOver }) => !attempt && !isOver)) await this.backoffEnded.wait()
-    this.run.crash(error)
+    this.run.service.retry(attempt).catch(this.run.crash)
   }
 
   /** Called when the partition's handler has succeeded, or the member has given the partition up. */
@@ -127,10 +96,7 @@ export class Retries {
 
   isBackingOff(state: PartitionState): boolean {
     const streak = this.streaks.get(state)
-    if (!streak) return false
-    const since = streak.awaitsFetchesSince
-    const isAwaiting = this.othersReceivedAt < since
-    return !streak.attempt || (isAwaiting && !this.run.isDueOrWake(since + this.run.service.fetch.maxWaitTime))
+    return streak !== undefined && !(streak.attempt && this.run.isDueOrWake(streak.dueAt))
   }
 
   /** The last error of the partition's handler; undefined if the handler has succeeded since, or has never failed. */

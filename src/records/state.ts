@@ -172,15 +172,6 @@ export class RunState {
   }
 
   /**
-   * The brokers that serve none of these partitions. Stock kafkajs has one fetch loop for each broker, which stalls
-   * until its records are handled. So these are the brokers whose loop would go on while the partitions are held up.
-   */
-  brokersWithout(states: readonly PartitionState[]): number[] {
-    const serving = new Set(states.map(state => this.brokerOf(state)))
-    return [...this.cluster.brokers.keys()].filter(nodeId => !serving.has(nodeId))
-  }
-
-  /**
    * Schedules a pass of the consume loop over one partition, or else over all. Calls within one iteration of the event
    * loop share one pass. Whatever can happen once for each record, batch or commit has to name its partition.
    */

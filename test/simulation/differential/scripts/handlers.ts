@@ -60,6 +60,20 @@ function outlastsOutage(partitions: number): Script {
   }
 }
 
+/** Builds a test of how long the default retries last while every handler fails. */
+function keepsRetrying(brokers: number, partitions: number): Script {
+  return async testbed => {
+    const sim = testbed({ brokers, partitions })
+    const calledAt: number[] = []
+    await sim.start({ eachMessage: () => calledAt.push(sim.now) && fail('no database') })
+    await sleep(4900)
+    sim.fill(1)
+    await sim.until(() => sim.crashes > 0)
+    // The back-offs are random, by up to 20%.
+    sim.check('lastAttemptMs', calledAt.at(-1)! - calledAt[0]!, atLeast(0.9))
+  }
+}
+
 export default {
   'a nightly job reads one record to the end': readsToEnd(1, sim => sim.send()),
   'a nightly job reads a backlog to the end': readsToEnd(100, sim => sim.fill(10, { batches: 5 })),
@@ -75,6 +89,9 @@ export default {
 
   'beside idle brokers, the default retries outlast a database outage of 18 s': outlastsOutage(1),
   'beside light traffic, the default retries outlast a database outage of 18 s': outlastsOutage(3),
+
+  'retries last as long as in stock beside idle brokers': keepsRetrying(3, 1),
+  'retries last as long as in stock if many partitions fail': keepsRetrying(1, 50),
 
   'a handler that rejects with undefined loses no record': async testbed => {
     const sim = testbed({ records: 3, stockFails: true })
