@@ -20,6 +20,8 @@ export interface Broker {
     isolationLevel?: number
     topics: ByTopic<{ partition: number; timestamp?: number }>
   }): Promise<OffsetsResponse>
+  /** Where the records of a leader epoch end. The offset is -1 or missing if the broker cannot or does not say. */
+  offsetForLeaderEpoch(request: { topics: ByTopic<{ partition: number; epoch: number }> }): Promise<OffsetsResponse>
   fetch(request: FetchRequest): Promise<PartitionResults<FetchedPartition>>
 }
 
@@ -150,6 +152,9 @@ export interface FetchedPartition {
   records: Buffer
   /** The offset that follows the last batch in `records`; -1 if `records` has no batch. */
   nextOffset: bigint
+  /** The epochs of the leaders that wrote the first and the last batch in `records`; -1 if unknown. */
+  firstEpoch: number
+  lastEpoch: number
 }
 
 export interface GroupDescription {

@@ -2,6 +2,7 @@ import { connectionClosed, kindOf } from '../cluster/failures'
 import type { Address, Broker, Connect, ConnectionOptions, PartitionResults } from '../cluster/requests'
 import { now, timers } from '../timing'
 import { failedAssumptions } from './assumptions'
+import { epochEndsOf } from './epoch-ends'
 import { readFetchResponse } from './fetch-response'
 import type { KafkaJSBroker, KafkaJSCluster, KafkaJSConnection, ProtocolRequest } from './internals'
 import { closeSilentConnections } from './silent-connections'
@@ -131,6 +132,7 @@ class Socket {
     await broker.connect()
     if (this.state === 'opening') this.state = 'open'
     if (instanceIdOf) addInstanceId(broker, instanceIdOf)
+    broker.offsetForLeaderEpoch = epochEndsOf(broker, connectionPool)
     return broker
   }
 }

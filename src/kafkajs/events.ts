@@ -110,7 +110,7 @@ export class Events implements RecordEvents {
       { topic, partition, offset: String(offset), resetTo: String(resetTo) },
       offset < resetTo
         ? `Offsets ${offset} to ${resetTo - 1n} of ${name} were deleted before they were read; it goes on at its oldest record`
-        : `Offset ${offset} is beyond the end of ${name}; it goes on at ${resetTo}`,
+        : `Offset ${offset} is beyond the end of ${name}, or its log was truncated before it; it goes on at ${resetTo}`,
     )
   }
 

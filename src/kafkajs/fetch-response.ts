@@ -1,11 +1,13 @@
 import type { FetchedPartition } from '../cluster/requests'
+import { fieldsOf } from './response-fields'
 
-// Byte positions in a record batch. Formats before Kafka 0.11 share the first three; `magic` is the format version.
+// Byte positions in a record batch. `magic` is the format version. Formats before Kafka 0.11 lack epoch and delta.
 const lengthAt = 8
 const bodyAt = 12
+const leaderEpochAt = 12
 const magicAt = 16
 const lastOffsetDeltaAt = 23
-const noRecords = { records: Buffer.alloc(0), nextOffset: -1n }
+const noRecords = { records: Buffer.alloc(0), nextOffset: -1n, firstEpoch: -1, lastEpoch: -1 }
 
 /**
  * Parses a Fetch response of versions 0 to 11, and leaves its records encoded. kafkajs' own decoder is not used for two
@@ -13,14 +15,7 @@ const noRecords = { records: Buffer.alloc(0), nextOffset: -1n }
  * compaction has emptied, including the offsets in its header, so the consumer fetches that same batch for ever.
  */
 export function readFetchResponse(bytes: Buffer, version: number) {
-  let at = 0
-  /** Advances the read position by a field of `size` bytes, and returns the position at which that field begins. */
-  const field = (size: number) => (at += size) - size
-  const int16 = () => bytes.readInt16BE(field(2))
-  const int32 = () => bytes.readInt32BE(field(4))
-  const int64 = () => bytes.readBigInt64BE(field(8))
-  const slice = (length: number) => bytes.subarray(field(Math.max(0, length)), at)
-  const array = <Item>(item: () => Item): Item[] => Array.from({ length: Math.max(0, int32()) }, item)
+  const { skip, int16, int32, int64, slice, string, array } = fieldsOf(bytes)
 
   // The properties are in the order of the fields in the response.
   const readPartition = (): FetchedPartition & { errorCode: number; logStartOffset: bigint } => ({
@@ -37,8 +32,8 @@ export function readFetchResponse(bytes: Buffer, version: number) {
 
   const throttleTime = version >= 1 ? int32() : 0
   // Skip the error code (2 bytes) and the id (4 bytes) of the fetch session. kafkajs never opens a fetch session.
-  if (version >= 7) field(6)
-  const responses = array(() => ({ topic: slice(int16()).toString(), partitions: array(readPartition) }))
+  if (version >= 7) skip(6)
+  const responses = array(() => ({ topic: string(), partitions: array(readPartition) }))
   // Before version 8, a broker enforces a quota by delaying its response. Since version 8 it responds at once and the
   // client has to wait for the throttle time (KIP-219), which kafkajs does if `clientSideThrottleTime` is set.
   return { clientSideThrottleTime: version >= 8 ? throttleTime : 0, responses, toJSON }
@@ -55,7 +50,7 @@ function toJSON(this: { responses: unknown }): unknown {
  * broker has cut off at the size limit, and at a batch in another message format than the first, because kafkajs
  * decodes only one format at a time. The next Fetch gets the batches that are left out.
  */
-function wholeBatches(bytes: Buffer): Pick<FetchedPartition, 'records' | 'nextOffset'> {
+function wholeBatches(bytes: Buffer): Pick<FetchedPartition, keyof typeof noRecords> {
   let last = -1
   let end = 0
   while (end + magicAt < bytes.length && bytes[end + magicAt] === bytes[magicAt]) {
@@ -65,7 +60,13 @@ function wholeBatches(bytes: Buffer): Pick<FetchedPartition, 'records' | 'nextOf
     end = next
   }
   if (last < 0) return noRecords
-  const delta = bytes[magicAt]! >= 2 ? bytes.readInt32BE(last + lastOffsetDeltaAt) : 0
-  // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
-  return { records: Buffer.from(bytes.subarray(0, end)), nextOffset: bytes.readBigInt64BE(last) + BigInt(delta) + 1n }
+  const isLegacy = bytes[magicAt]! < 2
+  const delta = isLegacy ? 0 : bytes.readInt32BE(last + lastOffsetDeltaAt)
+  return {
+    // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
+    records: Buffer.from(bytes.subarray(0, end)),
+    nextOffset: bytes.readBigInt64BE(last) + BigInt(delta) + 1n,
+    firstEpoch: isLegacy ? -1 : bytes.readInt32BE(leaderEpochAt),
+    lastEpoch: isLegacy ? -1 : bytes.readInt32BE(last + leaderEpochAt),
+  }
 }

@@ -1,5 +1,5 @@
 import { retriableError, typeOf } from '../cluster/failures'
-import { type Address, byName, byTopic, type Connection, type FetchedPartition } from '../cluster/requests'
+import { type Address, byName, byTopic, type Connection, errorOf, type FetchedPartition } from '../cluster/requests'
 import { now, whileOverdue } from '../timing'
 import { fetchBudget } from './fetch-budget'
 import { FetchEvents } from './fetch-events'
@@ -18,6 +18,8 @@ const lingerMs = 100
 const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
 const overdueMs = 500
+/** A broker's timer may end a Fetch's wait this much too soon. */
+const timerErrorMs = 2
 
 /** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if any. */
 interface FetchConnection {
@@ -27,6 +29,10 @@ interface FetchConnection {
 
 const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
   inFlight?.get(state) === state.buffer.fetchOffset
+
+/** Whether a response lets the fetch offset advance. A batch that ends before `offset` does so only within the log. */
+const advances = (fetched: FetchedPartition | undefined, offset: bigint) =>
+  fetched !== undefined && fetched.records.length > 0 && (fetched.nextOffset > offset || offset < fetched.highWatermark)
 
 /** Which partitions of one broker can be fetched at this moment, and with which size limits. */
 interface Demand {
@@ -58,6 +64,8 @@ export class BrokerFetcher {
   private leftOutAt: number | null = null
   /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last one succeeded. */
   private retryAt = 0
+  /** How many responses in a row have come early and empty, and until when no Fetch is sent for that reason. */
+  private early = { count: 0, pausedUntil: 0 }
   private isClosed = false
 
   constructor(
@@ -85,7 +93,8 @@ export class BrokerFetcher {
   }
 
   private get canSend(): boolean {
-    return !(this.main.inFlight && this.second.inFlight) && this.run.isDueOrWake(this.retryAt)
+    if (this.main.inFlight && this.second.inFlight) return false
+    return this.run.isDueOrWake(Math.max(this.retryAt, this.early.pausedUntil))
   }
 
   /** Whether the partition has no records, and no Fetch asks for any although one could be sent. */
@@ -98,12 +107,12 @@ export class BrokerFetcher {
 
   /** Determines which of this broker's partitions can be fetched now. Returns null if no Fetch should be sent yet. */
   private demandOf(states: readonly PartitionState[]): Demand | null {
-    const { service, idleWorkers } = this.run
+    const { service, idleWorkers, turns } = this.run
     const { minBytes } = service.fetch
     const running = states.filter(state => !this.isSuspended(state))
     const wanted = running.filter(({ lookup, retryAt }) => !lookup && this.run.isDueOrWake(retryAt))
     // The start offsets of these partitions are being looked up, so they will be added to `wanted` shortly.
-    const starting = running.filter(({ lookup, retryAt }) => lookup && retryAt === 0)
+    const starting = running.filter(({ lookup, retryAt, name }) => lookup && retryAt === 0 && !turns.has(name))
     const { expectedBytes } = this
     const { fetchable, maxBytes, isFull } = fetchBudget(service, { states, wanted, expectedBytes, idleWorkers })
     if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
@@ -184,29 +193,34 @@ export class BrokerFetcher {
     const { service, cluster } = this.run
     const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
     // The partitions to which the response still applies. If a seek or the other connection's Fetch has changed a
-    // partition's fetch offset since this request was sent, the result for that partition is ignored. So it is while a
-    // rewind is being looked up: a handler could commit the newer records, and so skip those that the rewind repeats.
+    // partition's fetch offset since this request was sent, the result for that partition is ignored. So it is during a
+    // lookup, which may move the position back: a handler could commit the newer records, and so skip older ones.
     const isCurrent = (state: PartitionState) =>
-      offsets.get(state) === state.buffer.fetchOffset && state.lookup !== 'rewind'
+      offsets.get(state) === state.buffer.fetchOffset && !state.lookup && state.partition.phase !== 'gone'
     const current = () => (this.isClosed ? [] : states.filter(isCurrent))
     const topics = byTopic(states, ({ partition, buffer }) => ({
       partition: partition.id,
       fetchOffset: String(buffer.fetchOffset),
       maxBytes: service.maxBytesPerPartition,
     }))
+    const sentAt = now()
     via.inFlight = offsets
     try {
       const response = via.connection.send(broker => broker.fetch({ ...service.fetch, ...size, maxWaitTime, topics }))
       const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
       const results = byName(await whileOverdue(response, timing, () => cluster.refresh(states)))
-      const hasRecords = [...results.values()].some(({ records }) => records.length > 0)
+      const hasRecords = [...offsets].some(([{ name }, offset]) => advances(results.get(name), offset))
       if (hasRecords) this.shortWaitMs = shortWait.minMs
       else if (maxWaitTime <= this.shortWaitMs) this.shortWaitMs = Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
       this.retryAt = 0
+      const hasNews = hasRecords || [...results.values()].some(({ error }) => error)
+      this.pace(hasNews || size.minBytes <= 0 ? 0 : sentAt + maxWaitTime - now())
       for (const state of current()) {
         const result = results.get(state.name)
         if (result?.error) this.failed(state, result.error)
         else if (result) this.received(state, result, hasRecords)
+        // A broker over its quota leaves partitions out. That is no failure, but `status()` has to show it if it lasts.
+        else state.backoff.error = errorOf(result)
       }
     } catch (error) {
       for (const state of current()) {
@@ -220,24 +234,46 @@ export class BrokerFetcher {
     this.run.wake()
   }
 
+  /**
+   * Backs off from a broker that keeps responding without records, `earlyByMs` before the request's wait is over. Once
+   * is normal, for example to name a read replica.
+   */
+  private pace(earlyByMs: number): void {
+    const count = earlyByMs > timerErrorMs ? this.early.count + 1 : 0
+    const pauseMs = Math.min(earlyByMs, shortWait.maxMs, shortWait.minMs * 2 ** (count - 2))
+    this.early = { count, pausedUntil: count > 1 ? now() + pauseMs : 0 }
+  }
+
   private received(state: PartitionState, fetched: FetchedPartition, responseHasRecords: boolean): void {
-    const { service, cluster } = this.run
-    const { buffer } = state
-    const { preferredReadReplica: nodeId, lastStableOffset, highWatermark } = fetched
-    state.backoff.succeeded()
-    state.retryAt = 0
-    if (nodeId >= 0) {
-      if (nodeId !== state.readReplica?.nodeId) service.events.readReplicaChanged(state.partition, nodeId)
-      state.readReplica = { nodeId, until: now() + cluster.maxAgeMs }
-      if (!cluster.brokers.has(nodeId))
-        this.retries.requestFailed(state, retriableError(`Replica ${nodeId} is not in the metadata`))
+    const { buffer, backoff } = state
+    const { preferredReadReplica, lastStableOffset, highWatermark } = fetched
+    const hasRecords = advances(fetched, buffer.fetchOffset)
+    // Apache Kafka names a replica only instead of sending records, and never itself. Other brokers do both.
+    if (preferredReadReplica >= 0 && preferredReadReplica !== this.address.nodeId && !hasRecords) {
+      this.redirected(state, preferredReadReplica)
       return
     }
-    if (fetched.records.length > 0) buffer.add(fetched)
-    const end = service.fetch.isolationLevel === 1 && lastStableOffset >= 0n ? lastStableOffset : highWatermark
+    backoff.succeeded()
+    state.retryAt = 0
+    if (!state.log.accepts(fetched, state.committed)) return
+    if (hasRecords) buffer.add(fetched)
+    const end = this.run.service.fetch.isolationLevel === 1 && lastStableOffset >= 0n ? lastStableOffset : highWatermark
     // If the broker sent no records for any partition, no size limit can have held records back. So this partition has
     // nothing left to read, even if its fetch offset is below `end`.
     buffer.hasBacklog = responseHasRecords && end > buffer.fetchOffset
+    if (!responseHasRecords && end > buffer.fetchOffset)
+      backoff.error = retriableError(`No records come from offset ${buffer.fetchOffset}, but the log ends at ${end}`)
+  }
+
+  /** Follows the leader to a read replica (KIP-392). A replica that sends the consumer on again counts as failing. */
+  private redirected(state: PartitionState, nodeId: number): void {
+    const { service, cluster } = this.run
+    const isFromReplica = state.readReplica?.nodeId === this.address.nodeId
+    if (nodeId !== state.readReplica?.nodeId) service.events.readReplicaChanged(state.partition, nodeId)
+    state.readReplica = { nodeId, until: now() + cluster.maxAgeMs }
+    if (!cluster.brokers.has(nodeId))
+      this.retries.requestFailed(state, retriableError(`Replica ${nodeId} is not in the metadata`))
+    else if (isFromReplica) this.retries.requestFailed(state, retriableError(`The replica refers to broker ${nodeId}`))
   }
 
   private failed(state: PartitionState, error: unknown): void {

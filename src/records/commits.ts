@@ -34,6 +34,8 @@ export class Commits {
   }
 
   private markDirty(state: PartitionState): void {
+    // A handler may return after its partition was lost. `drop()` has been called by then, and is not called again.
+    if (state.partition.phase === 'gone') return
     const count = this.run.service.autoCommitThreshold == null ? 0 : Number(state.position - this.sentOffset(state))
     const before = this.dirty.get(state)
     if (count === before) return
@@ -57,6 +59,21 @@ export class Commits {
     if (this.run.service.autoCommit) state.initial = -1n
     this.markDirty(state)
     this.autoCommitIdlePartitions()
+  }
+
+  /**
+   * Replaces a committed offset that the log has lost, even without `autoCommit`, as stock kafkajs does. Once the log
+   * has grown again, that offset would look valid, and the next reader would skip the new records before it.
+   */
+  withdrawIf(state: PartitionState, isCutOff: (offset: bigint) => boolean): void {
+    const committed = this.sentOffset(state)
+    if ((state.committed < 0n && !this.isPending(state)) || !isCutOff(committed)) return
+    const { topic, name, position, uncommittedFrom } = state
+    const offset = state.hasUncommitted ? uncommittedFrom : position
+    state.uncommittedFrom = offset
+    const entry = { partition: String(state.partition.id), offset: String(offset) }
+    this.queue.add({ topic, name, entry, state }, this.autoCommitEnded)
+    this.queue.send()
   }
 
   /** Moves the position back to the last commit, even a pending one, but not below `limit`, this batch's start. */

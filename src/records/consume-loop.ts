@@ -101,6 +101,8 @@ export class ConsumeLoop implements PartitionConsumer {
     for (const [name, state] of this.run.partitions) {
       if (state.partition.phase !== 'gone') continue
       this.run.partitions.delete(name)
+      // The service may still hold a payload of this partition, and through its functions the state.
+      state.refetchFrom(-1n)
       this.seeks.drop(state)
       this.commits.drop(state)
       this.retries.endStreak(state)

@@ -48,7 +48,7 @@ export class HandlerTurn implements Turn {
     const { state, run } = this
     if (this.checkedAt !== this.progressAt && !run.membership.mayConsume) return false
     this.checkedAt = this.progressAt
-    return run.isWanted(state) && !state.awaitsEvents && !this.seeks.has(state)
+    return run.isWanted(state) && !state.awaitsEvents && !state.lookup && !this.seeks.has(state)
   }
 
   /**

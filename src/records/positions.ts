@@ -1,7 +1,8 @@
-import { retriableError } from '../cluster/failures'
+import { kindOf, retriableError } from '../cluster/failures'
 import { type Address, byName, byTopic, errorOf, groupBy } from '../cluster/requests'
 import { now, whileOverdue } from '../timing'
 import type { Commits } from './commits'
+import type { LogBounds } from './known-log'
 import type { Retries } from './retries'
 import type { PartitionState, RunState } from './state'
 
@@ -16,7 +17,10 @@ const overdueMs = 1000
  */
 const firstCommitMs = 60_000
 
-/** Finds where to start reading each partition: at its committed offset, or else at the start or the end of its log. */
+/**
+ * Finds where to read each partition: at first at its committed offset, or else at the start or the end of its log, and
+ * later wherever a change of the log requires.
+ */
 export class Positions {
   /**
    * For each partition with an offset lookup in flight, the id of the broker that got the request, or `coordinator`. If
@@ -33,9 +37,13 @@ export class Positions {
   /** Sends the offset lookups that are due, grouped by broker. Resolves when all have ended; never rejects. */
   async update(changed: readonly PartitionState[]): Promise<void> {
     const { cluster } = this.run
-    const due = changed.filter(
-      ({ lookup, partition, retryAt }) => lookup && partition.phase === 'active' && this.run.isDueOrWake(retryAt),
-    )
+    for (const state of changed) {
+      // A new leader need not wait for the back-off that the former one has caused.
+      if (state.log.isNewLeader(cluster.leaderOf(state.topic, state.partition.id)?.nodeId) && state.backoff.error)
+        state.retryAt = 0
+      if (state.log.needsCheck) state.lookup ??= 'bounds'
+    }
+    const due = changed.filter(state => state.lookup && this.mayLookUp(state))
     const targetOf = ({ lookup, topic, partition }: PartitionState) =>
       lookup === 'committed' || lookup === 'rewind' ? 'coordinator' : cluster.leaderOf(topic, partition.id)?.nodeId
     const lookups: Promise<void>[] = []
@@ -45,6 +53,13 @@ export class Positions {
       else if (states.length > 0) lookups.push(this.lookUp(target, states))
     }
     await Promise.all(lookups)
+  }
+
+  /** A check of the log waits for the partition's running handler, which is still moving the position. */
+  private mayLookUp(state: PartitionState): boolean {
+    const { run } = this
+    if (state.partition.phase !== 'active' || run.turns.get(state.name)?.state === state) return false
+    return run.isDueOrWake(state.retryAt) && !this.retries.isBackingOff(state)
   }
 
   private async lookUp(target: number | 'coordinator', states: readonly PartitionState[]): Promise<void> {
@@ -93,7 +108,8 @@ export class Positions {
   /** Goes back to the committed offset, or to where reading began if that is later. */
   private rewind(state: PartitionState, committed: bigint): void {
     state.lookup = null
-    if (committed > state.uncommittedFrom) state.uncommittedFrom = committed
+    // A pending commit is newer than the stored one, and may be replacing one that lies beyond the log's end.
+    if (committed > state.uncommittedFrom && !this.commits.isPending(state)) state.uncommittedFrom = committed
     const neverCommits = committed < 0n && now() - state.assignedAt > firstCommitMs
     if (state.hasUncommitted && (!neverCommits || this.run.service.fromBeginning(state.topic)))
       state.moveTo(state.uncommittedFrom)
@@ -108,18 +124,34 @@ export class Positions {
       const response = cluster.send(leader, broker => broker.listOffsets({ isolationLevel, topics }))
       return byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh(needing)))
     }
-    const [starts, ends, highWatermarks] = await Promise.all([
-      list(['earliest', 'zero', 'range'], earliest, service.fetch.isolationLevel),
-      list(['latest', 'zero', 'range'], latest, service.fetch.isolationLevel),
-      list(['range'], latest, 0),
+    const [starts, ends, highWatermarks, epochEnds] = await Promise.all([
+      list(['earliest', 'zero', 'bounds', 'range'], earliest, service.fetch.isolationLevel),
+      list(['latest', 'zero', 'bounds', 'range'], latest, service.fetch.isolationLevel),
+      list(['bounds', 'range'], latest, 0),
+      this.fetchEpochEnds(leader, states.filter(isChecked)),
     ])
     return (state: PartitionState) => {
       if (state.lookup === 'zero') state.lookup = offsetOf(starts, state) === 0n ? 'earliest' : 'latest'
-      if (state.lookup === 'range')
-        this.checkRange(state, offsetOf(starts, state), offsetOf(ends, state), offsetOf(highWatermarks, state))
+      if (isChecked(state))
+        this.check(state, {
+          start: offsetOf(starts, state),
+          end: offsetOf(ends, state),
+          highWatermark: offsetOf(highWatermarks, state),
+          epochEnd: BigInt(epochEnds.get(state.name)?.offset ?? -1),
+        })
       else this.begin(state, offsetOf(state.lookup === 'earliest' ? starts : ends, state))
       state.lookup = null
     }
+  }
+
+  /** Asks where each partition's last fetched epoch ends. A broker that refuses to say is read all the same. */
+  private async fetchEpochEnds(leader: Address, states: readonly PartitionState[]) {
+    const none = new Map<string, never>()
+    const asked = states.filter(({ log }) => log.epoch >= 0)
+    if (asked.length === 0) return none
+    const topics = byTopic(asked, ({ partition, log }) => ({ partition: partition.id, epoch: log.epoch }))
+    const response = this.run.cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics }))
+    return response.then(byName, error => (kindOf(error) === 'unreachable' ? Promise.reject(error) : none))
   }
 
   private begin(state: PartitionState, offset: bigint): void {
@@ -130,26 +162,32 @@ export class Positions {
   }
 
   /**
-   * Handles OFFSET_OUT_OF_RANGE. A lagging replica also returns that error for valid offsets. So the position is reset
-   * only if it is outside the bounds that the partition's leader has just reported in ListOffsets.
+   * Brings the buffer, the position and the committed offset in line with the log that the leader has just reported. A
+   * lagging replica returns OFFSET_OUT_OF_RANGE for valid offsets too, so that error alone moves nothing.
    */
-  private checkRange(state: PartitionState, start: bigint, end: bigint, highWatermark: bigint): void {
-    const { buffer, partition } = state
-    const offset = buffer.fetchOffset
-    // Retry the Fetch later if the offset is within the log after all, or if a reset would discard unhandled records.
-    if ((offset >= start && offset <= highWatermark) || !buffer.isEmpty) {
-      this.retries.requestFailed(state, retriableError(`Offset ${offset} is out of range`))
-      return
+  private check(state: PartitionState, bounds: LogBounds): void {
+    const { service } = this.run
+    const { position, buffer, partition, log } = state
+    if (bounds.start < 0n || bounds.highWatermark < 0n) throw retriableError('The leader does not know its offsets yet')
+    log.needsCheck = false
+    // Buffered records that retention has deleted cannot be fetched again, so they are handled first.
+    const isLastCopy = position < bounds.start && !buffer.isEmpty
+    const resumeAt = isLastCopy ? position : log.resumeAt(position, bounds, service.fromBeginning(state.topic))
+    if (resumeAt !== position) {
+      this.begin(state, resumeAt)
+      // If there are records to read, `hasBacklog` makes the next Fetch get them without waiting for `minBytes`.
+      if (resumeAt < bounds.end) state.buffer.hasBacklog = true
+      service.events.offsetOutOfRange(partition, position, resumeAt)
+    } else {
+      if (!isLastCopy) state.refetchFrom(position)
+      if (state.lookup === 'range')
+        this.retries.requestFailed(state, retriableError(`Offset ${buffer.fetchOffset} is out of range`))
     }
-    // If retention has deleted the offset, resume at the oldest record even with `fromBeginning: false`. A jump to the
-    // end would also skip the records that still exist.
-    const resetTo = offset < start || this.run.service.fromBeginning(state.topic) ? start : end
-    this.begin(state, resetTo)
-    // If there are records to read, `hasBacklog` makes the next Fetch get them without waiting for `minBytes`.
-    if (resetTo < end) state.buffer.hasBacklog = true
-    this.run.service.events.offsetOutOfRange(partition, offset, resetTo)
+    this.commits.withdrawIf(state, committed => log.isCutOff(committed, bounds))
   }
 }
+
+const isChecked = ({ lookup }: PartitionState) => lookup === 'bounds' || lookup === 'range'
 
 /** Returns a partition's offset from an OffsetFetch or ListOffsets response. Throws if that has an error for it. */
 function offsetOf(results: ReadonlyMap<string, { offset: string; error?: unknown }>, { name }: PartitionState): bigint {

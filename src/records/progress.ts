@@ -104,8 +104,8 @@ export class Progress {
       return 'its revocation waits for other handlers, a commit or onPartitionsRevoked'
     if (state.awaitsEvents) return 'its GROUP_JOIN event waits for the handlers of other partitions'
     if (lookup === 'committed' || lookup === 'rewind') return `its committed offset cannot be read${cause}`
-    if (buffer.isEmpty && broker === undefined) return 'it has no leader'
-    if (buffer.isEmpty && (cause || lookup)) return `it cannot be fetched from broker ${broker}${cause}`
+    if ((buffer.isEmpty || lookup) && broker === undefined) return 'it has no leader'
+    if ((buffer.isEmpty && cause) || lookup) return `it cannot be fetched from broker ${broker}${cause}`
     const hasRecords = !buffer.isEmpty || buffer.hasBacklog
     return hasRecords ? 'it waits for the handlers of other partitions (see partitionsConsumedConcurrently)' : null
   }

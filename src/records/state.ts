@@ -7,6 +7,7 @@ import type { Partition } from '../group/partitions'
 import type { Reporter } from '../group/reporter'
 import { now, timers } from '../timing'
 import { FetchBuffer } from './fetch-buffer'
+import { KnownLog } from './known-log'
 import type { Service } from './service'
 
 let statesCreated = 0
@@ -34,15 +35,17 @@ export class PartitionState {
   /** True while no handler may start, because REBALANCING and GROUP_JOIN are due or their listeners are at work. */
   awaitsEvents = true
   /**
-   * Which offset `Positions` has to request from a broker before the partition can be fetched; null if none.
+   * Which offset `Positions` has to request from a broker before the partition is fetched or handled; null if none.
    * - `committed`: the group's committed offset;
    * - `rewind`: the same, to deliver the uncommitted records again;
    * - `earliest`, `latest`: the start or the end of the log;
    * - `zero`: offset 0 if the log still has it, else the end. Imitates stock kafkajs' seek to -1 without `autoCommit`;
-   * - `range`: both ends of the log, to check the fetch offset after OFFSET_OUT_OF_RANGE.
+   * - `bounds`: the `LogBounds`, to check the position and the committed offset of a log that may have changed;
+   * - `range`: the same after OFFSET_OUT_OF_RANGE.
    */
-  lookup: 'committed' | 'rewind' | 'earliest' | 'latest' | 'zero' | 'range' | null = 'committed'
+  lookup: 'committed' | 'rewind' | 'earliest' | 'latest' | 'zero' | 'bounds' | 'range' | null = 'committed'
   buffer: FetchBuffer
+  readonly log = new KnownLog()
   /** The replica that the partition's leader told this consumer to fetch from (KIP-392), and until when. */
   readReplica: { readonly nodeId: number; readonly until: number } | null = null
   /** Counts the partition's consecutive failed offset lookups and fetches. */

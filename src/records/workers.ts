@@ -44,6 +44,8 @@ export class Workers {
       started.push(state)
       void this.work(state)
     }
+    // After a jump of the wall clock the session only seems to be over, and one heartbeat shows that.
+    if (run.idleWorkers > 0 && waiting.next && run.membership.isHeartbeatLate) void run.membership.catchUpHeartbeat()
     return started
   }
 
@@ -54,7 +56,7 @@ export class Workers {
   private isReady(state: PartitionState): boolean {
     const { run } = this
     if (state.buffer.isEmpty || state.awaitsCommit || state.awaitsEvents || run.turns.has(state.name)) return false
-    return run.isWanted(state) && !this.retries.isBackingOff(state)
+    return !state.lookup && run.isWanted(state) && !this.retries.isBackingOff(state)
   }
 
   /** Runs the handler on the partition's next batch, then starts the auto commit. Never rejects. */

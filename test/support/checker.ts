@@ -44,6 +44,8 @@ interface Partition {
   entries: Entry<'commit' | 'reset' | 'seek'>[]
   ownerships: Ownership[]
   deletedAt: number
+  /** From this time on an offset may stand for two records, so order and commits cannot be judged by offsets. */
+  truncatedAt: number
   toleranceMs: number
 }
 
@@ -59,8 +61,9 @@ export function check(history: History): Violation[] {
       ...checkLosses(partition),
       ...checkOwners(partition),
       ...checkUnit(partition, partitions, history.coPartitioned),
-      ...checkCommits(partition),
-      ...checkOrder(partition, restarts, history.mayLeaveUncommitted),
+      ...[...checkCommits(partition), ...checkOrder(partition, restarts, history.mayLeaveUncommitted)].filter(
+        ({ at }) => at < partition.truncatedAt,
+      ),
       ...partition.calls.filter(call => aborted.has(recordKey(call))).map(call => blame('aborted', call, '')),
     ])
     .sort((a, b) => a.at - b.at)
@@ -71,7 +74,11 @@ function* partitionsOf(history: History, log: LogEntry[]): Iterable<Partition> {
   const allOwnerships = ownershipsOf(log)
   const allRecords = groupBy(history.acknowledged, partitionKey)
   const allCalls = groupBy(history.handlings, partitionKey)
-  const withOffsets = log.filter(entry => 'offset' in entry)
+  const withOffsets = log.filter(entry => entry.type === 'commit' || entry.type === 'reset' || entry.type === 'seek')
+  const truncations = groupBy(
+    log.filter(entry => entry.type === 'truncated'),
+    partitionKey,
+  )
   const allEntries = groupBy(withOffsets, partitionKey)
   const deletions = log.filter(entry => entry.type === 'deleted')
   for (const name of new Set([...allRecords.keys(), ...allCalls.keys(), ...allEntries.keys()])) {
@@ -99,7 +106,8 @@ function* partitionsOf(history: History, log: LogEntry[]): Iterable<Partition> {
       const calls = everyCall.filter(({ calledAt }) => isWithin(calledAt))
       const entries = (allEntries.get(name) ?? []).filter(({ at }) => isWithin(at))
       const offsets = [...new Set([...acknowledged, ...calls].map(({ offset }) => offset))].sort((a, b) => a - b)
-      yield { name, acknowledged, offsets, calls, entries, ownerships, deletedAt, toleranceMs }
+      const truncatedAt = truncations.get(name)?.find(({ at }) => isWithin(at))?.at ?? Infinity
+      yield { name, acknowledged, offsets, calls, entries, ownerships, deletedAt, truncatedAt, toleranceMs }
       from = until
     }
   }

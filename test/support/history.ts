@@ -34,6 +34,8 @@ export type LogEntry = { at: number } & (
   | ({ type: 'reset' } & RecordAt)
   /** The service has called seek(). `offset` is a real offset, not -1 or -2. */
   | ({ type: 'seek'; member: string } & RecordAt)
+  /** The log has lost its records from `offset` on. Later records get their offsets. */
+  | ({ type: 'truncated' } & RecordAt)
   /** The topic is deleted. Records that are acknowledged later belong to a new topic of that name. */
   | { type: 'deleted'; topic: string }
 )

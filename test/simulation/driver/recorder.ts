@@ -25,6 +25,7 @@ export class Recorder implements Observer {
 
   constructor(private readonly cluster: Cluster) {
     cluster.group.observer = this
+    cluster.onTruncate = ({ topic, id, end }) => this.add({ type: 'truncated', topic, partition: id, offset: end })
     cluster.group.offsets.onChange = (record, id) =>
       this.add(
         id === undefined ? { type: 'reset', ...record } : { type: 'commit', member: this.memberOf(id), ...record },

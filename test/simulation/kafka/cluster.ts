@@ -34,6 +34,8 @@ export interface PendingFetch {
   tryComplete(): void
 }
 
+export type FetchedPartition = { partition: number; end: number; readReplica: number; records: Buffer }
+
 export type StopOptions = { clean?: boolean; silent?: boolean; frozen?: boolean; failOverMs?: number; loseMs?: number }
 
 export class Cluster {
@@ -52,6 +54,13 @@ export class Cluster {
   saslLifetime = 0
   /** How the coordinator answers a JoinGroup with made-up ids, if not as Apache Kafka does: see requests.ts. */
   unknownJoin?: 'accepts' | 'closes' | 'ignores' | number | undefined
+  /** Changes each partition of a Fetch response, as Apache Kafka never would. Returning null leaves it out. */
+  distortFetch?: ((partition: FetchedPartition, broker: Broker) => FetchedPartition | null) | undefined
+  /** Whether brokers respond to a Fetch at once, whatever its `maxWait`. */
+  ignoresMaxWait = false
+  /** Whether brokers offer OffsetForLeaderEpoch, as Kafka does since 2.3. */
+  knowsEpochs = true
+  onTruncate?: (partition: Partition) => void
   /** Whether each response to a Fetch is logged, and not only its errors. */
   logsFetches = false
   /** The id of the broker that is the group coordinator. */
@@ -235,15 +244,28 @@ export class Cluster {
     this.publish()
   }
 
+  mayLead({ replicas }: Partition, broker: number) {
+    return replicas.includes(broker) && this.liveBrokers().some(({ id }) => id === broker)
+  }
+
   moveLeader(partition: Partition, leader: number) {
-    if (!partition.replicas.includes(leader) || !this.liveBrokers().some(b => b.id === leader)) return
+    if (!this.mayLead(partition, leader)) return
     this.log(`${partition.key} is led by broker ${leader} now`)
+    this.electLeader(partition, leader)
+    this.publish()
+  }
+
+  /** An unclean election: `leader` takes over, and has the log only up to the batch that contains `offset`. */
+  truncate(partition: Partition, offset: number, leader = partition.leader) {
+    partition.truncate(offset)
+    this.log(`${partition.key} is truncated to ${partition.end}, and led by broker ${leader}`)
+    this.onTruncate?.(partition)
     this.electLeader(partition, leader)
     this.publish()
   }
 
   /** Changes the leader. No records are lost, as setting `synced` makes every replica catch up to the log's end. */
   private electLeader(partition: Partition, leader: number) {
-    Object.assign(partition, { leader, synced: partition.end })
+    Object.assign(partition, { leader, synced: partition.end, epoch: partition.epoch + 1 })
   }
 }

@@ -33,7 +33,7 @@ export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, r
   tryComplete()
 
   function tryComplete(hasExpired = false) {
-    let [isDue, size] = [hasExpired || maxWait <= 0 || topics.length === 0, 0]
+    let [isDue, size] = [hasExpired || cluster.ignoresMaxWait || maxWait <= 0 || topics.length === 0, 0]
     for (const { topic, partitions } of topics)
       for (const p of partitions) {
         Object.assign(p, empty, read(topic, p, size))
@@ -79,6 +79,9 @@ export function fetch(request: Request<'Fetch'>, { broker, cluster, link, log, r
         if (p.error) log(`${topic}-${p.partition}@${p.offset}`, p.error)
         if (!readCommitted) p.aborted = []
       }
-    respond({ topics })
+    const { distortFetch = p => p } = cluster
+    respond({
+      topics: topics.map(t => ({ ...t, partitions: t.partitions.flatMap(p => distortFetch(p, broker) ?? []) })),
+    })
   }
 }

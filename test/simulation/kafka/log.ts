@@ -31,6 +31,8 @@ export interface Batch extends BatchOptions {
   offsets: number[]
   at: number
   timestamp: number
+  /** The epoch of the leader that wrote the batch. */
+  epoch: number
   bytes?: Buffer | null
 }
 
@@ -39,6 +41,8 @@ export class Log {
   batches: Batch[] = []
   start = 0
   end = 0
+  /** The leader epoch: each election raises it. */
+  epoch = 0
   /** The first offset of each open transaction, by producer id. */
   readonly open = new Map<number, number>()
   readonly aborted: { producer: number; first: number; last: number }[] = []
@@ -50,11 +54,22 @@ export class Log {
   append({ count, at, size, producer = -1, marker }: BatchOptions & { count: number; at: number }) {
     const base = this.end
     const offsets = Array.from({ length: count }, (_, i) => base + i)
-    this.batches.push({ base, count, offsets, at, timestamp: Date.now(), size, producer, marker })
+    this.batches.push({ base, count, offsets, at, timestamp: Date.now(), epoch: this.epoch, size, producer, marker })
     this.end += count
     if (producer >= 0 && !this.open.has(producer)) this.open.set(producer, base)
     if (marker === 'abort') this.aborted.push({ producer, first: this.open.get(producer)!, last: base })
     if (marker) this.open.delete(producer)
+  }
+
+  /** Removes the batches from the one that contains `offset` on, as an election of a replica that lacks them does. */
+  truncate(offset: number) {
+    const [first] = this.batches.splice(this.indexOf(offset))
+    this.end = first?.base ?? this.end
+  }
+
+  /** Where the records of `epoch` end: at the first of a later leader, or else at the log's end. */
+  endOfEpoch(epoch: number) {
+    return epoch > this.epoch ? -1 : (this.batches.find(batch => batch.epoch > epoch)?.base ?? this.end)
   }
 
   /** The last stable offset, where `read_committed` consumers stop: the oldest open transaction's start, or `end`. */
@@ -126,7 +141,7 @@ function varint(value: number) {
 }
 
 /** Encodes a batch in Kafka's record batch format (magic 2). The CRC stays 0, because kafkajs does not check it. */
-function encodeBatch({ base, count, offsets, timestamp, size = 1, producer = -1, marker }: Batch) {
+function encodeBatch({ base, count, offsets, timestamp, epoch, size = 1, producer = -1, marker }: Batch) {
   const attributes = (producer >= 0 ? transactional : 0) | (marker ? control : 0)
   const key = marker ? [...varint(4), 0, 0, 0, marker === 'commit' ? 1 : 0] : varint(-1)
   const value = marker ? Buffer.alloc(6) : Buffer.alloc(size, 'x')
@@ -138,6 +153,7 @@ function encodeBatch({ base, count, offsets, timestamp, size = 1, producer = -1,
   })
   const bytes = encode(recordBatch, {
     base,
+    leaderEpoch: epoch,
     magic: 2,
     attributes,
     lastOffsetDelta: count - 1,

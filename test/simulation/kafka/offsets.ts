@@ -8,6 +8,8 @@ export class Offsets {
   incompleteUntil = -1
   /** Is told where a new reader would start now. Without `memberId`, no member has committed that offset. */
   onChange?: (record: RecordAt, memberId?: string) => void
+  /** Is told each committed offset that a member has asked for. */
+  onFetch?: (record: RecordAt, member: string) => void
   /** By `topic-partition`: its commits, oldest first. */
   private readonly commits = new Map<string, (RecordAt & { at: number })[]>()
   constructor(private readonly clock: Clock) {}

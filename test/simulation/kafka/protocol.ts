@@ -21,6 +21,7 @@ export const requests = {
   SaslAuthenticate: api(36, 1, {}),
   Metadata: api(3, 5, { topics: [string] }),
   ListOffsets: api(2, 2, { replica: int32, readCommitted: int8, topics: byTopic({ timestamp: int64 }) }),
+  OffsetForLeaderEpoch: api(23, 3, { replica: int32, topics: byTopic({ currentEpoch: int32, epoch: int32 }) }),
   Fetch: api(1, 11, {
     replica: int32,
     maxWait: int32,
@@ -66,6 +67,10 @@ export const responses = {
     topics: [{ error: int16, topic: string, isInternal: int8, partitions: [partitionMetadata] }],
   },
   ListOffsets: { throttleMs: int32, topics: byTopic({ error: int16, timestamp: int64, offset: int64 }) },
+  OffsetForLeaderEpoch: {
+    throttleMs: int32,
+    topics: [{ topic: string, partitions: [{ error: int16, partition: int32, epoch: int32, end: int64 }] }],
+  },
   Fetch: {
     ...status,
     sessionId: int32,

@@ -22,7 +22,10 @@ const coordinatorError = (cluster: Cluster, broker: Broker) =>
 
 /** Each handler gets the decoded request and a context from connection.ts, and calls its `respond`, now or later. */
 export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Context<Name>) => void } = {
-  ApiVersions: (_, { respond }) => respond({ apis: versionRanges }),
+  ApiVersions: (_, { cluster, respond }) =>
+    respond({
+      apis: versionRanges.filter(({ key }) => cluster.knowsEpochs || key !== requests.OffsetForLeaderEpoch.key),
+    }),
   SaslHandshake: ({ mechanism }, { respond }) => respond({ mechanisms: [mechanism] }),
 
   SaslAuthenticate(_, { cluster, log, respond }) {
@@ -56,6 +59,16 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
       const error = cluster.leaderError(broker, topic, partition)
       const offset = error ? -1 : cluster.partition(topic, partition)![timestamp === -1 ? latest : 'start']
       return { partition, error, timestamp: -1, offset }
+    })
+    respond({ topics })
+  },
+
+  OffsetForLeaderEpoch(request, { broker, cluster, log, respond }) {
+    const topics = mapPartitions(request.topics, (topic, { partition, epoch }) => {
+      const error = cluster.leaderError(broker, topic, partition)
+      const end = error ? -1 : cluster.partition(topic, partition)!.endOfEpoch(epoch)
+      log(`${topic}-${partition}: epoch ${epoch} ends at ${end}`, error)
+      return { error, partition, epoch, end }
     })
     respond({ topics })
   },
@@ -136,7 +149,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     clock.at(clock.now + random.logUniform(0.2, 10), null, link.id, () => respond({ topics }))
   },
 
-  OffsetFetch({ topics }, { broker, cluster, log, respond }) {
+  OffsetFetch({ topics }, { broker, cluster, link, log, respond }) {
     const { group, random, clock } = cluster
     const error = coordinatorError(cluster, broker)
     if (clock.now < group.offsets.incompleteUntil)
@@ -144,8 +157,11 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
         .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter(() => random.chance(0.5)) }))
         .filter(t => t.partitions.length > 0)
     log(topics.map(t => `${t.topic} ${t.partitions}`).join(' '), error)
-    const offsetOf = (topic: string, id: number) => group.offsets.get(`${topic}-${id}`)
-    const committed = (topic: string, id: number) => ({ partition: id, offset: offsetOf(topic, id), metadata: '' })
+    const committed = (topic: string, partition: number) => {
+      const offset = group.offsets.get(`${topic}-${partition}`)
+      group.offsets.onFetch?.({ topic, partition, offset }, link.process.name)
+      return { partition, offset, metadata: '' }
+    }
     respond({ error, topics: error ? [] : mapPartitions(topics, committed) })
   },
 

@@ -5,7 +5,9 @@ import { writeSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
+import { watchLoops } from '../driver/leftovers'
 import type { Modules, Trace } from '../driver/simulation'
+import { runningProcess } from '../runtime/clock'
 import { Config } from '../scenarios/harness/config'
 import { runScenario } from '../scenarios/harness/run'
 import { type Scenario, toFile } from '../scenarios/harness/scenario'
@@ -17,6 +19,7 @@ const print = (text: string) => writeSync(1, `${text}\n`)
 export function execute(task: Task, module: string, trace?: Trace): Promise<Result> {
   const require = createRequire(resolve(module, 'package.json'))
   const modules: Modules = { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
+  watchLoops(require(resolve(module, 'dist/records/consume-loop.js')).ConsumeLoop, runningProcess)
   const copy = structuredClone(task)
   return 'steps' in copy ? runScenario(copy, modules, trace) : runDifferential(copy, modules, trace)
 }

@@ -280,4 +280,6 @@ Math.random = () => clock.random()
 // The package takes its timers from `node:timers`.
 Object.assign(nodeTimers, { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate })
 
+export const runningProcess = () => clock.running
+
 export const sleep = (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms))

@@ -75,6 +75,34 @@ function respondsLate(delayOf: () => number): Script {
   }
 }
 
+/**
+ * Builds a test in which both brokers change their Fetch responses by `distort`. The consumer must not fetch in a busy
+ * loop. Either it handles the three records, or `status()` gives the `reason`, and it handles them once that is over.
+ */
+function respondsOddly(distort: Cluster['distortFetch'], reason?: RegExp): Script {
+  return async testbed => {
+    const sim = testbed({ brokers: 2, records: 3, stockFails: true })
+    Object.assign(sim.cluster, { distortFetch: distort, ignoresMaxWait: true })
+    const service = await sim.start({}, quick)
+    // Stock kafkajs fetches as fast as it can, which takes long to simulate.
+    const seconds = service.status ? 9 : 1
+    await sleep(seconds * 1000)
+    sim.check('fetchesPerSecond', service.sent('Fetch').length / seconds, below(10))
+    if (reason) sim.check('hasReason', reason.test(service.status?.reason ?? ''), true)
+    else sim.check('handledMeanwhile', sim.handled.length, 3)
+    Object.assign(sim.cluster, { distortFetch: undefined, ignoresMaxWait: false })
+    sim.send()
+    await sleep(2000)
+    sim.expect({ offsets: range(4), crashes: 0 })
+  }
+}
+const noRecords = { records: Buffer.alloc(0) }
+/** Returns a distortion that sends a partition's last records again instead of none. */
+function repeating(): Cluster['distortFetch'] {
+  let last: { records: Buffer } = noRecords
+  return p => ({ ...p, records: (last = p.records.length > 0 ? { records: p.records } : last).records })
+}
+
 const eightSecondsOrNone = () => (Math.random() < 0.5 ? 8000 : 0)
 
 export default {
@@ -91,6 +119,29 @@ export default {
 
   'a broker that takes 7 s for every response is still consumed': respondsLate(() => 7000),
   'a broker that takes 8 s for half of its responses is still consumed': respondsLate(eightSecondsOrNone),
+
+  'a broker that does not wait for records is not fetched from in a busy loop': respondsOddly(undefined),
+  'records are read from a broker that names itself as the replica': respondsOddly((p, { id }) => ({
+    ...p,
+    readReplica: id,
+  })),
+  'records are read from a broker that names another replica': respondsOddly((p, { id }) =>
+    p.records.length > 0 ? { ...p, readReplica: 3 - id } : p,
+  ),
+  'no record is skipped at a broker that repeats its last batch': testbed => respondsOddly(repeating())(testbed),
+  'status() shows brokers that refer to each other': respondsOddly(
+    (p, { id }) => ({ ...p, ...noRecords, readReplica: 3 - id }),
+    /refers to broker/,
+  ),
+  'status() shows a replica that does not exist': respondsOddly(
+    p => ({ ...p, ...noRecords, readReplica: 9 }),
+    /not in the metadata/,
+  ),
+  'status() shows a partition that responses leave out': respondsOddly(() => null, /leaves the partition out/),
+  'status() shows a broker that sends only a part of a batch': respondsOddly(
+    p => ({ ...p, records: p.records.subarray(0, 20) }),
+    /No records come from offset 0/,
+  ),
 
   'if the coordinator cannot store the group, a log line names max.message.bytes': async testbed => {
     const sim = testbed({ difference: 'broker failures' })

@@ -6,6 +6,7 @@ import handlers from './handlers'
 import lifecycle from './lifecycle'
 import listeners from './listeners'
 import liveness from './liveness'
+import logs from './logs'
 import membership from './membership'
 import positions from './positions'
 import rebalances from './rebalances'
@@ -26,6 +27,7 @@ export const scripts: Scripts = {
   ...liveness,
   ...stops,
   ...positions,
+  ...logs,
   ...commits,
   ...rebalances,
   ...membership,

@@ -1,4 +1,5 @@
 // Tests of where a consumer starts or continues a partition: after retention, compaction, added partitions and seeks.
+import { leftoversOf } from '../../driver/leftovers'
 import type { EachMessage, Service, ServiceOptions } from '../../driver/service'
 import { asStock, at, atMost, quick, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
@@ -209,6 +210,17 @@ const scripts: Scripts = {
     // Commit offset 8, as if another member had consumed the partition while this one was cut off and evicted.
     sim.commit(0, 8)
   }),
+
+  'a handler that returns after its partition was lost leaves nothing of it behind': async testbed => {
+    const sim = testbed({ records: 10 })
+    const service = sim.service(quick)
+    service.process.run(() => service.start({ eachMessage: () => sim.now < 1000 && sleep(20_000) }))
+    await sleep(1000)
+    sim.network.cuts.set(service.name, 10_000)
+    await sleep(32_000)
+    sim.check('leftovers', leftoversOf(service.process), [])
+    sim.expect({ committed: [10] })
+  },
 
   'a record whose handler seeks back to it is not committed': async testbed => {
     const sim = testbed({ partitions: 2, records: 1, stockFails: true })

@@ -24,7 +24,7 @@ type Drawn = Exclude<StepKind, 'setClock' | 'blackhole' | 'brokerStart' | 'empty
 const membershipSteps: Drawn[] = ['start', 'start', 'stop', 'stop', 'restart']
 /** The steps that call `consumer.pause()` and `consumer.seek()`. They also occur in scenarios without faults. */
 const apiSteps: Drawn[] = ['pause', 'seek']
-const frequentFaults: Drawn[] = ['kill', 'freeze', 'brokerStop', 'coordinator', 'leader']
+const frequentFaults: Drawn[] = ['kill', 'freeze', 'brokerStop', 'coordinator', 'leader', 'truncate']
 const rareFaults: Drawn[] = ['reset', 'cut', 'grow', 'throw', 'deleteTopic', 'describe', 'omitOffsets']
 const faultSteps = [...frequentFaults, ...frequentFaults, ...rareFaults]
 
@@ -39,12 +39,14 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   }
   // Each scenario draws its steps from a random subset of all kinds ("swarm testing"). With fewer kinds, each one
   // occurs often enough in a scenario to coincide with the others.
-  const kinds = [...membershipSteps, ...apiSteps.filter(() => random.chance(0.2))]
+  let kinds = [...membershipSteps, ...apiSteps.filter(() => random.chance(0.2))]
   // A consumer with stock kafkajs restarts forever when its topic is deleted, so scenarios with such members delete no
   // topic. Nor do those with units, in which a new member that finds only one of the topics would refuse to start.
   const hasStock = ['stock', 'mixed', 'changeover'].includes(assigner)
   if (faults === 'all')
     kinds.push(...faultSteps.filter(kind => random.chance(0.3) && !((hasStock || units) && kind === 'deleteTopic')))
+  // Stock kafkajs notices a truncation only while the log is shorter than its position.
+  if (hasStock) kinds = kinds.filter(kind => kind !== 'truncate')
   if (statics && faults === 'all')
     kinds.push('killAndRestart', 'killAndRestart', ...(random.chance(0.3) ? (['duplicateInstance'] as const) : []))
   // kafkajs notices added partitions and deleted topics only at a metadata refresh, so force one at least every 10 s.
@@ -207,6 +209,8 @@ function draw(kind: Drawn, at: number, random: Random, config: Config, nextMembe
       return [{ at, do: kind, broker, loseMs }]
     case 'leader':
       return [{ at, do: kind, part, broker }]
+    case 'truncate':
+      return [{ at, do: kind, part, broker, records: Math.round(logUniform(1, 100)) }]
     case 'grow':
       return [{ at, do: kind, topic, by: int(1, 4) }]
     case 'deleteTopic':

@@ -42,6 +42,7 @@ export class GroupInvariants {
     return (
       members.every(m => m.gone || !(m.stopping || m.isHandingOver || m.handOverSince >= 0)) &&
       this.isSettled(this.sim.working()) &&
+      this.sim.skippedRecords().length === 0 &&
       cluster.partitions.every(partition => recorder.isComplete(partition) || !this.sim.readers(partition.topic).length)
     )
   }
@@ -238,6 +239,7 @@ export class GroupInvariants {
   checkConverged() {
     const { group, members } = this.sim
     const missing = this.sim.working().filter(m => !this.sim.inGroup(m))
+    for (const record of this.sim.skippedRecords()) this.sim.fail('skipped after a truncation', record)
     for (const m of missing) this.sim.fail('not in the group', m.name, m)
     const surplus = group.members.size - this.sim.working().length + missing.length
     const problem = this.assignmentProblem()

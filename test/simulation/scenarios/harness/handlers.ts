@@ -38,7 +38,7 @@ export class Handlers {
     const fails = this.throwNext
     this.throwNext = false
     recorder.ended(call, fails)
-    if (!fails) return
+    if (!fails) return this.sim.logs.finished(call, message)
     this.hasSkippedCommit = !config.autoCommit && config.each === 'batch'
     if (this.hasSkippedCommit) recorder.note('cannotCommit', member)
     throw new Error('the handler failed')

@@ -2,6 +2,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { RebalanceReport } from '../../../../src'
 import { check } from '../../../support/checker'
+import { leftoversOf } from '../../driver/leftovers'
 import type { Modules, Trace } from '../../driver/simulation'
 import { CallbackInvariants } from './callback-invariants'
 import { Deploys } from './deploy'
@@ -108,6 +109,9 @@ class GroupSimulation extends World<Pod> {
     await clock.runUntil(clock.now + 60_000, () => members.every(({ gone }) => gone))
     await clock.runUntil(clock.now + 11_000)
     groupInvariants.checkStopped()
+    for (const { name, process, killed } of members)
+      for (const path of killed ? [] : leftoversOf(process))
+        this.fail('state outlives its partition', `${name}: ${path}`)
     const { coPartitioned = [] } = config.options
     const history = { ...recorder.history(topic => topics.has(topic)), coPartitioned }
     for (const { rule, at, detail, members: involved } of check(history)) {

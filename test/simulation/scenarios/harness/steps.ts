@@ -167,6 +167,9 @@ const steps = {
   },
   leader: ({ cluster }, { part, broker }: Numbers<'part' | 'broker'>) =>
     cluster.moveLeader(at(cluster.partitions, part)!, broker),
+  /** An unclean election: `broker` becomes the leader, and lacks the last `records`. */
+  truncate: ({ cluster, logs }, { part, broker, records }: Numbers<'part' | 'broker' | 'records'>) =>
+    logs.truncate(at(cluster.partitions, part)!, records, broker),
   /** For `ms`, the coordinator's OffsetFetch responses omit a random half of the requested partitions. */
   omitOffsets(sim, { ms }: Numbers<'ms'>) {
     sim.log(`OffsetFetch responses are incomplete for ${Math.round(ms)} ms`)

@@ -5,6 +5,7 @@ import { type Modules, Simulation, type Trace } from '../../driver/simulation'
 import { partitionsOf } from '../../kafka/protocol'
 import { createRandom, mix, type Random } from '../../runtime/random'
 import type { Config, Milestone, PodSpec, Setup } from './config'
+import { LogInvariants } from './log-invariants'
 
 /** What the checks know of a member. Times are virtual, and -1 until the event has happened. */
 export class PodFacts {
@@ -64,6 +65,7 @@ export class PodFacts {
 export class World<Pod extends PodFacts = PodFacts> extends Simulation {
   readonly config: Config
   readonly members: Pod[] = []
+  readonly logs = new LogInvariants(this)
   readonly violations: { kind: string; text: string; at: number }[] = []
   /** The milestones of the scenario that have not been reached yet. */
   readonly unreached: Milestone[]
@@ -114,6 +116,10 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
     this.violations.push({ kind, text, at })
   }
 
+  /** The new records of truncated logs that are still to be handled. */
+  skippedRecords() {
+    return this.logs.skipped(({ topic, key }) => this.exists(key) && this.readers(topic).length > 0)
+  }
   exists(key: string) {
     return this.cluster.partitions.some(partition => partition.key === key)
   }

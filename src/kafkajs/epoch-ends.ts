@@ -1,0 +1,41 @@
+import type { Broker, OffsetsResponse } from '../cluster/requests'
+import { Writer } from '../protocol/writer'
+import type { ConnectionPool, KafkaJSBroker } from './internals'
+import { fieldsOf } from './response-fields'
+
+/** Version 3 came with Kafka 2.3. It is the first that needs no more than a consumer's permissions. */
+const api = { apiKey: 23, apiVersion: 3, apiName: 'OffsetForLeaderEpoch' }
+const consumerReplicaId = -1
+const unknownEpoch = -1
+
+/** Implements the request OffsetForLeaderEpoch (KIP-320), which kafkajs lacks, for a connected broker. */
+export function epochEndsOf({ versions }: KafkaJSBroker, pool: ConnectionPool): Broker['offsetForLeaderEpoch'] {
+  const { minVersion = 0, maxVersion = 0 } = versions?.[api.apiKey] ?? {}
+  if (minVersion > api.apiVersion || maxVersion < api.apiVersion) return async () => ({ responses: [] })
+  return async ({ topics }) => {
+    const writer = new Writer()
+    writer.int32(consumerReplicaId)
+    writer.int32(topics.length)
+    for (const { topic, partitions } of topics) {
+      writer.string(topic)
+      writer.int32(partitions.length)
+      for (const { partition, epoch } of partitions)
+        for (const field of [partition, unknownEpoch, epoch]) writer.int32(field)
+    }
+    const buffer = Buffer.from(writer.written)
+    // These two properties are all that kafkajs reads of an instance of its `Encoder`.
+    const request = { ...api, encode: async () => ({ buf: buffer, buffer }) }
+    return (await pool.send({ request, response: { decode, parse: async data => data } })) as OffsetsResponse
+  }
+}
+
+async function decode(bytes: Buffer): Promise<OffsetsResponse> {
+  const { skip, int16, int32, int64, string, array } = fieldsOf(bytes)
+  const readPartition = () => {
+    const [errorCode, partition, _epoch, end] = [int16(), int32(), int32(), int64()]
+    return { partition, offset: errorCode === 0 ? String(end) : '-1' }
+  }
+  // The response begins with the throttle time.
+  skip(4)
+  return { responses: array(() => ({ topic: string(), partitions: array(readPartition) })) }
+}

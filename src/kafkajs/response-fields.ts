@@ -1,0 +1,13 @@
+/** Returns functions that read the fields of a response, one after another. They throw if the bytes end too soon. */
+export function fieldsOf(bytes: Buffer) {
+  let at = 0
+  /** Advances the read position by a field of `size` bytes, and returns the position at which that field begins. */
+  const skip = (size: number) => (at += size) - size
+  const int16 = () => bytes.readInt16BE(skip(2))
+  const int32 = () => bytes.readInt32BE(skip(4))
+  const int64 = () => bytes.readBigInt64BE(skip(8))
+  const slice = (length: number) => bytes.subarray(skip(Math.max(0, length)), at)
+  const string = () => slice(int16()).toString()
+  const array = <Item>(item: () => Item): Item[] => Array.from({ length: Math.max(0, int32()) }, item)
+  return { skip, int16, int32, int64, slice, string, array }
+}

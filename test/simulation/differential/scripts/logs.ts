@@ -1,0 +1,169 @@
+// Tests of a log that changes under its reader: unclean elections, and commits that lie beyond the log's end.
+import type { EachMessagePayload } from 'kafkajs'
+import type { RunOptions } from '../../driver/service'
+import { after, at, below, quick, range, sleep, topic } from '../helpers'
+import type { Script, Scripts } from '../script'
+import type { Testbed } from '../testbed'
+
+const breaks = { commitWentBack: 'the commit goes back into the log' }
+
+interface Election {
+  /** How many batches of 10 records the log has before it is cut to offset 10. */
+  batches?: number
+  /** Whether the handler is still at offset 0 then, or has handled everything. */
+  isWaiting?: boolean
+  /** How long after the election the 40 new records arrive. */
+  regrowsMs?: number
+  /** Whether the former leader is down, or goes on serving fetches as a follower. */
+  isLeaderDown?: boolean
+  /** Whether the brokers lack OffsetForLeaderEpoch. The consumer then has to see the new leader in its metadata. */
+  isOldBroker?: boolean
+  fromBeginning?: boolean
+  eachBatch?: boolean
+}
+
+/** Builds a test in which an unclean election cuts the log to offset 10. All 40 records that follow must be handled. */
+function losesTail(election: Election): Script {
+  const { batches = 2, isWaiting = true, regrowsMs = 0, fromBeginning = true } = election
+  return async testbed => {
+    const sim = testbed({ brokers: 2, ...(!fromBeginning && { stockFails: true }) })
+    const { cluster } = sim
+    cluster.knowsEpochs = !election.isOldBroker
+    cluster.moveLeader(sim.partition(), 2)
+    sim.commit(0, 0)
+    sim.fill(10, { batches, size: 10 })
+    await sleep(500)
+    const newRecords = new Set<string>()
+    const eachMessage = async ({ message: { offset, value } }: Pick<EachMessagePayload, 'message'>) => {
+      if (isWaiting && sim.now < 1000) await sleep(8000)
+      if (value!.length === 1) newRecords.add(offset)
+    }
+    const eachBatch: RunOptions['eachBatch'] = async ({ batch }) => {
+      for (const message of batch.messages) await eachMessage({ message })
+    }
+    const metadataMaxAge = election.isOldBroker ? 3000 : 300_000
+    // A Fetch returns one batch of the old records.
+    const options = { fromBeginning, metadataMaxAge, maxWaitTimeInMs: 500, maxBytesPerPartition: 250 }
+    await sim.start(election.eachBatch ? { eachBatch } : { eachMessage }, options)
+    await sleep(2000)
+    if (election.isLeaderDown) cluster.stop(2, { failOverMs: 100 })
+    cluster.truncate(sim.partition(), 10, 1)
+    if (regrowsMs) await sleep(regrowsMs)
+    sim.fill(10, { batches: 4 })
+    await sleep(20_000)
+    sim.check('newRecords', newRecords.size, 40)
+    sim.expect({ committed: [50], crashes: 0 })
+  }
+}
+
+/** Starts a service without autoCommit that commits each record. */
+async function startCommitting(sim: Testbed) {
+  const service = sim.service(quick)
+  return service.start({ autoCommit: false, eachMessage: each => service.consumer.commitOffsets([after(each)]) })
+}
+
+/** Builds a test of a service that buffers records, clears its buffer at each rebalance, and never gets to commit. */
+function buffersBeyondCommit(seeks: boolean): Script {
+  return async testbed => {
+    const sim = testbed({ partitions: 2, breaks, ...(seeks && { stockFails: true }) })
+    const buffers = new Map<string, Set<string>>()
+    const start = async () => {
+      const service = sim.service(quick)
+      buffers.set(service.name, new Set())
+      service.on('REBALANCING', () => buffers.get(service.name)!.clear())
+      const eachMessage = ({ partition, message }: EachMessagePayload) =>
+        buffers.get(service.name)!.add(`${partition}@${message.offset}`)
+      return service.start({ autoCommit: false, eachMessage })
+    }
+    for (const id of range(2)) sim.commit(id, 20)
+    const { consumer } = await start()
+    for (const id of seeks ? range(2) : []) consumer.seek(at(0, id))
+    await sleep(2000)
+    sim.fill(30)
+    await sleep(2000)
+    await start()
+    await sleep(8000)
+    sim.check('buffered', new Set([...buffers.values()].flatMap(buffer => [...buffer])).size, 60)
+  }
+}
+
+export default {
+  'prefetched records hide no new ones after an unclean election': losesTail({}),
+  'prefetched records hide no new ones if the log stays short for a while': losesTail({ regrowsMs: 2000 }),
+  'prefetched records hide no new ones if the former leader is down': losesTail({ isLeaderDown: true }),
+  'a full buffer hides no new records after an unclean election': losesTail({ batches: 5 }),
+  'a full buffer hides no new records from eachBatch': losesTail({ batches: 5, eachBatch: true, isLeaderDown: true }),
+  'records that replace handled ones are read': losesTail({ isWaiting: false }),
+  'records that replace handled ones are read without fromBeginning': losesTail({
+    isWaiting: false,
+    fromBeginning: false,
+    isLeaderDown: true,
+  }),
+
+  'prefetched records do not outlive their leader at an old broker': losesTail({ isOldBroker: true }),
+
+  'a clean change of leader repeats no record, and holds none up for long': async testbed => {
+    const sim = testbed({ brokers: 2 })
+    await sim.start({ eachMessage: () => sleep(20) }, quick)
+    const end = sim.stream(100, 3)
+    for (const _ of range(5))
+      await sleep(5000).then(() => sim.cluster.moveLeader(sim.partition(), 3 - sim.partition().leader))
+    end()
+    await sleep(2000)
+    sim.expect({ unhandled: 0, duplicates: 0 })
+    sim.check('waitMs', sim.longestWait(), below(600))
+  },
+
+  'a former leader that lags as a follower does not reset the position': async testbed => {
+    const sim = testbed({ brokers: 2, stockFails: true })
+    const service = await sim.start({}, quick)
+    service.consumer.pause([{ topic }])
+    await sleep(1000)
+    sim.partition().lag = 5000
+    sim.cluster.moveLeader(sim.partition(), 3 - sim.partition().leader)
+    sim.send(0, 6)
+    const lookups = service.sent('ListOffsets').length
+    service.consumer.seek(at(5))
+    service.consumer.resume([{ topic }])
+    await sleep(8000)
+    sim.check('hasAskedTheLeader', service.sent('ListOffsets').length > lookups, true)
+    sim.expect({ offsets: [5] })
+  },
+
+  'buffered records that retention has deleted are still handled': async testbed => {
+    const sim = testbed({ records: 10 })
+    await sim.start({ eachMessage: () => sleep(500) }, quick)
+    await sleep(1000)
+    sim.partition().start = 20
+    sim.fill(10, { batches: 2 })
+    await sleep(15_000)
+    sim.expect({ offsets: [...range(10), ...range(10, 20)] })
+  },
+
+  'a commit beyond the end of the log skips no record after a restart': async testbed => {
+    const sim = testbed({ breaks })
+    sim.commit(0, 20)
+    const { consumer } = await startCommitting(sim)
+    await sleep(3000)
+    await consumer.disconnect()
+    sim.send(0, 30)
+    await startCommitting(sim)
+    await sleep(3000)
+    sim.expect({ offsets: range(30) })
+  },
+  'a commit beyond the end of the log skips no record after a move or a rewind': buffersBeyondCommit(false),
+  'a commit beyond the end of the log skips no record after a seek and a rebalance': buffersBeyondCommit(true),
+
+  'the commit of a paused partition follows a truncation': async testbed => {
+    const sim = testbed({ brokers: 2, stockFails: true })
+    sim.fill(10, { batches: 2 })
+    const { consumer } = await sim.start({}, { ...quick, metadataMaxAge: 2000 })
+    await sleep(1000)
+    consumer.pause([{ topic }])
+    await sleep(1000)
+    sim.cluster.truncate(sim.partition(), 10, 3 - sim.partition().leader)
+    sim.send(0, 40)
+    await sleep(5000)
+    sim.expect({ committed: [10] })
+  },
+} satisfies Scripts
