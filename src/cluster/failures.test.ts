@@ -14,6 +14,12 @@ test.each([
   ['a leader has moved', 'retriable', createErrorFromCode(6)],
   ['the coordinator is loading', 'retriable', createErrorFromCode(14)],
   ['too few replicas', 'retriable', createErrorFromCode(19)],
+  [
+    'no file descriptor to load a module',
+    'retriable',
+    Object.assign(new Error('too many open files'), { code: 'EMFILE' }),
+  ],
+  ['no file descriptor for a socket', 'unreachable', socket('EMFILE')],
   ['a refused connection', 'unreachable', socket('ECONNREFUSED')],
   ['a timeout', 'unreachable', new errors.KafkaJSRequestTimeoutError('Request timed out')],
   ['authentication that was cut off', 'unreachable', sasl('Closed connection')],

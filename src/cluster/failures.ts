@@ -2,7 +2,7 @@ import { now } from '../timing'
 
 /**
  * The kind of a failure decides whether and how a failed request is retried (docs/operations.md, "When requests fail"):
- * - `retriable`, a temporary error in a response: retried without a limit, on the same socket;
+ * - `retriable`, a temporary error in a response or in this process: retried without a limit, on the same socket;
  * - `unreachable`, a connection error or timeout: retried without a limit, on a new socket;
  * - `denied`, an authentication or authorization error: retried for `deniedMs`, on a new socket;
  * - `fatal`, any other error: never retried.
@@ -32,6 +32,8 @@ const rules: readonly (readonly [RegExp, FailureKind])[] = [
   // Node's TLS error codes for a certificate that the client or the broker rejects.
   [/CERT|UNABLE_TO_VERIFY|ERR_SSL_\w*ALERT_(UNKNOWN_CA|HANDSHAKE_FAILURE|ACCESS_DENIED)/, 'denied'],
   [/KafkaJS(Connection|RequestTimeout|LockTimeout)|ILLEGAL_SASL_STATE/, 'unreachable'],
+  // The process is out of file descriptors or memory. kafkajs then fails to load the code of a request on first use.
+  [/\b(EMFILE|ENFILE|ENOMEM)\b/, 'retriable'],
   // UNKNOWN can be temporary: the coordinator responds with it when a write to `__consumer_offsets` has failed.
   [/\b(UNKNOWN|REPLICA_NOT_AVAILABLE|BROKER_NOT_AVAILABLE|OFFSET_OUT_OF_RANGE)\b/, 'retriable'],
   // These errors make `Member` (src/group/member.ts) rejoin the group, after which a retry can succeed.

@@ -11,13 +11,12 @@ test('after the first join only heartbeats renew the session: a JoinGroup or Syn
   coordinator.send = use => use({ joinGroup: answer, syncGroup: answer, heartbeat: answer } as unknown as Broker)
   const join = () => coordinator.joinGroup({ groupId: 'g', sessionTimeout: 6000, rebalanceTimeout: 6000 }, [])
   await join()
-  const joinedAt = now
   now += 10_000
   await join()
   await coordinator.syncGroup([])
-  expect(coordinator.lastContact).toBe(joinedAt)
+  expect(coordinator.silenceMs).toBe(10_000)
   await coordinator.heartbeat()
-  expect(coordinator.lastContact).toBe(now)
+  expect(coordinator.silenceMs).toBeLessThan(10_000)
 })
 
 test('a JoinGroup response that arrives while the member leaves does not bring its old id back', async () => {

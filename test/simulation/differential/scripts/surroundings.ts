@@ -1,8 +1,8 @@
-// Tests of what surrounds a service: options that come from unset environment variables, and kafkajs' own variables.
+// Tests of what surrounds a service: options from unset environment variables, kafkajs' own variables, and the clock.
 import { inspect } from 'node:util'
 import type { logCreator } from 'kafkajs'
 import type { RunOptions, ServiceOptions } from '../../driver/service'
-import { asStock, atMost, type Expected, sleep, sum } from '../helpers'
+import { asStock, atMost, below, type Expected, quick, sleep, sum } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -101,7 +101,40 @@ function plansOnly(options: ServiceOptions, warnings: Expected): Script {
   }
 }
 
+const hourMs = 3_600_000
+
 const scripts: Scripts = {
+  'no record waits after a jump of the wall clock': async testbed => {
+    const sim = testbed()
+    const delays: number[] = []
+    let sentAt = 0
+    const service = sim.service()
+    service.process.run(() => service.start({ eachMessage: () => delays.push(sim.now - sentAt) }))
+    for (const hours of [1, 2, -1, 3, 4]) {
+      await sleep(7300)
+      service.process.clockOffsetMs = hours * hourMs
+      sentAt = sim.now
+      sim.send()
+    }
+    await sleep(7300)
+    sim.check('waitMs', Math.max(...delays), below(100))
+    sim.expect({ unhandled: 0 })
+  },
+
+  'a member whose wall clock is set back still notices that its session is over': async testbed => {
+    const sim = testbed({ brokers: 2 })
+    sim.cluster.moveLeader(sim.partition(), 2)
+    sim.stream(100)
+    let calledAt = 0
+    const service = sim.service(quick)
+    service.process.run(() => service.start({ eachMessage: () => (calledAt = sim.now) }))
+    await sleep(5000)
+    service.process.clockOffsetMs = -hourMs
+    sim.network.cuts.set('m0-b1', 30_000)
+    await sleep(20_000)
+    sim.check('goesOnMs', calledAt - 5000, below(quick.sessionTimeout + 100))
+  },
+
   'records are consumed with KAFKAJS_LOG_LEVEL=debug': withVariables({ KAFKAJS_LOG_LEVEL: 'debug' }),
   'records are consumed while kafkajs logs its protocol buffers': withVariables({
     KAFKAJS_LOG_LEVEL: 'debug',
