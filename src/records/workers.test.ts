@@ -20,6 +20,7 @@ test.each([true, false])('a worker takes a partition only while the member may c
   run.isRunning = true
   const state = new PartitionState(Object.assign(new Partition('t', 0), { phase: 'active' }), service)
   state.awaitsEvents = false
+  state.lookup = null
   state.moveTo(0n)
   state.buffer.add({ records: Buffer.alloc(10), nextOffset: 1n } as FetchedPartition)
   run.partitions.set(state.name, state)
