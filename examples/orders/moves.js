@@ -1,5 +1,5 @@
 'use strict'
-// Watches the two groups of side-by-side.js, and prints for each change of their members how many partitions have moved.
+// Watches the two groups of side-by-side.js, and prints how many partitions each change of their members has moved.
 // It asks the broker, and does not use this package. So that there is something to see, it first has a visitor join the
 // three consumers and leave again.
 const { fork } = require('node:child_process')

@@ -1,6 +1,6 @@
 'use strict'
-// Runs consumer.js, and beside it a consumer with kafkajs' default assigner in a group of its own. Every start, stop and
-// crash of the process thus hits both groups alike, and moves.js can compare them.
+// Runs consumer.js, and beside it a consumer with kafkajs' default assigner in a group of its own. Every start, stop
+// and crash of the process thus hits both groups alike, and moves.js can compare them.
 const { silentKafka, stockGroupId, timeouts, topic } = require('./settings')
 
 require('./consumer')

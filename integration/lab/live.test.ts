@@ -6,6 +6,7 @@ import type { GroupDriver } from '../../test/support/driver'
 import { groupFlags, inspect } from '../../test/support/inspect'
 import { startGroup } from '../../test/support/shared-kafka'
 import { until } from '../../test/support/wait'
+import { withInstanceId } from '../versions/scenarios'
 import { browserTest, figuresOn, open, ownersOn, page, screenshot } from './browser'
 
 let group: GroupDriver
@@ -19,6 +20,8 @@ async function watch(): Promise<void> {
   server = spawn(process.execPath, [...program, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] })
   await open(/http:\S+/.exec(String(await once(server.stdout!, 'data')))![0])
 }
+
+const untilLogged = (text: string) => page.getByRole('log').getByText(text).waitFor({ timeout: 120_000 })
 
 const untilShown = (owners: ReadonlyMap<string, string>) =>
   until('that the page shows the assignment', async () => {
@@ -50,26 +53,31 @@ browserTest('the page and inspect show who waits, warms up and leaves', async ()
   await Promise.all([handingOver, group.member('old-1').stop()])
 })
 
-browserTest('the page shows versions, hand-overs, restarts and the total of moves', async () => {
+browserTest('the page shows versions, hand-overs and the total of moves', async () => {
   const options = (version: string) => ({ version, handOverTimeoutMs: 120_000 })
   group = await startGroup({ topics: { deployed: 4 }, traffic: 0, handOver: true, options: options('v1') })
   await group.add('old')
   await group.settled()
   await watch()
-  const untilLogged = (text: string) => page.getByRole('log').getByText(text).waitFor({ timeout: 120_000 })
   await page.locator('.name', { hasText: /^old version v1/ }).waitFor()
 
-  // A static member with a long session is still in the group when it restarts, however slow the machine is.
-  const next = { options: { ...options('v2'), groupInstanceId: 'pod' }, consumer: { sessionTimeout: 300_000 } }
-  await group.addWith('new', next)
+  await group.addWith('new', { options: options('v2') })
   await untilLogged('new joined and waits')
   await group.member('old').terminate()
   await untilLogged('old handed over to new: 4 of 4 partitions moved')
-  await group.member('new').kill()
-  await group.addWith('again', { ...next, clientId: 'new' })
-  await untilLogged('new restarted: no partition moved')
   await page.getByRole('heading', { name: '4 partitions moved since' }).waitFor()
   await screenshot('live-deploy')
+})
+
+browserTest('the page says that a member has restarted, and counts no moves for it', async () => {
+  group = await startGroup({ topics: { restarted: 4 }, traffic: 0 })
+  const first = await group.addWith('first', { ...withInstanceId('pod-0'), clientId: 'pod' })
+  await group.settled()
+  await watch()
+  await page.locator('.name', { hasText: 'pod' }).waitFor()
+  await first.kill()
+  await group.addWith('second', { ...withInstanceId('pod-0'), clientId: 'pod' })
+  await untilLogged('pod restarted: no partition moved')
 })
 
 browserTest('the page shows a live group, counts moves as its leader does, and survives an outage', async () => {
