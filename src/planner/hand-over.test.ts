@@ -65,6 +65,13 @@ test("a waiting member takes a dead member's partitions first, but not those rev
   expect(outcome({ a: old('t-0..1'), b, java: {}, n: fresh })).toBe('a: t-0,1 | b: t-2,3 | java: t-4,5 | n:')
 })
 
+test('of two members that expect the same partitions, the one of the newer generation keeps its share of them', () => {
+  const a = leaving('t-0..5')
+  const expecting = (generation: number) => ({ ...fresh, ...warming('t-3..5', 't-3..5'), generation })
+  expect(outcome({ a, m: expecting(7), n: expecting(8) })).toBe('a: t-0,1,2,3,4,5 | m: (t-0,1,2) | n: (t-3,4,5)')
+  expect(outcome({ a, m: expecting(8), n: expecting(7) })).toBe('a: t-0,1,2,3,4,5 | m: (t-3,4,5) | n: (t-0,1,2)')
+})
+
 test('a successor that is stopped itself gives way to the next', () => {
   const m = { leaving: true, incoming: claims('t-0..5') }
   expect(outcome({ a: leaving('t-0..5'), m, n: fresh })).toBe('a: t-0,1,2,3,4,5 | m: | n: (t-0,1,2,3,4,5)')

@@ -10,8 +10,9 @@ const { createErrorFromCode } = require('kafkajs/src/protocol/error')
 withFakeTimers()
 
 /**
- * Makes a `CommitQueue` with a fake coordinator. `commit('0@5')` commits offset 5 of partition 0. `respond(27, 0)`
- * answers the oldest open request, with one Kafka error code for each of its partitions; 0 or no code means success.
+ * Makes a `CommitQueue` with a fake coordinator. `commit('0@5')` commits offset 5 of partition 0, and `'0@5@note'` adds
+ * metadata. `respond(27, 0)` answers the oldest open request, with one Kafka error code for each of its partitions; 0 or
+ * no code means success.
  */
 function start() {
   const sent: string[] = []
@@ -34,7 +35,8 @@ function start() {
   const commit = (...commits: string[]) => {
     for (const each of commits) {
       const [partition, offset] = each.split('@').map(Number) as [number, number]
-      queue.add({ topic: 't', name: `t-${partition}`, entry: { partition, offset }, state: states[partition] }, error =>
+      const entry = { partition, offset, metadata: each.split('@')[2] ?? null }
+      queue.add({ topic: 't', name: `t-${partition}`, entry, state: states[partition] }, error =>
         settled.push(`${each} ${(error as { type: string } | null)?.type ?? 'ok'}`),
       )
     }
@@ -79,4 +81,32 @@ test('the commit of a lost partition is not retried, and fails', async () => {
   states[0]!.partition.phase = 'gone'
   await respond(25)
   expect([sent, settled]).toEqual([['0@1'], ['0@1 REBALANCE_IN_PROGRESS']])
+})
+
+test('a commit from before a partition was lost is not reported as stored when its next ownership commits', async () => {
+  const { commit, respond, sent, settled, states } = start()
+  commit('0@9')
+  states[0]!.partition.phase = 'gone'
+  states[0] = { partition: new Partition('t', 0) } as PartitionState
+  commit('0@2')
+  await respond(27)
+  await respond()
+  expect(sent).toEqual(['0@9', '0@2'])
+  expect(settled).toEqual(['0@9 REBALANCE_IN_PROGRESS', '0@2 ok'])
+})
+
+test('a commit shares the request in flight only if its offset, its metadata and its ownership are the same', async () => {
+  const { commit, respond, sent, states } = start()
+  const requestsFor = async (first: string, second: string, between = () => {}) => {
+    sent.length = 0
+    commit(first)
+    between()
+    commit(second)
+    for (let i = 0; i < sent.length; i++) await respond()
+    return sent.length
+  }
+  expect(await requestsFor('0@1@a', '0@1@a')).toBe(1)
+  expect(await requestsFor('0@2@a', '0@3@a')).toBe(2)
+  expect(await requestsFor('0@4@a', '0@4@b')).toBe(2)
+  expect(await requestsFor('0@5', '0@5', () => void (states[0] = { ...states[0] } as PartitionState))).toBe(2)
 })
