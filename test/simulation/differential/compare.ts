@@ -14,7 +14,7 @@ type Runs = allowed.Measured<Observed>
 export function compare(runs: Runs): Finding[] {
   const checks = [records, contents, batchCount, batchEvents]
   if (runs.stock.commits && runs.ours.commits) checks.push(commits, lifecycle, payloads, logLines, durations)
-  return checks.flatMap(check => [...check(runs)])
+  return [...runs.ours.findings, ...checks.flatMap(check => [...check(runs)])]
 }
 
 const both = (what: string, stock: unknown, ours: unknown) =>
@@ -102,8 +102,7 @@ function* lifecycle({ spec, stock, ours }: Runs): Iterable<Finding> {
 
 function* durations({ spec, stock, ours }: Runs): Iterable<Finding> {
   if (mistakes(stock).length > 0) return
-  const assignments = ({ sim }: Observed) => sim.services.map(({ assigned }) => assigned)
-  const hasOtherAssignment = !same(assignments(stock), assignments(ours))
+  const hasOtherAssignment = !same(stock.assignments, ours.assignments)
   for (const [phase, mine] of ours.phases) {
     const theirs = stock.phases.get(phase)!
     if (mine.ms <= allowed.withNoise(spec, theirs.ms)) continue

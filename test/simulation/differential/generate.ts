@@ -1,4 +1,5 @@
 // Generates a differential test's `spec` from a seed: plain data describing a service and its topics' records.
+import { someCallbacks, someListeners } from '../driver/hooks'
 import type { BatchOptions } from '../kafka/log'
 import { createRandom, mix, type Random } from '../runtime/random'
 
@@ -81,6 +82,10 @@ export function generate(seed: number) {
       partition: random.int(0, partitions.length - 1),
       afterMs: Math.round(random.logUniform(1, 1500)),
     })),
+    /** Stock kafkajs has no partition callbacks, so only the package's run has these. */
+    callbacks: someCallbacks(random, 1500),
+    /** Each listener of a rebalance event blocks its process for that long. */
+    listeners: someListeners(random, 20),
   }
 }
 

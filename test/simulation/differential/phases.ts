@@ -1,12 +1,16 @@
 // Runs a generated service through these phases, and measures each: starting, reading a backlog, reading live traffic,
 // reading again after a seek (`rewind`), receiving single records (`wait`), and stopping.
 import { check, type Violation } from '../../support/checker'
+import { Callbacks } from '../driver/callbacks'
+import { rebalanceEvents } from '../driver/events'
 import type { Service } from '../driver/service'
 import type { BatchOptions } from '../kafka/log'
+import { partitionsOf } from '../kafka/protocol'
 import type { Duration, Phase } from './allowed'
 import type { PartitionSpec, Spec } from './generate'
 import { runOptions } from './handler'
 import { sleep } from './helpers'
+import type { Finding } from './script'
 import type { Testbed } from './testbed'
 import { Workload } from './workload'
 
@@ -14,6 +18,10 @@ export interface Observed {
   sim: Testbed
   phases: Map<Phase, Duration>
   violations: Violation[]
+  /** What is wrong with the calls of the partition callbacks. */
+  findings: Finding[]
+  /** The partitions of each service before the stop. */
+  assignments?: (readonly string[])[]
   /** The committed offsets before and after `disconnect()`. Missing if the service got stuck in its backlog. */
   commits?: Record<'before' | 'after', number[]>
 }
@@ -24,9 +32,27 @@ const lasting = (ms: number): Duration => ({ ms, idleMs: ms, calls: 0, rounds: 0
 export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   prepare(sim, spec)
   const workload = new Workload(sim, spec)
+  const findings: Finding[] = []
+  const callbacks = new Callbacks({
+    recorder: sim.recorder,
+    log: text => sim.log(text),
+    mayBeZombie: () => false,
+    fail: (kind, text) => findings.push({ kind, text }),
+  })
   const start = () => {
-    const service = sim.service(spec.consumer)
+    const member = { name: `m${sim.services.length}`, lostAt: -1, mayHaveLost: false }
+    const assignor = callbacks.of(member, spec.callbacks, (_what, _keys, ms) => workload.callbackBegins(ms))
+    const without = rebalanceEvents.filter(type => !(type in spec.listeners))
+    const service = sim.service({ ...spec.consumer, assignor }, without)
+    for (const type of rebalanceEvents) {
+      const ms = spec.listeners[type]
+      if (ms) service.on(type, () => (sim.clock.now += ms))
+    }
     return service.start(runOptions(service, spec, workload))
+  }
+  const time = async (action: () => Promise<unknown>) => {
+    const read = workload.stopwatch()
+    return lasting((await sim.time(action())) < Infinity ? read() : Infinity)
   }
   const send = ({ topic, id }: PartitionSpec, batch: BatchOptions & { count: number }) =>
     workload.update(() => sim.cluster.produce(topic, id, batch.count, batch))
@@ -36,16 +62,16 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
     // Each of these services commits before its handler returns, so no hand-over may repeat a record.
     const history = sim.recorder.history(() => true, spec.consumer.readUncommitted)
     for (const [phase, { ms }] of phases) sim.figures[phase] = ms
-    return { sim, phases, violations: check({ ...history, mayLeaveUncommitted: () => false }) }
+    return { sim, phases, findings, violations: check({ ...history, mayLeaveUncommitted: () => false }) }
   }
 
-  phases.set('start', lasting(await sim.time(start())))
+  phases.set('start', await time(start))
   const rebalanced = spec.second && addMember(sim, spec.second, start)
   phases.set('backlog', await measure())
   if (workload.unread.length > 0) return observed()
   await rebalanced
   // Wait until the handler has resumed its paused partitions, so that no pause counts towards the next phase.
-  await sim.until(() => workload.paused.size === 0)
+  await sim.until(() => workload.paused.size === 0 && !callbacks.isRunning)
   // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the partition's
   // end offset. Give it 500 ms for that lookup before the live traffic starts.
   await sleep(500)
@@ -76,14 +102,16 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
 
   await sleep(500)
   const before = sim.committed
-  phases.set('stop', lasting(await sim.time(Promise.all(sim.services.map(({ consumer }) => consumer.disconnect())))))
-  return { ...observed(), commits: { before, after: sim.committed } }
+  const assignments = sim.services.map(partitionsAt)
+  phases.set('stop', await time(() => Promise.all(sim.services.map(({ consumer }) => consumer.disconnect()))))
+  for (const { name } of sim.services) callbacks.ended(name)
+  return { ...observed(), assignments, commits: { before, after: sim.committed } }
 }
 
 /** Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. */
 async function measureReading(sim: Testbed, workload: Workload, begin?: () => unknown): Promise<Duration> {
-  workload.update()
-  const [since, idleMs, calls, generation] = [sim.now, workload.idleMs, workload.calls, sim.group.generation]
+  const read = workload.stopwatch()
+  const [idleMs, calls, generation] = [workload.idleMs, workload.calls, sim.group.generation]
   sim.log('a phase begins')
   await begin?.()
   for (let before = ''; workload.unread.length > 0 && before !== String([...workload.positions]); ) {
@@ -94,7 +122,7 @@ async function measureReading(sim: Testbed, workload: Workload, begin?: () => un
     await sim.until(() => workload.unread.length === 0 || sim.clock.events > busyAt)
   }
   return {
-    ms: Math.round(sim.now - since),
+    ms: read(),
     idleMs: Math.round(workload.idleMs - idleMs),
     calls: workload.calls - calls,
     rounds: sim.group.generation - generation,
@@ -112,15 +140,21 @@ function prepare(sim: Testbed, { topics, partitions }: Spec) {
   }
 }
 
+/** A service's assignment at the coordinator. Not every service has a GROUP_JOIN listener that could tell. */
+function partitionsAt({ name, sim: { group } }: Service): readonly string[] {
+  const member = group.all.find(({ id }) => group.clientIds.get(id) === name)
+  return member && group.state === 'stable' && group.pendingSync.size === 0 ? partitionsOf(member.assignment) : []
+}
+
 /** Starts a second member and, if `second.replaces`, later stops the first. Resolves once all partitions are owned. */
 async function addMember(sim: Testbed, second: Exclude<Spec['second'], false>, start: () => Promise<Service>) {
   const first = sim.services[0]!
   const { partitions } = sim.cluster
   await sleep(second.afterMs)
   const added = await start()
-  await sim.until(() => first.assigned.length + added.assigned.length === partitions.length)
+  await sim.until(() => partitionsAt(first).length + partitionsAt(added).length === partitions.length)
   if (!second.replaces) return
   await sleep(second.afterMs)
   await first.consumer.disconnect()
-  await sim.until(() => added.assigned.length === partitions.length)
+  await sim.until(() => partitionsAt(added).length === partitions.length)
 }

@@ -2,7 +2,7 @@
 // consumer services that use stock kafkajs in one run and the package in the other. Scripts receive it as `sim`.
 
 import type { Violation } from '../../support/checker'
-import type { Payloads } from '../driver/events'
+import type { ConsumerEvent, Payloads } from '../driver/events'
 import { type Assigner, type RunOptions, Service, type ServiceOptions } from '../driver/service'
 import { Simulation, type SimulationOptions } from '../driver/simulation'
 import type { BatchOptions } from '../kafka/log'
@@ -155,9 +155,10 @@ export class Testbed extends Simulation {
     }
   }
 
-  service(options?: ServiceOptions): Service {
+  /** Creates a service that listens to all events of its consumer, but for those in `without`. */
+  service(options?: ServiceOptions, without?: readonly ConsumerEvent[]): Service {
     const service = new Service(this, this.services.length, [this.assigner], options)
-    service.recordEvents()
+    service.recordEvents(without)
     if (this.assigner === 'stock' || options?.plansOnly) this.recorder.mayLeaveUncommitted.add(service.name)
     this.services.push(service)
     return service

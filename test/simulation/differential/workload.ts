@@ -13,6 +13,9 @@ export class Workload {
   /** The total ms in which an unpaused partition had records waiting although the consumer had a free worker. */
   idleMs = 0
   calls = 0
+  /** The total ms in which a partition callback ran. Records may wait then, so it is no part of `idleMs`. */
+  callbackMs = 0
+  private callbacksEndAt = 0
   private updatedAt = 0
 
   constructor(
@@ -39,9 +42,25 @@ export class Workload {
     const { working, paused, sim } = this
     const isReady = (key: string) => !working.has(key) && !paused.has(key)
     const isWorkerFree = working.size < this.spec.run.partitionsConsumedConcurrently
-    if (isWorkerFree && this.unread.some(isReady)) this.idleMs += sim.now - this.updatedAt
+    const inCallbacksMs = Math.max(0, Math.min(sim.now, this.callbacksEndAt) - this.updatedAt)
+    this.callbackMs += inCallbacksMs
+    if (isWorkerFree && this.unread.some(isReady)) this.idleMs += sim.now - this.updatedAt - inCallbacksMs
     this.updatedAt = sim.now
     change?.()
+  }
+
+  callbackBegins(ms: number): void {
+    this.update(() => (this.callbacksEndAt = Math.max(this.callbacksEndAt, this.sim.now + ms)))
+  }
+
+  /** Starts a stopwatch that stands still during the partition callbacks, which stock kafkajs does not have. */
+  stopwatch(): () => number {
+    const read = () => {
+      this.update()
+      return this.sim.now - this.callbackMs
+    }
+    const since = read()
+    return () => Math.round(read() - since)
   }
 
   /** Makes the consumer seek to `offset`, or to the start of the log if `offset` lies before that start. */

@@ -18,6 +18,8 @@ interface ConsumerPayloads {
 }
 export type ConsumerEvent = keyof ConsumerPayloads
 
+export const rebalanceEvents = ['REBALANCING', 'GROUP_JOIN'] as const
+
 /** Whether a key of `consumer.events` is recorded. The events about single requests are too many. */
 export const isRecorded = (type: string): type is ConsumerEvent => !type.startsWith('REQUEST')
 

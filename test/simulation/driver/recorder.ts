@@ -17,6 +17,8 @@ export class Recorder implements Observer {
   /** The members that may hand over a partition without a commit. */
   readonly mayLeaveUncommitted = new Set<string>()
   readonly log: LogEntry[] = []
+  /** Is called whenever a handler begins a record. */
+  onStarted: ((call: Call) => void) | undefined
   /** By partition and offset: the name of the member that last finished the record. */
   private readonly finishers = new Map<string, string[]>()
   private readonly handlings: Handling[] = []
@@ -57,6 +59,7 @@ export class Recorder implements Observer {
     const call = { topic, partition, offset, member: name, start: this.now(), calledAt }
     this.handlings.push(call)
     this.running.add(call)
+    this.onStarted?.(call)
     return call
   }
 

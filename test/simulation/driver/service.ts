@@ -4,7 +4,7 @@ import type * as kafkajs from 'kafkajs'
 import type { Assignor, AssignorOptions, ConsumerStatus } from '../../../src'
 import { Process } from '../runtime/clock'
 import type { Client, Link } from '../runtime/network'
-import { type ConsumerEvent, type Event, isRecorded, type Payloads } from './events'
+import { type ConsumerEvent, type Event, isRecorded, type Payloads, rebalanceEvents } from './events'
 import { HandlerCalls } from './handler-calls'
 import type { Simulation } from './simulation'
 
@@ -113,10 +113,11 @@ export class Service {
   }
 
   /** Fills `events`. That takes listeners of the rebalance events, which the package treats as the service's own. */
-  recordEvents(): void {
+  recordEvents(without: readonly ConsumerEvent[] = []): void {
     for (const type of Object.keys(this.consumer.events).filter(isRecorded))
-      this.on(type, payload => this.record(type, payload))
-    this.on('GROUP_JOIN', () => this.autoCommit || this.sim.recorder.note('restart', this))
+      if (!without.includes(type)) this.on(type, payload => this.record(type, payload))
+    const last = rebalanceEvents.findLast(type => !without.includes(type))
+    if (last) this.on(last, () => this.autoCommit || this.sim.recorder.note('restart', this))
   }
 
   on<T extends ConsumerEvent>(type: T, listener: (payload: Payloads[T]) => unknown): this {

@@ -37,9 +37,13 @@ export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
       const result = error === undefined ? '' : ` = ${errorName(error)}`
       cluster.log(`b${broker.id} < ${link.process.name} ${api.name} ${text}${result}`)
     }
+    const isProbe = api.name === 'JoinGroup' && body.includes('sticky-assignor-probe')
+    const loss = link.process.lossOf?.(isProbe ? 'Probe' : api.name)
+    if (loss?.what === 'request') return link.lose(loss)
     const respond = (response: object) => {
       busy = false
       if (peer.closed) return
+      if (loss) return link.lose(loss)
       const frame = encode({ size: int32, id: int32, response: responses[api.name] }, { id, response })
       frame.writeInt32BE(frame.length - 4)
       link.respond(frame)

@@ -73,6 +73,11 @@ export abstract class Membership {
     return [...this.members.values()]
   }
 
+  /** Whether a round has begun that this member has not joined yet. */
+  waitsFor({ id }: GroupMember) {
+    return this.state === 'preparing' && !this.joins.has(id)
+  }
+
   join(request: JoinRequest, reply: (response: JoinResponse) => void) {
     const { memberId, instanceId, sessionTimeout, rebalanceTimeout, protocols } = request
     if (this.state !== 'empty' && !firstShared(this.all, protocols))

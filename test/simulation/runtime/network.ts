@@ -6,8 +6,14 @@ import type { Random } from './random'
 
 let ids = 0
 
-/** A process that opens connections. Brokers call `onRequest` with the name of each API that it requests. */
-export type Client = Process & { onRequest?(api: string, link: Link): void }
+/**
+ * A process that opens connections. Brokers call `onRequest` with the name of each API that it requests, and ask
+ * `lossOf` whether the request or its response gets lost.
+ */
+export type Client = Process & { onRequest?(api: string, link: Link): void; lossOf?(api: string): Loss | undefined }
+
+/** TCP loses data only with its connection, which is either reset or `silently` drops all further packets. */
+export type Loss = { what: 'request' | 'response'; silently?: boolean }
 
 /** What the network needs to know of a broker. */
 export abstract class Server {
@@ -128,6 +134,11 @@ export class Link {
     const cut = bytes.length > 8 && random.chance(0.05) ? random.int(1, bytes.length - 1) : 0
     if (cut) this.toClient(() => this.socket.receive(bytes.subarray(0, cut)))
     this.toClient(() => this.socket.receive(cut ? bytes.subarray(cut) : bytes))
+  }
+
+  lose({ silently }: Loss) {
+    if (silently) this.isBlackholed = true
+    else this.reset(true)
   }
 
   /** The broker closes the connection: with RST if `hard`, else with FIN. */

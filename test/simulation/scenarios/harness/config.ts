@@ -1,5 +1,6 @@
 // The settings of a scenario and of its members. Times are in ms.
 import type { AssignorOptions } from '../../../../src'
+import type { CallbackDurations } from '../../driver/callbacks'
 import type { Assigner } from '../../driver/service'
 
 export const assigners = ['cooperative', 'sticky', 'range', 'roundrobin', 'stock', 'foreign'] as const
@@ -44,9 +45,10 @@ export class Config {
   /** The probability that handling a record takes `slowMs` instead of about `handlerMs`. */
   slowProbability = 0
   slowMs = 0
-  /** Whether members have onPartitionsAssigned, -Revoked and -Lost callbacks, which take `callbackMs`. */
-  callbacks = false
-  callbackMs = 1
+  /** The partition callbacks that members have, and how long each takes: `{ assigned: 0, lost: 2000 }`. */
+  callbacks: CallbackDurations = {}
+  /** The rebalance listeners that members have, and for how long each pauses all partitions, as if to flush. */
+  listeners: { REBALANCING?: number; GROUP_JOIN?: number } = {}
   /** Whether onPartitionsAssigned seeks to three records before the committed offset. */
   seeksBack = false
   /** The simulated CPU time of the members: see `Process.cost` in runtime/clock.ts. */

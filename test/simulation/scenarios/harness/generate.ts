@@ -1,5 +1,6 @@
 // Generates a random scenario from a seed: its settings, and a list of timed steps such as starting a member or killing
 // a broker. The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
+import { someCallbacks, someListeners } from '../../driver/hooks'
 import type { Assigner } from '../../driver/service'
 import { createRandom, mix, type Random } from '../../runtime/random'
 import { Config, type PodSpec } from './config'
@@ -24,9 +25,14 @@ type Drawn = Exclude<StepKind, 'setClock' | 'blackhole' | 'brokerStart' | 'empty
 const membershipSteps: Drawn[] = ['start', 'start', 'stop', 'stop', 'restart']
 /** The steps that call `consumer.pause()` and `consumer.seek()`. They also occur in scenarios without faults. */
 const apiSteps: Drawn[] = ['pause', 'seek']
-const frequentFaults: Drawn[] = ['kill', 'freeze', 'brokerStop', 'coordinator', 'leader', 'truncate']
+const frequentFaults: Drawn[] = ['kill', 'freeze', 'brokerStop', 'coordinator', 'leader', 'truncate', 'lose', 'lose']
 const rareFaults: Drawn[] = ['reset', 'cut', 'grow', 'throw', 'deleteTopic', 'describe', 'omitOffsets']
 const faultSteps = [...frequentFaults, ...frequentFaults, ...rareFaults]
+/** The requests that `lose` picks from. Those of a round count double, because a member sends few of them. */
+const requests = [
+  ...['ApiVersions', 'Metadata', 'FindCoordinator', 'ListOffsets', 'OffsetFetch', 'Fetch', 'OffsetCommit', 'Heartbeat'],
+  ...['JoinGroup', 'JoinGroup', 'SyncGroup', 'SyncGroup', 'Probe', 'LeaveGroup', 'DescribeGroups'],
+]
 
 export function randomScenario(seed: number, options: RandomOptions): Scenario {
   const { assigner, faults, ms, statics, deploy, units } = options
@@ -158,8 +164,9 @@ function settings(random: Random, assigner: Config['assigner'], ms: number | und
     handlerMs: random.logUniform(0.5, 10),
     slowProbability: random.chance(0.4) ? 0.003 : 0,
     slowMs: random.logUniform(100, 4000),
-    callbacks: assigner !== 'stock' && random.chance(0.5),
-    callbackMs: random.logUniform(0.1, 300),
+    // An eager member runs its callbacks within the rebalance timeout, one after another and after its handlers.
+    callbacks: someCallbacks(random, assigner === 'cooperative' ? 2800 : 600),
+    listeners: someListeners(random, 2000),
     seeksBack: random.chance(0.1),
     transactions: random.chance(0.2),
     retries: random.pick([5, 5, 12]),
@@ -169,7 +176,11 @@ function settings(random: Random, assigner: Config['assigner'], ms: number | und
       [0.2, 5],
       [2, 40],
     ]),
-    options: random.chance(0.3) ? { heartbeatIntervalMs: random.pick([100, 500, 2000]) } : {},
+    options: {
+      ...(random.chance(0.3) && { heartbeatIntervalMs: random.pick([100, 500, 2000]) }),
+      ...(random.chance(0.2) && { drainTimeoutMs: random.pick([0, 50, 1500]) }),
+      ...(random.chance(0.2) && { serviceKeepsUncommittedRecords: true }),
+    },
     producedEveryMs: partitions * random.logUniform(100, 1500),
     durationMs: ms ?? random.int(30, 90) * 1000,
   }
@@ -205,6 +216,11 @@ function draw(kind: Drawn, at: number, random: Random, config: Config, nextMembe
       return [{ at, do: kind, who, ms: logUniform(50, 2.5 * sessionTimeout) }]
     case 'cut':
       return [{ at, do: kind, who, broker: int(0, brokers), ms: logUniform(50, 2 * sessionTimeout) }]
+    case 'lose': {
+      const what = random.pick(['request', 'response'] as const)
+      const skip = chance(0.5) ? 0 : int(1, 3)
+      return [{ at, do: kind, who, request: random.pick(requests), skip, what, silently: chance(0.4) }]
+    }
     case 'coordinator':
       return [{ at, do: kind, broker, loseMs }]
     case 'leader':

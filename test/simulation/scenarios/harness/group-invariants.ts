@@ -131,12 +131,30 @@ export class GroupInvariants {
       this.sim.fail('endless rebalances', `${group.generation - this.generation} generations without a cause`)
     for (const partition of this.sim.cluster.partitions) this.checkProgress(partition)
     this.checkStickiness()
+    this.checkJoinDelays()
     // A member that has waited handOverTimeoutMs needs one round to get its share, and only a fault can hold that up.
     const limit =
       (this.sim.config.options.handOverTimeoutMs ?? 20_000) + (this.sim.hadFault ? this.convergenceMs : 6000)
     for (const { name, handOverSince } of this.sim.live())
       if (handOverSince >= 0 && clock.now - Math.max(handOverSince, this.sim.hadFault ? faultAt : 0) > limit)
         this.sim.fail('hand-over does not end', `${name} waits or warms up since ${Math.round(handOverSince)}`)
+  }
+
+  /**
+   * Slow handlers and callbacks hold up only their own partitions, not the group. A cooperative member waits for its
+   * handlers for `drainTimeoutMs`, and as long again for its commits and onPartitionsRevoked.
+   */
+  private checkJoinDelays() {
+    const { clock, config, group, hadFault } = this.sim
+    if (config.assigner !== 'cooperative' || hadFault) return
+    const limit =
+      2 * (config.options.drainTimeoutMs ?? 500) + 2 * (config.cost?.[1] ?? 0) + 40 * config.latency[1] + 200
+    for (const member of this.sim.live()) {
+      const entry = this.sim.inGroup(member)
+      if (!entry || !group.waitsFor(entry) || member.toldToJoin.generation !== group.generation) continue
+      const ms = Math.round(clock.now - member.toldToJoin.at)
+      if (ms > limit) this.sim.fail('late join', `${member.name} for ${ms} ms`, member)
+    }
   }
 
   /** Reports a violation if an unpaused partition has unhandled records and goes too long without a handler call. */

@@ -3,7 +3,6 @@ import type { Consumer, EachBatchPayload, EachMessagePayload, KafkaMessage, Offs
 import { partitionKey } from '../../../support/history'
 import { sleep } from '../../runtime/clock'
 import { createRandom, mix, type Random } from '../../runtime/random'
-import type { CallbackInvariants } from './callback-invariants'
 import type { PodFacts, World } from './world'
 
 export class Handlers {
@@ -17,7 +16,6 @@ export class Handlers {
   constructor(
     private readonly sim: World,
     private readonly member: PodFacts,
-    private readonly callbacks: CallbackInvariants,
   ) {
     this.random = createRandom(mix(sim.seed, 100 + member.spec.who))
   }
@@ -33,7 +31,6 @@ export class Handlers {
     const { config, recorder } = this.sim
     if (member.gone) member.wasActiveAfterStop = true
     const call = recorder.started(member, { topic, partition, offset: Number(message.offset) }, calledAt)
-    this.callbacks.handlerStarted(member, call)
     await sleep(random.chance(config.slowProbability) ? config.slowMs : config.handlerMs * (0.5 + random.next()))
     const fails = this.throwNext
     this.throwNext = false

@@ -2,16 +2,18 @@
 import type { Consumer, LogEntry, PartitionAssigner } from 'kafkajs'
 import type { AssignorOptions, WarmUpEvent } from '../../../../src'
 import { partitionKey } from '../../../support/history'
+import { type Callbacks, keysOf } from '../../driver/callbacks'
 import { Service } from '../../driver/service'
 import type { Partition } from '../../kafka/cluster'
-import { type Process, sleep } from '../../runtime/clock'
-import { type CallbackInvariants, keysOf } from './callback-invariants'
+import { sleep } from '../../runtime/clock'
+import type { Client } from '../../runtime/network'
 import type { PodSpec } from './config'
 import { Handlers } from './handlers'
+import { addListeners } from './listeners'
 import { PodFacts, type World } from './world'
 
 export class Pod extends PodFacts {
-  readonly process: Process
+  readonly process: Client
   readonly handlers: Handlers
   private readonly service: Service
   private readonly consumer: Consumer
@@ -19,17 +21,18 @@ export class Pod extends PodFacts {
 
   constructor(
     private readonly sim: World,
-    private readonly callbacks: CallbackInvariants,
+    private readonly callbacks: Callbacks<PodFacts>,
     spec: PodSpec,
   ) {
     super(spec, sim.config, sim.clock.now)
-    this.handlers = new Handlers(sim, this, callbacks)
+    this.handlers = new Handlers(sim, this)
     this.service = this.create()
     this.consumer = this.service.consumer
     this.process = this.service.process
     this.process.cost = sim.config.cost
     this.process.member = this
     this.listen()
+    addListeners(sim, this, this.service, ms => this.pause(sim.cluster.partitions, ms))
     this.log('starts')
     this.process.run(() =>
       this.start().catch(error => {
@@ -121,11 +124,6 @@ export class Pod extends PodFacts {
     })
   }
 
-  /** If a consumer lists a third-party assigner, the package does not take over, and kafkajs runs its own loop. */
-  private get usesStockLoop() {
-    return this.isStock || this.assigners.includes('foreign')
-  }
-
   /** Wraps an assigner factory, to get at the offsets that kafkajs' internal cluster object shares with producers. */
   private sharingOffsets(factory: PartitionAssigner): PartitionAssigner {
     return config => {
@@ -138,7 +136,9 @@ export class Pod extends PodFacts {
   private assignorOptions(): AssignorOptions {
     const { config } = this.sim
     return {
-      ...(config.callbacks && this.callbacks.of(this, key => config.seeksBack && this.seekBack(key))),
+      ...this.callbacks.of(this, config.callbacks, (what, keys) => {
+        if (what === 'assigned' && config.seeksBack) for (const key of keys) this.seekBack(key)
+      }),
       rackId: this.spec.rack,
       groupInstanceId: this.instance,
       onStop: this.spec.onStop,
@@ -206,15 +206,17 @@ export class Pod extends PodFacts {
     })
   }
 
-  pause({ topic, id, key }: Partition, ms: number) {
+  pause(partitions: Partition[], ms: number) {
     if (!this.ran || this.stopping) return
-    this.callConsumer(`pauses ${key} for ${Math.round(ms)} ms`, () => {
-      this.consumer.pause([{ topic, partitions: [id] }])
-      this.paused.add(key)
+    const keys = partitions.map(({ key }) => key)
+    const targets = partitions.map(({ topic, id }) => ({ topic, partitions: [id] }))
+    this.callConsumer(`pauses ${keys.join(' ')} for ${Math.round(ms)} ms`, () => {
+      this.consumer.pause(targets)
+      for (const key of keys) this.paused.add(key)
       this.hasPaused = true
       setTimeout(() => {
-        this.paused.delete(key)
-        this.callConsumer(`resumes ${key}`, () => this.consumer.resume([{ topic, partitions: [id] }]))
+        for (const key of keys) this.paused.delete(key)
+        this.callConsumer(`resumes ${keys.join(' ')}`, () => this.consumer.resume(targets))
       }, ms)
     })
   }
@@ -316,7 +318,7 @@ export class Pod extends PodFacts {
     const { network, clock } = sim
     const timers = [...process.timers].filter(timer => !timer.isUnrefed)
     const open = [...network.links].filter(link => link.process === process && !link.socket.ended)
-    this.callbacks.ended(this)
+    this.callbacks.ended(name)
     const status = sim.hadFault ? undefined : this.service.assignor?.status()
     if (status?.healthy === false) sim.fail('unhealthy after a stop', `${name}: ${status.reason}`, this)
     if (timers.length + open.length === 0) return

@@ -3,20 +3,20 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { RebalanceReport } from '../../../../src'
 import { check } from '../../../support/checker'
 import { leftoversOf } from '../../driver/leftovers'
+import { Callbacks } from '../../driver/callbacks'
 import type { Modules, Trace } from '../../driver/simulation'
-import { CallbackInvariants } from './callback-invariants'
 import { Deploys } from './deploy'
 import { GroupInvariants } from './group-invariants'
 import type { Pod } from './pod'
 import type { Scenario } from './scenario'
 import { type Step, takeStep } from './steps'
-import { World } from './world'
+import { type PodFacts, World } from './world'
 
 /** How long members may take to find a new coordinator. */
 const lookupMs = 5000
 
 class GroupSimulation extends World<Pod> {
-  readonly callbacks = new CallbackInvariants(this)
+  readonly callbacks = new Callbacks<PodFacts>(this)
   readonly groupInvariants = new GroupInvariants(this)
   readonly deploys = new Deploys(this)
   private converged = false
@@ -24,6 +24,14 @@ class GroupSimulation extends World<Pod> {
   /** The member to which the coordinator has given this member id. */
   private memberOf(id: string) {
     return this.members.find(({ name }) => name === this.group.clientIds.get(id))!
+  }
+
+  override log(text: string) {
+    super.log(text)
+    const [, name] = /< (\S+) Heartbeat .* = rebalanceInProgress/.exec(text) ?? []
+    const member = name && this.members.find(each => each.name === name)
+    const { generation } = this.group
+    if (member && member.toldToJoin.generation !== generation) member.toldToJoin = { at: this.clock.now, generation }
   }
 
   private observeCoordinator() {

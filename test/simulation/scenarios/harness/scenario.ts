@@ -32,6 +32,8 @@ export const savedFiles = () =>
 export function loadScenarios(file: string): Scenario[] {
   const { seed = 1, variations = 1, config, steps, reaches }: ScenarioFile = JSON.parse(readFileSync(file, 'utf8'))
   const { members = 0, ...settings } = config
+  const unknown = Object.keys(settings).find(key => !(key in new Config()))
+  if (unknown) throw new Error(`${file}: there is no setting ${unknown}`)
   const opening: SavedStep = { at: 0, do: 'start', who: 0, times: members }
   const name = basename(file, '.json')
   return Array.from({ length: variations }, (_, i) => {

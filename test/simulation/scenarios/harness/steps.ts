@@ -2,15 +2,16 @@
 // virtual time `at`. The function may return how long its effect lasts, in ms. Except in `start`, the parameters `who`,
 // `part` and `topic` are indexes into the running members, the partitions and the topics, and wrap around. `as` is the
 // number of a new member.
+import type { Callbacks } from '../../driver/callbacks'
 import type { StopOptions } from '../../kafka/cluster'
-import type { CallbackInvariants } from './callback-invariants'
+import type { Loss } from '../../runtime/network'
 import type { PodSpec } from './config'
 import type { Deploys, Rollout } from './deploy'
 import type { GroupInvariants } from './group-invariants'
 import { Pod } from './pod'
-import type { World } from './world'
+import type { PodFacts, World } from './world'
 
-type Stage = World<Pod> & { callbacks: CallbackInvariants; groupInvariants: GroupInvariants; deploys: Deploys }
+type Stage = World<Pod> & { callbacks: Callbacks<PodFacts>; groupInvariants: GroupInvariants; deploys: Deploys }
 type Action<Parameters> = (sim: Stage, step: Parameters) => unknown
 type Numbers<Name extends string> = Record<Name, number>
 
@@ -88,7 +89,7 @@ const steps = {
   pause: onMember((sim, member, { part, ms }: Numbers<'part' | 'ms'>) => {
     const partition = at(sim.cluster.partitions, part)!
     const owner = ownerOf(sim, partition.key) ?? member
-    owner.pause(partition, ms)
+    owner.pause([partition], ms)
   }),
   seek(sim, { part, back }: Numbers<'part' | 'back'>) {
     const partition = at(sim.cluster.partitions, part)!
@@ -144,6 +145,19 @@ const steps = {
       if (link.process !== process || link.lastRequest !== request) continue
       sim.log(`the connection of ${name} for ${request} is blackholed`)
       link.isBlackholed = true
+    }
+  }),
+  /**
+   * Loses a member's next request of the type `request`, or its response. With `skip`, that many get through first. The
+   * JoinGroup with which the package asks for the group's protocols is of the type 'Probe'.
+   */
+  lose: onMember((sim, member, { request, skip = 0, ...loss }: { request: string; skip?: number } & Loss) => {
+    member.process.lossOf = api => {
+      if (api !== request || skip-- > 0) return undefined
+      delete member.process.lossOf
+      member.log(`loses ${loss.what} of ${api} ${loss.silently ? 'silently' : 'with its connection'}`)
+      sim.lostRequest(member, api, loss)
+      return loss
     }
   }),
 

@@ -3,6 +3,7 @@
 import type { Assigner } from '../../driver/service'
 import { type Modules, Simulation, type Trace } from '../../driver/simulation'
 import { partitionsOf } from '../../kafka/protocol'
+import type { Loss } from '../../runtime/network'
 import { createRandom, mix, type Random } from '../../runtime/random'
 import type { Config, Milestone, PodSpec, Setup } from './config'
 import { LogInvariants } from './log-invariants'
@@ -19,6 +20,8 @@ export class PodFacts {
   failed: Error | undefined
   crashed: { restart: boolean; error: Error } | undefined
   joinedAt = -1
+  /** When a heartbeat first told it of the round that ends `generation`. */
+  toldToJoin = { at: -1, generation: -1 }
   /** When the member was told to stop, and when its disconnect() finished. */
   stopAt = -1
   stoppedAt = -1
@@ -54,6 +57,13 @@ export class PodFacts {
     this.isStock = this.assigners.every(name => name === 'stock')
   }
 
+  /** If a consumer lists a third-party assigner, the package does not take over, and kafkajs runs its own loop. */
+  get usesStockLoop() {
+    return this.isStock || this.assigners.includes('foreign')
+  }
+  get mayHaveLost() {
+    return this.mayBeEvictedUntil >= 0
+  }
   get stopping() {
     return this.stopAt >= 0
   }
@@ -165,6 +175,18 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
     clock.at(member.mayBeEvictedUntil, null, 11, () => {
       if (clock.now >= member.mayBeEvictedUntil) this.recorder.note('noticed', member)
     })
+  }
+
+  /** Notes that a request or its response is lost. That delays the member until it has given the connection up. */
+  lostRequest(member: PodFacts, api: string, { silently }: Loss) {
+    const { clock, config } = this
+    let ms = silently ? 6000 : 1000
+    if (silently && ['JoinGroup', 'SyncGroup'].includes(api)) ms = Math.max(ms, config.sessionTimeout / 2)
+    if (silently && member.usesStockLoop) ms = Math.max(30_000, config.rebalanceTimeout + 5000)
+    this.faultAt = Math.max(this.faultAt, clock.now + ms)
+    // A commit gets 6 s, and heartbeats wait behind it. So a session of under 8 s may expire: see docs/operations.md.
+    if (member.usesStockLoop || config.sessionTimeout < 8000) this.silence(member, ms)
+    else this.trouble(member, ms)
   }
 
   /** Notes that the member has lost its session, which needs a cause: see `silence()`. */
