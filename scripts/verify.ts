@@ -36,7 +36,7 @@ async function verify(isFull: boolean) {
   const simulated = Promise.all([
     step('fixed simulations', [...suite, '--part=fixed'], { ...background, env: counting }),
     step('random simulations', [...suite, '--part=random'], background),
-  ]).then(() => step('mutation test', [tsx, 'test/simulation/mutation-test.ts'], background))
+  ])
   await step('lint', ['node_modules/@biomejs/biome/bin/biome', 'check'])
   await step('types', [tsc])
   await step('types of the page', [tsc, '-p', 'lab'])

@@ -3,11 +3,12 @@
 import { parseArgs } from 'node:util'
 import { root } from '../support/root'
 import { runAll } from './runner/pool'
+import { suite } from './runner/suite'
 import { Summary } from './runner/summary'
 import { matchingScripts, randomCalls, randomService, seeds, type Task } from './runner/tasks'
 import { assigners } from './scenarios/harness/config'
 import { randomScenario } from './scenarios/harness/generate'
-import { loadScenarios, savedFiles } from './scenarios/harness/scenario'
+import { loadScenarios } from './scenarios/harness/scenario'
 
 const { values } = parseArgs({
   options: {
@@ -34,37 +35,6 @@ const { values } = parseArgs({
   },
 })
 
-/**
- * These scripts count calls with V8's coverage, which would end the gate's own count in the fixed part. They also make
- * V8 discard its optimised code, so they come first in the random part.
- */
-const countingScripts = 'many partitions do not slow down'
-
-/**
- * The fixed part of `--suite` is the scripts and the saved scenarios. In the random part, the first ten scenarios and
- * differential tests are marked to run `twice`, which checks that a seed always gives the same run.
- */
-function* suite(first: number, runs: number): Generator<Task> {
-  if (values.part !== 'random')
-    yield* [...matchingScripts(`^(?!${countingScripts})`), ...savedFiles().flatMap(loadScenarios)]
-  if (values.part === 'fixed') return
-  yield* matchingScripts(countingScripts)
-  const usual = ['cooperative', 'cooperative', 'sticky', 'cooperative', 'cooperative', 'range', 'roundrobin'] as const
-  for (const [i, seed] of seeds(first, runs).entries()) {
-    const options = { assigner: usual[i % usual.length]!, faults: i % 2 ? 'all' : 'joins', ms: 8000 } as const
-    yield { ...randomScenario(seed, options), twice: i < 10 }
-  }
-  for (const assigner of ['mixed', 'changeover', 'cooperative'] as const)
-    for (const seed of seeds(first, 0.03 * runs))
-      yield randomScenario(seed, { assigner, statics: assigner === 'cooperative', faults: 'all', ms: 8000 })
-  for (const seed of seeds(first, 0.12 * runs)) {
-    const [deploy, units] = [seed % 4 > 0, seed % 4 < 2]
-    yield randomScenario(seed, { assigner: 'cooperative', faults: seed % 3 ? 'all' : 'joins', ms: 8000, deploy, units })
-  }
-  yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
-  yield* seeds(first, 0.1 * runs).map(randomCalls)
-}
-
 function* selection(first: number, runs: number): Generator<Task> {
   const { scenario, script, differential, statics, deploy, units } = values
   const assigner = ([...assigners, 'mixed', 'changeover'] as const).find(name => name === values.assigner)
@@ -80,8 +50,8 @@ function* selection(first: number, runs: number): Generator<Task> {
 }
 
 function* tasks(): Generator<Task> {
-  const [first, runs] = [Number(values.seed ?? 1), Number(values.runs ?? (values.suite ? 400 : 1))]
-  for (const task of (values.suite ? suite : selection)(first, runs))
+  const [first, runs] = [Number(values.seed ?? 1), values.runs ? Number(values.runs) : undefined]
+  for (const task of values.suite ? suite(first, runs, values.part) : selection(first, runs ?? 1))
     yield 'steps' in task ? { ...task, config: { ...task.config, ...JSON.parse(values.set) } } : task
 }
 

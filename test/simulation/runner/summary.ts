@@ -1,4 +1,4 @@
-import type { Result, Task } from './tasks'
+import { isOurs, type Result, type Task } from './tasks'
 
 /** Adds up the results of many runs. `toString()` lists each kind of violation, with the seeds that reproduce it. */
 export class Summary {
@@ -16,9 +16,8 @@ export class Summary {
     for (const { kind, text } of result.violations) (this.violations[kind] ??= {})[seed] ??= text
   }
 
-  /** Whether any run failed. Violations by members that run stock kafkajs (without this package) are only printed. */
   get failed() {
-    return Object.keys(this.violations).some(kind => !kind.startsWith('stock kafkajs'))
+    return Object.keys(this.violations).some(isOurs)
   }
 
   toString() {

@@ -20,6 +20,9 @@ export interface Result {
   allowed?: string[]
 }
 
+/** Whether a kind of violation fails a run. Those of members that run stock kafkajs are only printed. */
+export const isOurs = (kind: string) => !kind.startsWith('stock kafkajs')
+
 export const seeds = (first: number, length: number) => Array.from({ length }, (_, i) => first + i)
 
 export const randomService = (seed: number): DifferentialTask => ({ name: 'random differential tests', seed })
