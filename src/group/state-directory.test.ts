@@ -1,0 +1,252 @@
+/** Runs on the real file system and kernel, with processes and threads that really die. */
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import * as fs from 'node:fs'
+import { connect } from 'node:net'
+import os from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals'
+import { compile } from '../../test/support/compile'
+import { defaultStateDirectory, StateDirectory } from './state-directory'
+
+jest.setTimeout(120_000)
+
+const isRoot = process.geteuid?.() === 0
+let parent: string
+let folder: string
+let errors: string[]
+const children: ChildProcess[] = []
+const opened: StateDirectory[] = []
+
+beforeEach(() => {
+  parent = fs.mkdtempSync('/tmp/notes-')
+  folder = join(parent, `kafkajs-sticky-${process.geteuid?.()}`)
+  errors = []
+})
+
+afterEach(async () => {
+  for (const child of children.splice(0)) child.kill('SIGKILL')
+  await Promise.all(opened.splice(0).map(each => each.close()))
+  fs.rmSync(parent, { recursive: true })
+})
+
+function open(subject = 'orders', path = parent): StateDirectory {
+  opened.push(new StateDirectory(path, subject, error => errors.push(String(error))))
+  return opened.at(-1)!
+}
+
+const dead = async (...where: Parameters<typeof open>) => (await open(...where).findDead()).map(each => each.content)
+const fileOf = (kind: string) => join(folder, fs.readdirSync(folder).find(name => name.endsWith(kind))!)
+
+/** Starts a process that keeps the note `how`, and then does what testing/note-keeper.ts says for that name. */
+async function start(how: string, ...nodeOptions: string[]) {
+  const program = [...nodeOptions, compile('src/group/testing/note-keeper.ts'), parent, how]
+  const child = spawn(process.execPath, program, { stdio: ['pipe', 'pipe', 'ignore'] })
+  children.push(child)
+  const exited = once(child, 'exit')
+  const [said] = await once(child.stdout, 'data')
+  return { child, exited, said: String(said) }
+}
+
+async function killed() {
+  const { child, exited } = await start('wait')
+  child.kill('SIGKILL')
+  await exited
+}
+
+describe('a process that is gone leaves the proof behind', () => {
+  test('after SIGKILL', async () => {
+    await killed()
+    expect(await dead()).toEqual(['wait'])
+    expect(errors).toEqual([])
+  })
+
+  // With `return`, this also shows that the socket and its timer do not keep a process alive.
+  test.each(['exit', 'throw', 'return'])('after it ends by %s', async how => {
+    await (await start(how)).exited
+    expect(await dead()).toEqual([how])
+  })
+
+  const living = process.platform === 'linux' ? ['cluster-worker', 'worker-thread'] : ['cluster-worker']
+  test.each(living)('if it was a %s whose parent lives on', async how => {
+    const { child } = await start(how)
+    expect(await dead()).toEqual([])
+    child.stdin.write('end the worker')
+    await once(child.stdout, 'data')
+    expect(await dead()).toEqual([how])
+  })
+
+  test('but not to another group', async () => {
+    await killed()
+    expect(await dead('payments')).toEqual([])
+  })
+
+  test('and of two that take its note, one gets it', async () => {
+    await killed()
+    const notes = (await Promise.all([open().findDead(), open().findDead()])).flat()
+    expect((await Promise.all(notes.map(note => note.take()))).sort()).toEqual([false, true])
+    expect(fs.readdirSync(folder)).toEqual([])
+  })
+
+  test('and others see the label of its note', async () => {
+    await killed()
+    const [before] = await open().findDead()
+    await before!.setLabel('kafka1:9092')
+    const [after] = await open().findDead()
+    expect([before!.isLabelled, after!.isLabelled]).toEqual([false, true])
+    expect([after!.hasLabel('kafka1:9092'), after!.hasLabel('kafka2:9092')]).toEqual([true, false])
+  })
+})
+
+describe('a living process is not taken for dead', () => {
+  test('if it is this one, at any moment of its start and stop', async () => {
+    let isDone = false
+    const found: unknown[] = []
+    const searching = (async () => {
+      while (!isDone) found.push(...(await dead()))
+    })()
+    for (let i = 0; i < 50; i++) {
+      const directory = open()
+      await directory.keep(i)
+      await directory.close()
+    }
+    isDone = true
+    await searching
+    expect([found, errors, fs.readdirSync(folder)]).toEqual([[], [], []])
+  })
+
+  test('while its event loop is blocked', async () => {
+    await start('block')
+    expect(await dead()).toEqual([])
+  })
+
+  test('while it is frozen, even when its backlog is full', async () => {
+    const { child } = await start('wait')
+    child.kill('SIGSTOP')
+    const isAccepted = () =>
+      new Promise(resolve => {
+        const socket = connect(fileOf('.sock'), () => resolve(socket.destroy())).on('error', () => resolve(false))
+      })
+    while (await isAccepted());
+    expect(await dead()).toEqual([])
+  })
+
+  test('on macOS, where a full backlog refuses connections, as long as its process id is in use', async () => {
+    jest.spyOn(os, 'platform').mockReturnValue('darwin')
+    await open().keep('lives')
+    const [note, socket] = [fileOf('.note'), fileOf('.sock')]
+    const text = fs.readFileSync(note, 'utf8')
+    fs.linkSync(socket, join(parent, 'closed'))
+    await opened[0]!.close()
+    fs.renameSync(join(parent, 'closed'), socket)
+    fs.writeFileSync(note, text)
+    expect(await dead()).toEqual([])
+    fs.writeFileSync(note, JSON.stringify({ ...JSON.parse(text), pid: 2 ** 30 }))
+    expect(await dead()).toEqual(['lives'])
+  })
+
+  test('in a copy of its directory', async () => {
+    await start('wait')
+    fs.mkdirSync(join(parent, 'copy'))
+    execFileSync('cp', ['-a', folder, join(parent, 'copy')])
+    expect(await dead('orders', join(parent, 'copy'))).toEqual([])
+  })
+
+  test('when its socket was deleted, which it then replaces', async () => {
+    const directory = open()
+    await directory.keep('lives')
+    fs.rmSync(fileOf('.sock'))
+    expect(await dead()).toEqual([])
+    await directory.keep('lives')
+    expect(fs.statSync(fileOf('.sock')).isSocket()).toBe(true)
+    await directory.close()
+    expect([errors, fs.readdirSync(folder)]).toEqual([[], []])
+  })
+
+  test('by a host of another name, to which every socket on a shared volume looks dead', async () => {
+    await killed()
+    jest.spyOn(os, 'hostname').mockReturnValue('elsewhere')
+    expect(await dead()).toEqual([])
+  })
+})
+
+describe('what cannot be trusted or used proves nothing', () => {
+  test.each(['', '{"inode":', 'null', '{"content":"forged"}'])('the note %j', async text => {
+    await killed()
+    fs.writeFileSync(fileOf('.note'), text)
+    expect([await dead(), errors]).toEqual([[], []])
+  })
+
+  const asRoot = isRoot ? test : test.skip
+  asRoot('a note or a folder of another user (needs root)', async () => {
+    await killed()
+    fs.chownSync(fileOf('.note'), 1234, 1234)
+    expect([await dead(), errors]).toEqual([[], []])
+    fs.chownSync(fileOf('.note'), 0, 0)
+    fs.chownSync(folder, 1234, 1234)
+    expect([await dead(), errors]).toEqual([[], [expect.stringContaining('of this user')]])
+  })
+
+  const spoil = {
+    'others may write to': () => fs.chmodSync(folder, 0o770),
+    'is a link': () => {
+      fs.renameSync(folder, `${folder}-moved`)
+      fs.symlinkSync(`${folder}-moved`, folder)
+    },
+  }
+  test.each(Object.entries(spoil))('a folder that %s, which gets no note either', async (_, change) => {
+    await killed()
+    change()
+    await open().keep('secret')
+    expect([await dead(), fs.readdirSync(folder).length]).toEqual([[], 2])
+    expect(errors).toEqual(Array(2).fill(expect.stringContaining('mode 0700, and no link')))
+  })
+
+  test('a directory that cannot be created', async () => {
+    await open('orders', '/dev/null').keep('note')
+    expect([await dead('orders', '/dev/null'), errors]).toEqual([[], Array(2).fill(expect.stringContaining('ENOTDIR'))])
+  })
+
+  test('a path that is too long for a socket', async () => {
+    await open('orders', join(parent, 'x'.repeat(80))).keep('note')
+    expect(errors).toEqual([expect.stringContaining('too long for a socket')])
+    expect(fs.readdirSync(parent, { recursive: true })).toHaveLength(2)
+  })
+
+  test("Node's permission model", async () => {
+    const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission'
+    expect((await start('wait', flag, '--allow-fs-read=*')).said).toContain('ERR_ACCESS_DENIED')
+  })
+})
+
+test('files of any group that nobody has renewed for ten minutes are deleted, and no others', async () => {
+  await killed()
+  fs.writeFileSync(join(folder, 'foreign.txt'), '')
+  const age = (minutes: number) => {
+    const time = Date.now() / 1000 - 60 * minutes
+    for (const name of fs.readdirSync(folder)) fs.utimesSync(join(folder, name), time, time)
+  }
+  age(9)
+  await dead('payments')
+  expect(fs.readdirSync(folder)).toHaveLength(3)
+  age(11)
+  await dead('payments')
+  expect(fs.readdirSync(folder)).toEqual(['foreign.txt'])
+})
+
+test('close() leaves no file, also while a note is being written, and nothing is written after it', async () => {
+  const directory = open()
+  void directory.keep('first')
+  await directory.close()
+  await directory.keep('late')
+  expect([errors, fs.readdirSync(folder)]).toEqual([[], []])
+})
+
+test('the default directory is /dev/shm in Kubernetes, none on Windows, and else the temporary one', () => {
+  jest.replaceProperty(process, 'env', {})
+  expect(defaultStateDirectory()).toBe(os.tmpdir())
+  process.env.KUBERNETES_SERVICE_HOST = '10.0.0.1'
+  expect(defaultStateDirectory()).toBe('/dev/shm')
+  jest.spyOn(os, 'platform').mockReturnValue('win32')
+  expect(defaultStateDirectory()).toBe(false)
+})

@@ -1,0 +1,247 @@
+import { createHash, randomBytes } from 'node:crypto'
+import * as fs from 'node:fs/promises'
+import { connect, createServer, type Server } from 'node:net'
+import { hostname, platform, tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { timers } from '../timing'
+
+/** A running member renews its files at this interval. Whoever starts deletes files that are `staleMs` old. */
+const renewMs = 60_000
+const staleMs = 10 * renewMs
+/** The longest path of a Unix socket on macOS; Linux allows four bytes more. Node would silently cut a longer one. */
+const maxSocketPathBytes = 103
+/** SCOPE-RANDOM.KIND. The kind is `sock`, `note`, `new` for a file that is not ready yet, or a label in hex. */
+const fileName = /^(([0-9a-f]{12})-[0-9a-f]{8})\.(sock|note|new|[0-9a-f]{12})$/
+
+/**
+ * A directory that outlives a restart. Kubernetes replaces the container, and keeps only its pod's /dev/shm. Docker
+ * keeps the container's files, and empties /dev/shm. Windows has no socket files, so there is none.
+ */
+export function defaultStateDirectory(): string | false {
+  if (platform() === 'win32') return false
+  return process.env.KUBERNETES_SERVICE_HOST ? '/dev/shm' : tmpdir()
+}
+
+/** The note of a process that is gone. */
+export interface DeadNote {
+  /** What the process last passed to `keep`. It was read from a file, so it may be anything. */
+  readonly content: unknown
+  /** Whether any process has called `setLabel`, and whether it did so with this `label`. */
+  readonly isLabelled: boolean
+  hasLabel(label: string): boolean
+  setLabel(label: string): Promise<void>
+  /** Deletes the note. Of several processes that try, it resolves with true in only one. */
+  take(): Promise<boolean>
+}
+
+/** The socket on which a process listens while it has a note. `base` is the path of its files without their kind. */
+interface Listener {
+  readonly server: Server
+  readonly base: string
+  readonly inode: string
+}
+
+/**
+ * Keeps a note for this process, and finds the notes of dead ones. Beside each note is a Unix socket on which its
+ * process listens. The kernel accepts connections for a process that is frozen or blocked, from any container that sees
+ * the file, and refuses them once the process is gone. No method rejects: errors go to `onError`.
+ */
+export class StateDirectory {
+  private listener: Listener | undefined
+  private content: unknown
+  /** Changes of this process' own files run one after the other. */
+  private queue = Promise.resolve()
+  private isSaveQueued = false
+  private isClosed = false
+  private renewal: NodeJS.Timeout | undefined
+
+  /** @param subject what the notes are about. Those of other subjects are not found. */
+  constructor(
+    private readonly parent: string,
+    private readonly subject: string,
+    private readonly onError: (error: unknown) => void,
+  ) {}
+
+  /** Replaces this process' note with `content`, as JSON. Callers need not wait for it. */
+  keep(content: unknown): Promise<void> {
+    this.content = content
+    if (this.isClosed || this.isSaveQueued) return this.queue
+    this.renewal ??= timers.setInterval(() => this.keep(this.content), renewMs).unref()
+    this.isSaveQueued = true
+    return this.enqueue(() => {
+      this.isSaveQueued = false
+      return this.save()
+    })
+  }
+
+  /** Deletes this process' note and socket, for good. */
+  close(): Promise<void> {
+    this.isClosed = true
+    timers.clearInterval(this.renewal)
+    return this.enqueue(async () => {
+      if (!this.listener) return
+      const { base, server } = this.listener
+      // The socket's file goes first. Closed while that exists, the socket would prove the death of a living process.
+      await remove(`${base}.sock`)
+      server.close()
+      this.listener = undefined
+      await Promise.all([remove(`${base}.note`), remove(`${base}.new`)])
+    })
+  }
+
+  /** Returns the notes on this subject whose process is certainly gone, and deletes the stale files of all subjects. */
+  async findDead(): Promise<DeadNote[]> {
+    const dead: DeadNote[] = []
+    try {
+      const { folder, scope } = await this.open()
+      for (const name of await fs.readdir(folder)) {
+        const [, base, itsScope, kind] = fileName.exec(name) ?? []
+        // Other processes rename and delete files meanwhile, and a file may be torn. Such a file proves nothing.
+        try {
+          if (!base || !kind || (await removeIfStale(join(folder, name)))) continue
+          if (itsScope === scope && kind !== 'sock' && kind !== 'new')
+            dead.push(...(await readIfDead(join(folder, base), kind)))
+        } catch {}
+      }
+    } catch (error) {
+      this.onError(error)
+    }
+    return dead
+  }
+
+  private enqueue(change: () => Promise<void>): Promise<void> {
+    this.queue = this.queue.then(change).catch(this.onError)
+    return this.queue
+  }
+
+  private async save(): Promise<void> {
+    const { folder, scope } = await this.open()
+    if (this.listener && !(await renew(`${this.listener.base}.sock`))) {
+      // A cleaner of temporary files has deleted the socket.
+      await remove(`${this.listener.base}.note`)
+      this.listener.server.close()
+      this.listener = undefined
+    }
+    this.listener ??= await listen(join(folder, `${scope}-${randomBytes(4).toString('hex')}`))
+    const { base, inode } = this.listener
+    const text = JSON.stringify({ inode, pid: process.pid, content: this.content })
+    await remove(`${base}.new`)
+    await fs.writeFile(`${base}.new`, text, { flag: 'wx', mode: 0o600 })
+    await fs.rename(`${base}.new`, `${base}.note`)
+  }
+
+  /** Creates this user's folder, and checks that nobody else can write to it: a forged note could expel any member. */
+  private async open(): Promise<{ folder: string; scope: string }> {
+    const folder = resolve(this.parent, `kafkajs-sticky-${userId()}`)
+    await fs.mkdir(folder, { recursive: true, mode: 0o700 })
+    const stats = await fs.lstat(folder)
+    if (!stats.isDirectory() || stats.uid !== userId() || (stats.mode & 0o077) !== 0)
+      throw new Error(`${folder} must be a directory of this user with mode 0700, and no link`)
+    return { folder, scope: digest(JSON.stringify([this.subject, ...(await placeOf(stats.dev))])) }
+  }
+}
+
+/**
+ * Names the place in which a refused connection is a proof. The socket of a living process refuses too if it is reached
+ * from another kernel, or through a second mount of a network or overlay file system, which has another device number.
+ * Only the root file system goes by the hostname alone, as a container's gets a new device number at each start.
+ */
+async function placeOf(device: number): Promise<unknown[]> {
+  const boot = platform() === 'linux' ? await fs.readFile('/proc/sys/kernel/random/boot_id', 'utf8') : ''
+  return [boot, hostname(), device === (await fs.lstat('/')).dev ? 'root' : device]
+}
+
+/**
+ * Listens on `base`.sock. The socket gets that name by a rename, for two reasons. It refuses connections between bind
+ * and listen. And Node deletes the name to which it was bound when a worker thread ends or the event loop runs empty.
+ */
+async function listen(base: string): Promise<Listener> {
+  if (Buffer.byteLength(`${base}.sock`) > maxSocketPathBytes)
+    throw new Error(`${base}.sock is too long for a socket, whose path can have ${maxSocketPathBytes} bytes`)
+  const server = createServer(socket => socket.destroy()).unref()
+  try {
+    // Without `exclusive`, the socket of a `node:cluster` worker would belong to the primary.
+    await new Promise<void>((resolve, reject) =>
+      server.on('error', reject).listen({ path: `${base}.new`, exclusive: true }, resolve),
+    )
+    const inode = await inodeOf(`${base}.new`)
+    await fs.rename(`${base}.new`, `${base}.sock`)
+    return { server, base, inode }
+  } catch (error) {
+    server.close()
+    throw error
+  }
+}
+
+async function readIfDead(base: string, kind: string): Promise<DeadNote[]> {
+  const [path, socket] = [`${base}.${kind}`, `${base}.sock`]
+  if (!(await isRefused(socket))) return []
+  const { inode, pid, content } = JSON.parse(await readOwnFile(path))
+  // A copy of a living socket's file refuses connections too.
+  if (inode !== (await inodeOf(socket))) return []
+  // A socket whose backlog is full says EAGAIN on Linux. On macOS and BSD it refuses, so the process id must be free.
+  if (platform() !== 'linux' && !isUnused(pid)) return []
+  const note: DeadNote = {
+    content,
+    isLabelled: kind !== 'note',
+    hasLabel: label => kind === digest(label),
+    setLabel: label => fs.rename(path, `${base}.${digest(label)}`).catch(() => {}),
+    async take() {
+      const isFirst = await succeeds(fs.unlink(path))
+      if (isFirst) await succeeds(fs.unlink(socket))
+      return isFirst
+    },
+  }
+  return [note]
+}
+
+/** Checks the owner of the open file, as others can swap the folder if its parent is theirs or lacks the sticky bit. */
+async function readOwnFile(path: string): Promise<string> {
+  const file = await fs.open(path, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK)
+  try {
+    if ((await file.stat()).uid !== userId()) throw new Error(`${path} belongs to another user`)
+    return await file.readFile('utf8')
+  } finally {
+    await file.close()
+  }
+}
+
+const isRefused = (path: string): Promise<boolean> =>
+  new Promise(resolve => {
+    const socket = connect({ path }, () => {
+      socket.destroy()
+      resolve(false)
+    })
+    socket.on('error', error => resolve(codeOf(error) === 'ECONNREFUSED'))
+  })
+
+function isUnused(pid: number): boolean {
+  try {
+    // Signal 0 sends nothing, and only checks whether the process exists.
+    return !process.kill(pid, 0)
+  } catch (error) {
+    return codeOf(error) === 'ESRCH'
+  }
+}
+
+/** Deleting is safe whoever owns the file: without it nothing is proved, and a living owner creates it again. */
+async function removeIfStale(path: string): Promise<boolean> {
+  const isStale = Date.now() - (await fs.lstat(path)).mtimeMs > staleMs
+  if (isStale) await remove(path)
+  return isStale
+}
+
+/** Resolves with false if the file does not exist. */
+const ifExists = (change: Promise<void>): Promise<boolean> =>
+  change.then(
+    () => true,
+    error => (codeOf(error) === 'ENOENT' ? false : Promise.reject(error)),
+  )
+const remove = (path: string) => ifExists(fs.unlink(path))
+const renew = (path: string) => ifExists(fs.lutimes(path, Date.now() / 1000, Date.now() / 1000))
+const succeeds = (change: Promise<void>) => ifExists(change).catch(() => false)
+
+const inodeOf = async (path: string) => String((await fs.lstat(path, { bigint: true })).ino)
+const digest = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 12)
+const codeOf = (error: unknown) => (error as NodeJS.ErrnoException).code
+const userId = () => process.geteuid?.() ?? -1

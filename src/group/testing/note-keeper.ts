@@ -1,0 +1,28 @@
+// A program for tests: `note-keeper DIRECTORY HOW [JSON]` keeps the note JSON or HOW, says so, and acts on HOW.
+import cluster from 'node:cluster'
+import { writeSync } from 'node:fs'
+import { isMainThread, Worker } from 'node:worker_threads'
+import { StateDirectory } from '../state-directory'
+
+const [directory = '', how = '', json] = process.argv.slice(2)
+const say = (text: string) => writeSync(1, text)
+
+async function keepNote(): Promise<void> {
+  await new StateDirectory(directory, 'orders', error => say(String(Object(error).code))).keep(
+    json ? JSON.parse(json) : how,
+  )
+  say('kept')
+  if (how === 'exit') process.exit()
+  if (how === 'throw') throw new Error('a bug')
+  if (how === 'block') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
+  if (how !== 'return') setInterval(() => {}, 1000)
+}
+
+// A parent ends its worker at the first input, and lives on.
+if (how === 'cluster-worker' && cluster.isPrimary) {
+  const worker = cluster.fork().on('exit', () => say('ended'))
+  process.stdin.on('data', () => worker.process.kill('SIGKILL'))
+} else if (how === 'worker-thread' && isMainThread) {
+  const worker = new Worker(__filename, { argv: [directory, how] }).on('exit', () => say('ended'))
+  process.stdin.on('data', () => worker.terminate())
+} else void keepNote()
