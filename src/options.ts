@@ -1,5 +1,6 @@
 import { hostname } from 'node:os'
 import { legalName } from './cluster/requests'
+import { defaultStateDirectory } from './group/state-directory'
 import { type Check, describeValue, hasMethods, invalidOption, validateAgainst } from './option-checks'
 import type { FieldsFirstLogger } from './report/log-lines'
 import type { RebalanceMetrics, RebalanceReport } from './report/rebalance-report'
@@ -98,6 +99,12 @@ export interface AssignorOptions {
    */
   readonly onStop?: 'default' | 'leave' | 'remain' | undefined
   /**
+   * Where a member keeps a note, with which the next process on this host removes it from the group after a crash, and
+   * so need not wait for `sessionTimeout`. The directory must outlive a restart. `false` turns this off. Default:
+   * /dev/shm in Kubernetes, elsewhere `os.tmpdir()`, and `false` on Windows.
+   */
+  readonly stateDirectory?: string | false | undefined
+  /**
    * Called with partitions that are on their way to this member while their owner still consumes them: in a deploy, and
    * when the group grows. They move when the returned promise resolves or rejects, or after `handOverTimeoutMs`. The
    * owner handles further records meanwhile, so catch up in `onPartitionsAssigned`. Only a cooperative group calls it.
@@ -147,6 +154,7 @@ export const memberOptions = (
   handOverTimeoutMs: options.handOverTimeoutMs ?? defaults.handOverTimeoutMs,
   version: options.version ?? podVersion(),
   onWarmUp: options.onWarmUp,
+  stateDirectory: options.stateDirectory ?? defaultStateDirectory(),
 })
 
 /**
@@ -202,6 +210,8 @@ const checks: { readonly [Name in keyof AssignorOptions]-?: Check } = {
   serviceKeepsUncommittedRecords: aBoolean,
   groupInstanceId: value => typeof value === 'function' || instanceId(value),
   onStop: value => value === 'default' || value === 'leave' || value === 'remain' || "'default', 'leave' or 'remain'",
+  stateDirectory: value =>
+    value === false || (typeof value === 'string' && value !== '') || 'the path of a directory, or false',
   onWarmUp: aFunction,
   handOverTimeoutMs: milliseconds(0),
   version: value =>

@@ -15,6 +15,7 @@ import { Heartbeats } from './heartbeats'
 import { leaveGroup, sendLeaveGroup } from './leave'
 import type { Group, MemberListener, Membership, PartitionConsumer } from './membership'
 import { Ownership, secondRound } from './ownership'
+import { Predecessors } from './predecessors'
 import { ProtocolProbe } from './protocol-probe'
 import { Rounds } from './rounds'
 import { TopicWatch } from './topic-watch'
@@ -43,6 +44,7 @@ export class Member {
   private readonly waits: Waits
   private readonly heartbeats: Heartbeats
   private readonly ownership: Ownership
+  private readonly predecessors: Predecessors
   private readonly probe: ProtocolProbe
   private readonly rounds: Rounds
   private readonly topicWatch: TopicWatch
@@ -63,6 +65,7 @@ export class Member {
     this.topicWatch = new TopicWatch(group, reason => membership.rejoin(reason))
     this.ownership = new Ownership(membership, group, consumer, listener)
     this.handOver = new HandOver(membership)
+    this.predecessors = new Predecessors(membership.options.stateDirectory, group)
     this.probe = new ProtocolProbe(membership, group)
     this.rounds = new Rounds(membership, group, this.handOver, this.topicWatch)
     this.heartbeats = new Heartbeats(membership, group.coordinator, {
@@ -105,7 +108,9 @@ export class Member {
         if (membership.state === 'stuck') await this.stayOutWhileStuck()
         await this.consumeUntilRejoin()
         await this.releaseBeforeJoin()
+        if (!coordinator.memberId && !coordinator.instanceId) await this.getIdAndReplaceTheDead()
         const gained = await this.joinAndSync()
+        this.predecessors.leaveNote()
         await this.releaseRevoked()
         void this.ownership.accept(gained)
       } catch (problem) {
@@ -113,7 +118,7 @@ export class Member {
       }
     }
     await this.leave()
-    await heartbeats
+    await Promise.all([heartbeats, this.predecessors.deleteNote()])
     coordinator.generation = -1
   }
 
@@ -146,6 +151,16 @@ export class Member {
     await waits.until(() => !ownership.isDraining)
     ownership.releaseIdle()
     await waits.until(mayJoin)
+  }
+
+  /** Gets a member id, for which any round then waits. A member that starts also replaces those that have died here. */
+  private async getIdAndReplaceTheDead(): Promise<void> {
+    const { membership, predecessors } = this
+    await this.waits.forRequest(() => {
+      membership.enter('joining')
+      const hasId = this.rounds.requestMemberId().then(() => predecessors.leaveNote())
+      return Promise.all([hasId, membership.lastRound ? null : predecessors.replace(hasId)])
+    })
   }
 
   /** Takes part in one round, and applies its assignment. Returns the gained partitions, which are not yet consumed. */

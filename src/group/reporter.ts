@@ -155,6 +155,12 @@ export class Reporter {
     this.error('callback-failed', { callback }, `${callback} ${what}`)
   }
 
+  /** Logs `line`, and counts the dead members that this one has `removed` from the group. */
+  predecessorsDied(line: LogLine, removed: number): void {
+    this.log('warn', line)
+    this.measure(metrics => metrics.deadMembersRemoved?.(this.labels, removed))
+  }
+
   lost(reason: string, partitions: number): void {
     this.warn('partitions-lost', { reason, partitions }, `Lost the membership and ${partitions} partitions (${reason})`)
     this.measure(metrics => metrics.ended(this, this.labels))

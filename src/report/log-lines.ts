@@ -1,3 +1,4 @@
+import type { PartitionList } from '../planner/types'
 import { now } from '../timing'
 import { type FinishedRebalance, type GroupPlanReport, type RebalanceReport, stockName } from './rebalance-report'
 import { counted, describePartitions, sizeOf } from './topics'
@@ -113,6 +114,24 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
       (role === 'broker-assigned' ? '; the broker assigns this group (KIP-848), strategies do not apply' : '') +
       (strategy === stockName ? '; a member runs stock kafkajs, so each rebalance pauses the whole group' : ''),
   }
+}
+
+/**
+ * Builds the log line `predecessor-died`. This member has `removed` some dead members from the group, and has `claimed`
+ * the partitions of `predecessor`, which it or another member has removed.
+ */
+export function predecessorLine(
+  predecessor: string,
+  removed: readonly string[],
+  claimed: readonly PartitionList[],
+): LogLine {
+  const partitions = sizeOf(claimed)
+  const deeds = [
+    removed.length > 0 && `removed ${counted(removed.length, 'dead member')} from the group`,
+    partitions > 0 && `takes back ${counted(partitions, 'partition')}: ${describePartitions(claimed, 60)}`,
+  ]
+  const message = `${clients([predecessor])} has died on this host without leaving the group; this member ${deeds.filter(Boolean).join(', and ')}`
+  return { event: 'predecessor-died', predecessor, removed: removed.length, partitions, message }
 }
 
 /** Builds the log line of a consumer that has stopped: `away` if it `remains` in the group, otherwise `left`. */

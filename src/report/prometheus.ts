@@ -104,6 +104,7 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
       'phase',
     ),
     assigned: gauge('kafka_consumer_assigned_partitions', 'Partitions assigned now', 'topic'),
+    deadMembers: counter('kafka_consumer_dead_members_removed_total', 'Dead members removed at a start on their host'),
     gained: counter('kafka_consumer_partitions_assigned_total', 'Partitions gained'),
     revoked: counter('kafka_consumer_partitions_revoked_total', 'Partitions revoked'),
     lost: counter('kafka_consumer_partitions_lost_total', 'Partitions lost without a chance to commit'),
@@ -170,6 +171,7 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
   function startAtZero(labels: Labels): void {
     const { revoked, lost, storms, moved, kept, withheld, minimum, followUps } = metrics
     for (const counter of [revoked, lost, storms, moved, kept, withheld, minimum, followUps]) counter.inc(labels, 0)
+    metrics.deadMembers.inc(labels, 0)
     for (const callback of callbacks) metrics.callbackErrors.inc({ ...labels, callback }, 0)
     for (const waiting_for of handOverWaits) metrics.handOverTimeouts.inc({ ...labels, waiting_for }, 0)
     for (const state of handOverStates) metrics.handOvers.inc({ ...labels, state }, 0)
@@ -209,6 +211,7 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
     ended: (consumer, labels) => remember(consumer, labels, {}),
     callbackFailed: (labels, callback) => metrics.callbackErrors.inc({ ...labels, callback }, 1),
     stormed: labels => metrics.storms.inc(labels, 1),
+    deadMembersRemoved: (labels, count) => metrics.deadMembers.inc(labels, count),
     handOverChanged(labels, from, to) {
       if (from) metrics.handOvers.inc({ ...labels, state: from }, -1)
       if (to) metrics.handOvers.inc({ ...labels, state: to }, 1)

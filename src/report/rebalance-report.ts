@@ -145,4 +145,6 @@ export interface RebalanceMetrics {
   /** Called when the consumer's part in a hand-over changes. Null stands for no part. */
   handOverChanged?(labels: ConsumerLabels, from: HandOverState | null, to: HandOverState | null): void
   handOverTimedOut?(labels: ConsumerLabels, waitingFor: HandOverWait): void
+  /** Called when a starting consumer has removed `count` members from the group whose processes have died. */
+  deadMembersRemoved?(labels: ConsumerLabels, count: number): void
 }

@@ -1,0 +1,117 @@
+/** What a starting member does with the notes of really dead processes. The simulation covers its place in a group. */
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
+import * as client from 'prom-client'
+import { compile } from '../../test/support/compile'
+import type { Broker } from '../cluster/requests'
+import type { LogFields } from '../report/log-lines'
+import { prometheusMetrics } from '../report/prometheus'
+import type { Group } from './membership'
+import { Predecessors } from './predecessors'
+import { Reporter } from './reporter'
+import { Subscription } from './subscription'
+
+jest.setTimeout(120_000)
+// A member joins without waiting for slow files. These tests wait, however busy the machine is.
+jest.mock('../timing', () => ({ ...jest.requireActual<object>('../timing'), within: (promise: unknown) => promise }))
+
+let directory: string
+const started: Predecessors[] = []
+
+beforeEach(() => {
+  directory = mkdtempSync('/tmp/notes-')
+})
+
+afterEach(async () => {
+  await Promise.all(started.splice(0).map(each => each.deleteNote()))
+  rmSync(directory, { recursive: true })
+})
+
+const claims = (generation: number, partitions: number[], topic = 'orders') => ({
+  generation,
+  partitions: [{ topic, partitions }],
+})
+
+function dies(memberId: unknown, last: unknown) {
+  const note = JSON.stringify({ memberId, last })
+  execFileSync(process.execPath, [compile('src/group/testing/note-keeper.ts'), directory, 'exit', note])
+}
+
+/** Starts a member of a group whose coordinator is at `address`, and has `members`. */
+async function start(
+  members: Set<string>,
+  { address = 'kafka1:9092', stateDirectory = directory as string | false } = {},
+) {
+  const asked: string[] = []
+  const leaveGroup = async ({ memberId }: { memberId: string }) => {
+    asked.push(memberId)
+    if (!members.delete(memberId)) throw new Error('UNKNOWN_MEMBER_ID')
+  }
+  const sendWithRetries = (request: (broker: Broker) => unknown) => request({ leaveGroup } as unknown as Broker)
+  const coordinator = { groupId: 'orders', memberId: 'new', address, sendWithRetries }
+  const subscription = Object.assign(Object.create(Subscription.prototype), { topics: ['orders'], last: null })
+  const lines: LogFields[] = []
+  const log = (message: string, fields: object) => void lines.push({ message, ...fields })
+  const reporter = new Reporter('orders', { debug: log, info: log, warn: log, error: log })
+  const registry = new client.Registry()
+  reporter.configure({ metrics: prometheusMetrics({ client, registry }) })
+  started.push(new Predecessors(stateDirectory, { coordinator, subscription, reporter } as unknown as Group))
+  await started.at(-1)!.replace(Promise.resolve())
+  const { values } = await registry.getSingleMetric('kafka_consumer_dead_members_removed_total')!.get()
+  return { asked, last: subscription.last, lines, counted: values[0]?.value ?? 0 }
+}
+
+test('a member removes its dead predecessor, claims its partitions, and logs and counts that', async () => {
+  dies('orders-1', claims(7, [0, 1, 2]))
+  const { last, lines, counted } = await start(new Set(['orders-1']))
+  expect([last, counted]).toEqual([claims(7, [0, 1, 2]), 1])
+  expect(lines).toEqual([
+    {
+      event: 'predecessor-died',
+      groupId: 'orders',
+      predecessor: 'orders-1',
+      removed: 1,
+      partitions: 3,
+      message:
+        'orders-1 has died on this host without leaving the group; this member removed 1 dead member from the group, and takes back 3 partitions: orders 0-2',
+    },
+  ])
+  expect(await start(new Set())).toMatchObject({ asked: [], last: null, lines: [] })
+})
+
+test('the first to restart removes all, and each takes the newest claims on its topics that are left', async () => {
+  dies('a', claims(7, [0]))
+  dies('b', claims(8, [1]))
+  dies('c', claims(9, [0], 'payments'))
+  dies('d', null)
+  const members = new Set('abcd')
+  expect(await start(members)).toMatchObject({ last: claims(8, [1]), counted: 4 })
+  expect(await start(members)).toMatchObject({ last: claims(7, [0]), counted: 0, asked: [] })
+  expect(await start(members)).toMatchObject({ last: null, lines: [] })
+})
+
+test('a group of the same name in another cluster neither takes nor destroys a note', async () => {
+  dies('a', claims(7, [0]))
+  dies('b', claims(6, [1]))
+  const members = new Set('ab')
+  const elsewhere = () => start(new Set(), { address: 'staging:9092' })
+  expect(await elsewhere()).toMatchObject({ last: null, lines: [] })
+  expect(await start(members)).toMatchObject({ last: claims(7, [0]) })
+  expect(await elsewhere()).toMatchObject({ last: null, lines: [] })
+  expect(await start(members)).toMatchObject({ last: claims(6, [1]) })
+})
+
+test('notes of another shape are ignored', async () => {
+  for (const memberId of ['', 7]) dies(memberId, null)
+  for (const last of [undefined, { generation: 1 }, claims(2 ** 31, [0]), claims(1, [0.5])]) dies('a', last)
+  expect(await start(new Set('a'))).toMatchObject({ asked: [], last: null, lines: [] })
+})
+
+test('with stateDirectory false nobody is removed, and a directory that cannot be used is logged once', async () => {
+  dies('a', claims(7, [0]))
+  expect(await start(new Set('a'), { stateDirectory: false })).toMatchObject({ asked: [], lines: [] })
+  const { lines } = await start(new Set('a'), { stateDirectory: '/dev/null' })
+  await started.at(-1)!.replace(Promise.resolve())
+  expect(lines).toMatchObject([{ event: 'state-directory-unusable', stateDirectory: '/dev/null' }])
+})
