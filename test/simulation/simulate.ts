@@ -26,6 +26,7 @@ const { values } = parseArgs({
     statics: { type: 'boolean' },
     deploy: { type: 'boolean' },
     units: { type: 'boolean' },
+    crashes: { type: 'boolean' },
     set: { type: 'string', default: '{}' },
     jobs: { type: 'string', default: '2' },
     module: { type: 'string', default: root },
@@ -36,7 +37,7 @@ const { values } = parseArgs({
 })
 
 function* selection(first: number, runs: number): Generator<Task> {
-  const { scenario, script, differential, statics, deploy, units } = values
+  const { scenario, script, differential, statics, deploy, units, crashes } = values
   const assigner = ([...assigners, 'mixed', 'changeover'] as const).find(name => name === values.assigner)
   if (!assigner) throw new Error(`there is no assigner ${values.assigner}`)
   const [faults, ms] = [values.faults === 'all' ? 'all' : 'joins', values.ms ? Number(values.ms) : undefined] as const
@@ -44,8 +45,8 @@ function* selection(first: number, runs: number): Generator<Task> {
   for (const seed of seeds(first, runs)) {
     if (script) yield* matchingScripts(script, seed)
     else if (values.calls) yield randomCalls(seed)
-    else
-      yield differential ? randomService(seed) : randomScenario(seed, { assigner, faults, ms, statics, deploy, units })
+    else if (differential) yield randomService(seed)
+    else yield randomScenario(seed, { assigner, faults, ms, statics, deploy, units, crashes })
   }
 }
 
@@ -86,6 +87,8 @@ async function main() {
   for (const [name, summary] of Object.entries(summaries).sort()) {
     console.log(`${verdict(summary.failed)} ${name}: ${summary}`)
     if (summary.failed) process.exitCode = 1
+    if (name.includes('--crashes') && summary.runs >= 20 && summary.total.removals === 0)
+      throw new Error(`${name}: no member has removed a dead one, so these runs say nothing about restarts`)
   }
 }
 

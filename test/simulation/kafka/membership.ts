@@ -21,6 +21,8 @@ export interface Observer {
   saved(): void
   /** A member is removed that has not asked to leave. */
   expelled(memberId: string): void
+  /** The client `sender` has sent LeaveGroup for a member id. */
+  leaveRequested?(memberId: string, sender: string, accepted: boolean): void
   /** A new coordinator has loaded an older generation than the members know. */
   generationLost(): void
 }
@@ -50,6 +52,8 @@ export abstract class Membership {
   /** The client id of each member id that was ever issued. */
   readonly clientIds = new Map<string, string>()
   observer?: Observer
+  /** False for a coordinator that admits a new member at once, without MEMBER_ID_REQUIRED, as before Kafka 2.2. */
+  issuesIds = true
   /** The members of this generation that have not sent a SyncGroup yet. */
   pendingSync = new Set<string>()
   /** The time limit of the current `phase`, and one for each member id. */
@@ -84,13 +88,13 @@ export abstract class Membership {
       return reply(joinError(errors.inconsistentProtocol, memberId))
     const id = memberId || this.newId(instanceId ?? request.clientId)
     if (!memberId) this.clientIds.set(id, request.clientId)
-    if (!memberId && !instanceId) {
+    if (!memberId && !instanceId && this.issuesIds) {
       this.issuedIds.add(id)
       this.deadlines.set(id, sessionTimeout, () => this.withdraw(id, 'a pending member did not join again'))
       return reply(joinError(errors.memberIdRequired, id))
     }
     const terms = { id, sessionTimeout, rebalanceTimeout, protocols }
-    const predecessor = memberId ? undefined : this.all.find(m => m.instanceId === instanceId)
+    const predecessor = memberId || !instanceId ? undefined : this.all.find(m => m.instanceId === instanceId)
     if (predecessor) return this.succeed(predecessor, { ...predecessor, ...terms, isNew: false }, reply)
     if (!memberId || this.issuedIds.delete(id)) {
       this.arrivals++
@@ -137,9 +141,10 @@ export abstract class Membership {
     return this.state === 'preparing' ? errors.rebalanceInProgress : 0
   }
 
-  leave(ids: MemberIds) {
+  leave(ids: MemberIds, sender = '') {
     const isIssued = this.issuedIds.has(ids.memberId)
     const error = isIssued ? 0 : identityError(this.all, ids)
+    this.observer?.leaveRequested?.(ids.memberId, sender, !error)
     if (isIssued) this.withdraw(ids.memberId, 'it left')
     else if (!error) this.evict(this.members.get(ids.memberId)!, 'it left', true)
     return error

@@ -118,9 +118,10 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     else cluster.clock.at(cluster.heartbeatsWaitUntil, null, link.id, () => respond({ error }))
   },
 
-  LeaveGroup(request, { broker, cluster, log, respond }) {
+  LeaveGroup(request, { broker, cluster, clientId, log, respond }) {
     const error = coordinatorError(cluster, broker)
-    const members = error ? [] : request.members.map(member => ({ ...member, error: cluster.group.leave(member) }))
+    const asked = error ? [] : request.members
+    const members = asked.map(member => ({ ...member, error: cluster.group.leave(member, clientId) }))
     log(members.map(m => m.memberId).join(' '), error || members[0]?.error)
     respond({ error, members })
   },

@@ -8,10 +8,13 @@ import { runDifferential } from '../differential/run'
 import { watchLoops } from '../driver/leftovers'
 import type { Modules, Trace } from '../driver/simulation'
 import { runningProcess } from '../runtime/clock'
+import { simulateHosts } from '../runtime/host'
 import { Config } from '../scenarios/harness/config'
 import { runScenario } from '../scenarios/harness/run'
 import { type Scenario, toFile } from '../scenarios/harness/scenario'
 import type { Result, Task } from './tasks'
+
+simulateHosts()
 
 const print = (text: string) => writeSync(1, `${text}\n`)
 

@@ -29,6 +29,8 @@ export function* suite(first = 1, runs = 400, part?: string): Generator<Task> {
     const [deploy, units] = [seed % 4 > 0, seed % 4 < 2]
     yield randomScenario(seed, { assigner: 'cooperative', faults: seed % 3 ? 'all' : 'joins', ms: 8000, deploy, units })
   }
+  for (const seed of seeds(first, 0.1 * runs))
+    yield randomScenario(seed, { assigner: 'cooperative', faults: 'all', ms: 8000, crashes: true })
   yield* seeds(first, 0.3 * runs).map((seed, i) => ({ ...randomService(seed), twice: i < 10 }))
   yield* seeds(first, 0.1 * runs).map(randomCalls)
 }

@@ -15,6 +15,8 @@ export interface Result {
   hours: number
   events: number
   records: number
+  /** Of a scenario: how many dead members were removed by members that started on their host. */
+  removals?: number
   /** Of a differential test: what both sides measured, and the allowed differences that it showed. */
   figures?: string
   allowed?: string[]

@@ -280,6 +280,7 @@ Math.random = () => clock.random()
 // The package takes its timers from `node:timers`.
 Object.assign(nodeTimers, { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate })
 
+/** The process whose code is running; null in a broker or a step. */
 export const runningProcess = () => clock.running
 
 export const sleep = (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms))

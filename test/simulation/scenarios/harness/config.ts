@@ -13,6 +13,8 @@ export class Config {
   racks = 0
   /** The broker setting group.initial.rebalance.delay.ms. */
   initialDelay = 0
+  /** Whether the coordinator responds to a first JoinGroup with MEMBER_ID_REQUIRED. */
+  issuesIds = true
   /** The one-way network latency. */
   latency: [min: number, max: number] = [0.5, 1]
   /** The approximate interval between two batches produced to one partition. */
@@ -80,6 +82,10 @@ export interface PodSpec {
   version?: string
   /** The group.instance.id. */
   instance?: string
+  /** Members on one host share their files. By default each has a host to itself, and so has its replacement. */
+  host?: string
+  /** Hosts with the same volume share their files too, but not their kernel. */
+  volume?: string
   onStop?: AssignorOptions['onStop']
 }
 

@@ -17,6 +17,8 @@ export interface RandomOptions {
   deploy?: boolean | undefined
   /** Whether the topics t0 and t1 are co-partitioned. */
   units?: boolean | undefined
+  /** Whether members share hosts, on which they crash and restart. Otherwise one in five scenarios with faults has that. */
+  crashes?: boolean | undefined
 }
 
 /** The kinds of steps that are drawn at random. Each `brokerStop` brings its `brokerStart`. */
@@ -27,6 +29,7 @@ const membershipSteps: Drawn[] = ['start', 'start', 'stop', 'stop', 'restart']
 const apiSteps: Drawn[] = ['pause', 'seek']
 const frequentFaults: Drawn[] = ['kill', 'freeze', 'brokerStop', 'coordinator', 'leader', 'truncate', 'lose', 'lose']
 const rareFaults: Drawn[] = ['reset', 'cut', 'grow', 'throw', 'deleteTopic', 'describe', 'omitOffsets']
+const crashSteps: Drawn[] = ['killAndRestart', 'killAndRestart', 'killAndRestart', 'killAndRestart', 'kill', 'freeze']
 const faultSteps = [...frequentFaults, ...frequentFaults, ...rareFaults]
 /** The requests that `lose` picks from. Those of a round count double, because a member sends few of them. */
 const requests = [
@@ -35,7 +38,7 @@ const requests = [
 ]
 
 export function randomScenario(seed: number, options: RandomOptions): Scenario {
-  const { assigner, faults, ms, statics, deploy, units } = options
+  const { assigner, faults, ms, statics, deploy, units, crashes } = options
   const random = createRandom(mix(seed, 3))
   const config = settings(random, assigner, ms)
   if (units) {
@@ -55,6 +58,9 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   if (hasStock) kinds = kinds.filter(kind => kind !== 'truncate')
   if (statics && faults === 'all')
     kinds.push('killAndRestart', 'killAndRestart', ...(random.chance(0.3) ? (['duplicateInstance'] as const) : []))
+  const hosts = crashes || (faults === 'all' && random.chance(0.2)) ? random.int(1, 3) : 0
+  const sharesVolume = hosts > 1 && random.chance(0.5)
+  if (hosts && faults === 'all') kinds.push(...crashSteps, ...(random.chance(0.3) ? (['diskFails'] as const) : []))
   // kafkajs notices added partitions and deleted topics only at a metadata refresh, so force one at least every 10 s.
   if (kinds.includes('grow') || kinds.includes('deleteTopic'))
     config.metadataMaxAge = Math.min(config.metadataMaxAge, 10_000)
@@ -80,6 +86,8 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
     // 'changeover' simulates a migration to the package or a rollback: each member is stock kafkajs or cooperative.
     if (assigner === 'changeover') more.assigners = [random.pick<Assigner>(['stock', 'cooperative'])]
     if (config.racks) more.rack = `rack${random.int(0, config.racks - 1)}`
+    if (hosts) more.host = `host${random.int(1, hosts)}`
+    if (sharesVolume) more.volume = 'shared'
     if (deploy) more.version = 'v1'
     if (statics) more.instance = `pod${more.who}`
     if (statics && random.chance(0.1)) more.onStop = random.pick(['leave', 'remain'] as const)
@@ -99,7 +107,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   }
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
   // The name is a command line: with these options and `--seed`, simulate.ts generates the same scenario again.
-  const flags = Object.entries({ [`ms ${ms}`]: ms, statics, deploy, units }).flatMap(([flag, isSet]) =>
+  const flags = Object.entries({ [`ms ${ms}`]: ms, statics, deploy, units, crashes }).flatMap(([flag, isSet]) =>
     isSet ? ` --${flag}` : [],
   )
   const name = `--assigner ${assigner} --faults ${faults}${flags.join('')}`
@@ -214,6 +222,8 @@ function draw(kind: Drawn, at: number, random: Random, config: Config, nextMembe
     }
     case 'freeze':
       return [{ at, do: kind, who, ms: logUniform(50, 2.5 * sessionTimeout) }]
+    case 'diskFails':
+      return [{ at, do: kind, who, ms: logUniform(1, 10_000), hangs: chance(0.5) }]
     case 'cut':
       return [{ at, do: kind, who, broker: int(0, brokers), ms: logUniform(50, 2 * sessionTimeout) }]
     case 'lose': {

@@ -339,6 +339,7 @@ export class Pod extends PodFacts {
   kill() {
     this.log('is killed')
     this.killed = true
+    this.killedAt = this.sim.clock.now
     this.process.kill()
     this.sim.network.processDied(this.process)
     this.sim.recorder.killed(this)

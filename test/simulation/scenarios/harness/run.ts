@@ -8,6 +8,7 @@ import type { Modules, Trace } from '../../driver/simulation'
 import { Deploys } from './deploy'
 import { GroupInvariants } from './group-invariants'
 import type { Pod } from './pod'
+import { Restarts } from './restarts'
 import type { Scenario } from './scenario'
 import { type Step, takeStep } from './steps'
 import { type PodFacts, World } from './world'
@@ -19,6 +20,7 @@ class GroupSimulation extends World<Pod> {
   readonly callbacks = new Callbacks<PodFacts>(this)
   readonly groupInvariants = new GroupInvariants(this)
   readonly deploys = new Deploys(this)
+  readonly restarts = new Restarts(this)
   private converged = false
 
   /** The member to which the coordinator has given this member id. */
@@ -46,7 +48,9 @@ class GroupSimulation extends World<Pod> {
         // A member that has taken a new id, or has stopped, leaves its old one behind to expire.
         const latestId = [...group.clientIds].findLast(([, name]) => name === member.name)?.[0]
         if (!member.gone && id === latestId) this.lostSession(member, 'the coordinator has removed it')
+        if (member.killed && id === latestId) this.restarts.expired(member)
       },
+      leaveRequested: (id, sender, accepted) => this.restarts.leaveRequested(this.memberOf(id), sender, accepted),
       generationLost: () => {
         for (const member of this.members) this.silence(member, this.config.sessionTimeout)
       },
@@ -147,5 +151,6 @@ export async function runScenario(scenario: Scenario, modules: Modules, trace?: 
   await new Promise(resolve => process.nextTick(resolve))
   process.off('unhandledRejection', onRejection)
   for (const [name, listener] of Object.entries(channels)) unsubscribe(name, listener)
-  return { violations, records: recorder.count, events: clock.events, hash: clock.hash, hours: clock.now / 3.6e6 }
+  const totals = { records: recorder.count, events: clock.events, hours: clock.now / 3.6e6 }
+  return { violations, hash: clock.hash, removals: sim.restarts.removals, ...totals }
 }

@@ -4,14 +4,21 @@
 // number of a new member.
 import type { Callbacks } from '../../driver/callbacks'
 import type { StopOptions } from '../../kafka/cluster'
+import { place } from '../../runtime/host'
 import type { Loss } from '../../runtime/network'
 import type { PodSpec } from './config'
 import type { Deploys, Rollout } from './deploy'
 import type { GroupInvariants } from './group-invariants'
 import { Pod } from './pod'
+import type { Restarts } from './restarts'
 import type { PodFacts, World } from './world'
 
-type Stage = World<Pod> & { callbacks: Callbacks<PodFacts>; groupInvariants: GroupInvariants; deploys: Deploys }
+type Stage = World<Pod> & {
+  callbacks: Callbacks<PodFacts>
+  groupInvariants: GroupInvariants
+  deploys: Deploys
+  restarts: Restarts
+}
 type Action<Parameters> = (sim: Stage, step: Parameters) => unknown
 type Numbers<Name extends string> = Record<Name, number>
 
@@ -45,6 +52,7 @@ const ownerOf = (sim: Stage, key: string) => sim.live().find(member => sim.owns(
 /** Starts a member. If a running member has the same instance id, the coordinator will fence one of the two. */
 function startMember(sim: Stage, spec: PodSpec) {
   const member = new Pod(sim, sim.callbacks, spec)
+  place(member.process, sim.restarts.hostOf(spec))
   const duplicates = sim.members.filter(other => !other.gone && member.instance && other.instance === member.instance)
   sim.members.push(member)
   for (const duplicate of duplicates.length > 0 ? [member, ...duplicates] : []) {
@@ -117,6 +125,9 @@ const steps = {
     member.process.freeze(ms)
     return ms
   }),
+  diskFails: onMember((sim, member, { ms, hangs = false }: { ms: number; hangs?: boolean }) =>
+    sim.restarts.failDisk(member, ms, hangs),
+  ),
   throw: onMember((_, member) => {
     member.handlers.throwNext = member.mayCrash = true
   }),

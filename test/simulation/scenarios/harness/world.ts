@@ -26,6 +26,7 @@ export class PodFacts {
   stopAt = -1
   stoppedAt = -1
   killed = false
+  killedAt = -1
   /** Whether the pod is deleted. After its hook it calls handOver(), and is told to stop when that has resolved. */
   isHandingOver = false
   /** When its current part in a hand-over began. */
@@ -92,6 +93,7 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
   constructor({ seed, config, reaches = [] }: Setup, modules: Modules, trace: Trace | undefined) {
     super({ ...config, seed, modules, trace })
     this.config = config
+    this.group.issuesIds = config.issuesIds
     this.unreached = [...reaches]
     this.random = createRandom(mix(seed, 7))
     for (const [topic, count] of config.topics) {
