@@ -1,0 +1,115 @@
+/** Restarts in real containers, with the default `stateDirectory`. A test that waits for a session timeout fails. */
+import { join } from 'node:path'
+import { expect, test } from '@jest/globals'
+import { buildSync } from 'esbuild'
+import { GenericContainer } from 'testcontainers'
+import { stableMembers, stableOwners } from '../../test/support/broker-view'
+import { compile } from '../../test/support/compile'
+import { docker } from '../../test/support/kafka/container'
+import { parseRecord } from '../../test/support/program'
+import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
+import { createTopics } from '../../test/support/topics'
+import { until } from '../../test/support/wait'
+import { temporaryDirectory } from '../../test/support/watchdog'
+
+const { network } = sharedKafka
+const { NODE_IMAGE = '' } = process.env
+const testWithEngine = network && NODE_IMAGE ? test : test.skip
+
+type HostConfig = { NetworkMode?: string; [setting: string]: unknown }
+
+/** A container with the settings of Docker's API that testcontainers has no method for. */
+class Container extends GenericContainer {
+  constructor({ NetworkMode = network!.name, ...hostConfig }: HostConfig) {
+    super(NODE_IMAGE)
+    this.withLabels(network!.labels).withNetworkMode(NetworkMode).withUser('node')
+    Object.assign(this.hostConfig, hostConfig)
+  }
+}
+
+/** Starts service.ts as the member `NAME` of the group that reads `TOPIC`. */
+async function startService(environment: Record<string, string>, hostConfig: HostConfig = {}) {
+  const source = join(temporaryDirectory('service'), 'service.cjs')
+  const entryPoints = [compile('integration/restarts/service.ts')]
+  buildSync({ entryPoints, bundle: true, platform: 'node', logLevel: 'error', outfile: source })
+  const started = await new Container(hostConfig)
+    .withCopyFilesToContainer([{ source, target: '/service.cjs', mode: 0o644 }])
+    .withEnvironment({ BROKERS: network!.brokers.join(','), ...environment })
+    .withEntrypoint(['node', '/service.cjs'])
+    .start()
+  return (await docker()).getContainer(started.getId())
+}
+
+type Service = Awaited<ReturnType<typeof startService>>
+
+async function linesOf(service: Service, event: string) {
+  const lines = String(await service.logs({ stdout: true })).split('\n')
+  // Docker puts eight bytes before each line, which can contain a brace.
+  return lines.map(line => parseRecord(line.slice(line.indexOf('{"')))).filter(record => record?.event === event)
+}
+
+/** Waits for a stable group of `size` in which all have partitions, and returns the members by their names. */
+async function membersOf(topic: string, size: number) {
+  await stableOwners(sharedAdmin, topic, size, [topic])
+  return until('that the partitions are spread', async () => {
+    const members = await stableMembers(sharedAdmin, topic, size)
+    const isEven = members.every(({ assignment }) => assignment[topic]?.length === 6 / size)
+    return isEven && Object.fromEntries(members.map(({ name, ...member }) => [name, member]))
+  })
+}
+
+const removeAll = (...containers: Service[]) => Promise.all(containers.map(each => each.remove({ force: true })))
+
+testWithEngine(
+  "after an out-of-memory kill, Docker's restart policy brings the partitions back (needs a container engine)",
+  async () => {
+    const TOPIC = 'restart-docker'
+    await createTopics(sharedAdmin, { [TOPIC]: 6 })
+    const limits = { Memory: 2 ** 28, MemorySwap: 2 ** 28, RestartPolicy: { Name: 'on-failure' } }
+    const [leaking, other] = await Promise.all([
+      startService({ NAME: 'leaking', TOPIC }, limits),
+      startService({ NAME: 'other', TOPIC }),
+    ])
+    const before = await membersOf(TOPIC, 2)
+
+    // `docker kill` would cancel the restart policy, whatever the signal.
+    const exit = leaking.wait()
+    await (await leaking.exec({ Cmd: ['sh', '-c', 'kill -USR2 1'] })).start({ Detach: true })
+    expect((await exit).StatusCode).toBe(137)
+    const line = await until('a restart', async () => (await linesOf(leaking, 'predecessor-died'))[0])
+    const after = await membersOf(TOPIC, 2)
+
+    expect(line).toMatchObject({ predecessor: before.leaking!.memberId, removed: 1, partitions: 3 })
+    expect(after).toEqual({ ...before, leaking: { ...before.leaking, memberId: after.leaking!.memberId } })
+    expect((await leaking.inspect()).RestartCount).toBe(1)
+    await removeAll(leaking, other)
+  },
+)
+
+testWithEngine(
+  "a pod's new container replaces the killed one, and leaves a frozen one in the group (needs a container engine)",
+  async () => {
+    const TOPIC = 'restart-pod'
+    await createTopics(sharedAdmin, { [TOPIC]: 6 })
+    // As in Kubernetes, an idle container holds what a pod's containers share: network, hostname, IPC and /dev/shm.
+    const idle = ['node', '-e', 'setInterval(() => {}, 1e9)']
+    const sandbox = await new Container({ IpcMode: 'shareable' }).withEntrypoint(idle).start()
+    const pod = `container:${sandbox.getId()}`
+    const startInPod = (NAME: string) =>
+      startService({ NAME, TOPIC, KUBERNETES_SERVICE_HOST: '10.0.0.1' }, { NetworkMode: pod, IpcMode: pod })
+    const [first, sidecar] = await Promise.all([startInPod('app'), startInPod('sidecar')])
+    const before = await membersOf(TOPIC, 2)
+
+    await sidecar.kill({ signal: 'SIGSTOP' })
+    await removeAll(first)
+    const second = await startInPod('app')
+    const line = await until('a restart', async () => (await linesOf(second, 'predecessor-died'))[0])
+    await sidecar.kill({ signal: 'SIGCONT' })
+    const after = await membersOf(TOPIC, 2)
+
+    expect(line).toMatchObject({ predecessor: before.app!.memberId, removed: 1, partitions: 3 })
+    expect(after).toEqual({ ...before, app: { ...before.app, memberId: after.app!.memberId } })
+    await removeAll(second, sidecar)
+    await sandbox.stop()
+  },
+)

@@ -1,0 +1,55 @@
+/** Members that share a host. Their sessions outlast every wait, so a test that waits for a session timeout fails. */
+import { readdirSync } from 'node:fs'
+import { expect, test } from '@jest/globals'
+import type { MemberProcess } from '../../test/support/member-process'
+import { startGroup } from '../../test/support/shared-kafka'
+import { until } from '../../test/support/wait'
+import { temporaryDirectory } from '../../test/support/watchdog'
+
+const consumer = { sessionTimeout: 600_000, rebalanceTimeout: 600_000 }
+const deaths = ({ logs }: MemberProcess) => logs.filter(({ fields }) => fields.event === 'predecessor-died')
+
+test('two killed members come back one after the other, each to the partitions of one, and stop without a trace', async () => {
+  const stateDirectory = temporaryDirectory('host')
+  const group = await startGroup({ topics: { 'restart-host': 6 }, consumer, options: { stateDirectory } })
+  const [a, b, living] = await group.add('a', 'b', 'living')
+  await group.settled()
+  const { memberId } = living!
+  await Promise.all([a!.kill(), b!.kill()])
+
+  const c = await group.addWith('c')
+  await group.settled()
+  const d = await group.addWith('d')
+  await group.settled()
+
+  expect([c, d].flatMap(deaths).map(({ fields }) => fields)).toMatchObject([
+    { removed: 2, partitions: 2 },
+    { removed: 0, partitions: 2 },
+  ])
+  expect(living!.memberId).toBe(memberId)
+  await group.nothingLost()
+  await Promise.all(group.running.map(member => member.stop()))
+  expect(readdirSync(stateDirectory, { recursive: true })).toHaveLength(1)
+})
+
+test('a member that is killed while its first JoinGroup waits is removed too', async () => {
+  const stateDirectory = temporaryDirectory('host')
+  const group = await startGroup({ topics: { 'restart-loop': 6 }, consumer, options: { stateDirectory } })
+  const [frozen, first] = await group.add('frozen', 'first')
+  await group.settled()
+  frozen!.pause()
+  await first!.kill()
+  const second = await group.addWith('second')
+  await until('that the first is removed', () => deaths(second).length > 0)
+  await until('that the second has joined', async () => {
+    const { groups } = await group.admin.describeGroups([group.groupId])
+    return groups[0]!.members.some(({ clientId }) => clientId === 'second')
+  })
+  await second.kill()
+
+  const third = await group.addWith('third')
+  await until('that the second is removed', () => deaths(third).length > 0)
+  frozen!.resume()
+  await group.settled()
+  expect(third.assignment).toEqual(first!.assignment)
+})
