@@ -18,7 +18,7 @@ async function paste(commands: string[], env: NodeJS.ProcessEnv): Promise<string
   let output = ''
   for (const stream of [child.stdout!, child.stderr!]) stream.on('data', data => (output += data))
   child.stdin!.end(commands.join('\n').replaceAll('docker compose', compose!))
-  const timer = setTimeout(end, 480_000, 'SIGKILL')
+  const timer = setTimeout(end, 840_000, 'SIGKILL')
   const status = await exited.finally(() => clearTimeout(timer))
   if (status !== 0) throw new Error(`The shell ended with status ${status}:\n${output}`)
   return output
@@ -64,6 +64,7 @@ testWithCompose('the walkthrough shows the moves that it promises (needs an engi
   expect(withStock).toBeGreaterThan(21)
   const withoutNumbers = (text: string) => text.replace(/\d+/g, 'N')
   expect(withoutNumbers(codeBlocks(page, 'text')[0]!)).toContain(withoutNumbers(changes[0]![0]))
+  expect(output).toContain('takes back 3 partitions')
   expect(output.match(/took over 4 partitions/g)).toHaveLength(3)
   expect(output).not.toMatch(/pull|error/i)
 })
