@@ -74,6 +74,8 @@ services:
       <<: *environment
       METRICS_PORT: "9400"
       VERSION: ${VERSION:-1}
+      # Longer than the restart of a container on a busy machine.
+      SESSION_TIMEOUT_MS: "15000"
     depends_on: *after-topics
 
   moves:

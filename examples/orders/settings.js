@@ -17,7 +17,11 @@ exports.groupId = env.GROUP ?? 'orders-service'
 exports.stockGroupId = `${exports.groupId}-stock`
 // All are below kafkajs' defaults, so that the demo reacts sooner. An idle stock consumer notices a rebalance or stop()
 // only when a fetch returns.
-exports.timeouts = { sessionTimeout: 6000, heartbeatInterval: 500, maxWaitTimeInMs: 500 }
+exports.timeouts = {
+  sessionTimeout: Number(env.SESSION_TIMEOUT_MS ?? 6000),
+  heartbeatInterval: 500,
+  maxWaitTimeInMs: 500,
+}
 
 const config = {
   clientId: name,
