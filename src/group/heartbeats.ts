@@ -1,4 +1,4 @@
-import { Backoff, isMembershipLost, isRebalancing, isUnknownMember } from '../cluster/failures'
+import { Backoff, isMembershipLost, isRebalancing, isTransient, isUnknownMember } from '../cluster/failures'
 import { now } from '../timing'
 import type { Coordinator } from './coordinator'
 import type { Membership } from './membership'
@@ -43,7 +43,8 @@ export class Heartbeats {
 
   /** Whether `error` is one for which the heartbeats have already used up the retries that it allows. */
   hasGivenUpOn(error: unknown): boolean {
-    return error === this.backoff.error
+    // A closing socket rejects all its requests with one error, which the heartbeats may have seen and be retrying.
+    return error === this.backoff.error && !isTransient(error)
   }
 
   /** Sends one heartbeat. Returns a back-off in ms if it should be retried. Throws the errors that are not retried. */
