@@ -45,7 +45,7 @@ export class Consumer {
     private options: AssignorOptions,
   ) {
     const reporter = new Reporter(groupId, logger.namespace?.('StickyAssignor') ?? logger)
-    const sessionMs = () => this.runs.latest?.membership.config.sessionTimeout ?? 0
+    const sessionMs = () => this.runs.latest?.membership.sessionMs ?? 0
     const cluster = new Cluster(connectionsOf(kafkajs, sessionMs), metadataMaxAgeOf(kafkajs))
     this.group = createGroup(cluster, reporter)
     this.health = new Health(reporter)

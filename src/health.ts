@@ -140,6 +140,7 @@ export class Health {
    */
   private check({ membership, progress }: Watched, blockedMs: number): void {
     const { sessionTimeout } = membership.config
+    membership.longestBlockMs = Math.max(membership.longestBlockMs, blockedMs)
     const before = this.standstills
     this.standstills = new Map()
     for (const partition of membership.group.partitions.held) {

@@ -12,8 +12,8 @@ function start() {
   const rejoin = jest.fn()
   const reporter = { log() {}, handOverChanged() {}, handOverTimedOut() {} }
   const options = { handOverTimeoutMs: 1000, version: '2', onWarmUp: () => new Promise(() => {}) }
-  const membership = { options, rejoin, group: { reporter, coordinator: { instanceId: null } } }
-  const handOver = new HandOver(membership as unknown as Membership)
+  const membership = { options, rejoin, group: { reporter, subscription: {}, coordinator: { instanceId: null } } }
+  const handOver = new HandOver(membership as unknown as Membership, () => false)
   const round = (told: Partial<AssignmentExtension>) =>
     handOver.roundEnded({ generation: 1 } as Round, { ...noAssignmentExtension, ...told }, [])
   return { handOver, round, rejoin }

@@ -10,6 +10,8 @@ import { WarmUps } from './warm-up'
 
 /** How long a leaving member tries to find its leader with DescribeGroups. Without an answer, the next round tells. */
 const describeMs = 500
+/** The session timeout of a leaving member: the lowest that a broker accepts by default. */
+const leavingSessionMs = 6000
 
 /** What `handOver()` resolves with. */
 export interface HandOverResult {
@@ -18,6 +20,7 @@ export interface HandOverResult {
    * - `complete`: no partition is left to hand over, or there was none;
    * - `timeout`: `timeoutMs` has passed;
    * - `stopped`: the consumer has stopped or crashed, or has lost its membership;
+   * - `failing`: the handler keeps throwing, so the partitions are better off with any other member;
    * - `disabled`: `handOverTimeoutMs` or `timeoutMs` is 0;
    * - `no-version`: the member has no `version`, so no new member waits for it;
    * - `static-member`, `eager`, `unsupported-leader`: waiting is useless, because the member has a `groupInstanceId`,
@@ -27,6 +30,7 @@ export interface HandOverResult {
     | 'complete'
     | 'timeout'
     | 'stopped'
+    | 'failing'
     | 'disabled'
     | 'no-version'
     | 'static-member'
@@ -57,8 +61,11 @@ interface Departure {
 export class HandOver {
   private readonly warmUps: WarmUps
   private readonly reporter: Reporter
-  /** True from the start until the member has got its place in the group, or has waited for `handOverTimeoutMs`. */
-  private isNew = true
+  /**
+   * True until the member has got its place in the group, or has waited for `handOverTimeoutMs`. A consumer that
+   * restarts after a crash is not new: it would wait, and look fit to a rollout that should stop.
+   */
+  private isNew: boolean
   /** Whether the last plan has told this member to wait. */
   private isWaiting = false
   /** The generation in which this member began to wait, for an old member or for a successor. */
@@ -68,7 +75,11 @@ export class HandOver {
   private result: Promise<HandOverResult> | undefined
   private isStopped = false
 
-  constructor(private readonly membership: Membership) {
+  constructor(
+    private readonly membership: Membership,
+    private readonly keepsFailing: () => boolean,
+  ) {
+    this.isNew = !membership.group.subscription.last?.partitions.length
     this.reporter = membership.group.reporter
     this.warmUps = new WarmUps(membership.options, this.reporter, () => {
       membership.rejoin('this member is ready for its next partitions')
@@ -82,13 +93,29 @@ export class HandOver {
     if (options.handOverTimeoutMs === 0) return null
     if (this.departure) this.departure.isAnnounced = true
     return {
-      version: options.version,
+      // No new member should wait for one that cannot handle its records, as when a broken version is rolled back.
+      version: this.keepsFailing() ? null : options.version,
       waiting: this.isNew && group.coordinator.instanceId === null,
       leaving: this.departure !== undefined,
       waitingSince: this.waitingSince,
       warmsUp: options.onWarmUp !== undefined,
       ...this.warmUps.lists,
     }
+  }
+
+  /**
+   * The session timeout to join with. A leaving member may be killed at any moment, and the group then waits for its
+   * session to end. So that is short, unless the event loop has been blocked for long enough to put it at risk.
+   */
+  get sessionMs(): number {
+    const { config, longestBlockMs } = this.membership
+    if (!this.departure) return config.sessionTimeout
+    return Math.min(config.sessionTimeout, Math.max(leavingSessionMs, 2 * longestBlockMs))
+  }
+
+  /** Called at each heartbeat. */
+  checkHandlers(): void {
+    if (this.departure && this.keepsFailing()) this.departure.end('failing')
   }
 
   /** Called after each round with what the leader has told this member, and the partitions that it has gained. */
@@ -174,7 +201,8 @@ export class HandOver {
     if (group.coordinator.instanceId !== null) return 'static-member'
     if (!group.subscription.isCooperative || lastRound?.isCooperative === false) return 'eager'
     if (lastRound?.leaderId === '') return 'unsupported-leader'
-    return options.version === null ? 'no-version' : undefined
+    if (options.version === null) return 'no-version'
+    return this.keepsFailing() ? 'failing' : undefined
   }
 
   /** Starts a round, unless the leader's own subscription shows that it knows nothing of hand-overs. */

@@ -14,7 +14,7 @@ import { HandOver } from './hand-over'
 import { Heartbeats } from './heartbeats'
 import { leaveGroup, sendLeaveGroup } from './leave'
 import type { Group, MemberListener, Membership, PartitionConsumer } from './membership'
-import { Ownership, secondRound } from './ownership'
+import { commitTimeoutMs, Ownership, secondRound } from './ownership'
 import { Predecessors } from './predecessors'
 import { ProtocolProbe } from './protocol-probe'
 import { Rounds } from './rounds'
@@ -64,7 +64,7 @@ export class Member {
     this.waits = new Waits(membership.changed)
     this.topicWatch = new TopicWatch(group, reason => membership.rejoin(reason))
     this.ownership = new Ownership(membership, group, consumer, listener)
-    this.handOver = new HandOver(membership)
+    this.handOver = new HandOver(membership, () => consumer.keepsFailing())
     this.predecessors = new Predecessors(membership.options.stateDirectory, group)
     this.probe = new ProtocolProbe(membership, group)
     this.rounds = new Rounds(membership, group, this.handOver, this.topicWatch)
@@ -72,6 +72,7 @@ export class Member {
       due: () => void (membership.isActive && consumer.isStuck() && this.waits.interrupt(stuck)),
       acknowledged: () => {
         listener.heartbeat()
+        this.handOver.checkHandlers()
         if (membership.state === 'consuming') void this.topicWatch.checkForDeleted()
       },
       refused: error => (isRebalancing(error) ? membership.rejoin(groupIsRebalancing) : this.waits.interrupt(error)),
@@ -258,6 +259,7 @@ export class Member {
   private async leave(): Promise<void> {
     const { membership, ownership, rounds } = this
     const { partitions, callbacks, reporter } = this.group
+    await this.awaitLateHeartbeat()
     const held = partitions.held.length
     const wasRebalancing = rounds.isUnfinished || partitions.draining.length > 0
     this.topicWatch.stop()
@@ -272,6 +274,20 @@ export class Member {
     membership.heartbeatDue.notify()
     const remains = await leaveGroup(membership, this.group, wasRebalancing)
     if (membership.lastRound) reporter.left(held, remains)
+  }
+
+  /**
+   * The short session of a hand-over must not cost the last commit. If it has run out only because the coordinator was
+   * down, a heartbeat still succeeds. So the member waits for one, as long as it would have waited for that commit.
+   */
+  private async awaitLateHeartbeat(): Promise<void> {
+    const { membership } = this
+    const { coordinator, partitions } = this.group
+    const usualSessionLeftMs = membership.config.sessionTimeout - coordinator.silenceMs
+    const isSettled = () => membership.hasSession || partitions.held.length === 0 || !membership.isAlive
+    const deadline = now() + Math.min(commitTimeoutMs, usualSessionLeftMs)
+    while (!isSettled() && now() < deadline)
+      await this.waits.forChange(deadline - now()).catch(problem => this.recover(problem))
   }
 
   /** Repeats a round that breaks off while the member is leaving, because its last commit depends on that round. */

@@ -5,7 +5,7 @@ import { listOf, type Partition } from './partitions'
 import { unitOf } from './units'
 
 /** How long a stopping member waits for its last commit. kafkajs' default `retry` settings give up about as soon. */
-const commitTimeoutMs = 10_000
+export const commitTimeoutMs = 10_000
 
 /** The reason for the JoinGroup with which a cooperative member hands its revoked partitions over. */
 export const secondRound = 'revoked partitions were released'

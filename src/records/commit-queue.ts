@@ -128,7 +128,7 @@ export class CommitQueue {
       // `stop()` waits for the last commits, but not for ever. So after it a commit is retried for at most one session
       // timeout, and only while the session lives and brokers respond. Until `stop()`, `stoppingMs` is negative.
       const stoppingMs = now() - stoppedAt
-      if (stoppingMs >= (membership.mayConsume ? membership.config.sessionTimeout : 0)) throw error
+      if (stoppingMs >= (membership.mayCommit ? membership.config.sessionTimeout : 0)) throw error
       const keepsFailing = pending.backoff.failures >= failuresToLog
       // After ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID, no commit succeeds until the member rejoins. That can take a
       // session timeout if the group waits for a dead member, so a stopping consumer gives up after a few tries.

@@ -155,6 +155,12 @@ export class Commits {
   /** Called after a rebalance. The coordinator accepts commits again, so failed ones are retried without back-off. */
   roundEnded(): void {
     this.queue.retryNow()
+    this.autoCommitIfLeaving()
+  }
+
+  /** A member that waits for its successor may be killed at any moment. So it commits what it has handled at once. */
+  autoCommitIfLeaving(): void {
+    if (this.run.membership.handOver === 'leaving') this.autoCommitIdlePartitions()
   }
 
   /** Called when the member has released or lost the partition. */

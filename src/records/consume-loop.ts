@@ -119,6 +119,10 @@ export class ConsumeLoop implements PartitionConsumer {
     return this.commits.flush(partitions.flatMap(({ name }) => this.run.partitions.get(name) ?? []))
   }
 
+  keepsFailing(): boolean {
+    return this.retries.keepsFailing
+  }
+
   isStuck(): boolean {
     return this.progress.isStuck()
   }

@@ -76,6 +76,7 @@ export class HandlerTurn implements Turn {
       if (this.seeks.has(state)) break
       commits.resolve(state, next)
       if (run.service.autoCommit && commits.isDue) await this.autoCommit()
+      else commits.autoCommitIfLeaving()
       if (this.progressAt >= endsAt && othersWait()) break
       if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
     }

@@ -14,6 +14,8 @@ class Streak {
   dueAt = 0
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
   isForgiven = false
+  /** Whether the handler has thrown again, even if a rebalance has reset the retry count in between. */
+  isRepeated = false
 
   constructor(public error: unknown) {}
 }
@@ -58,6 +60,7 @@ export class Retries {
       streak.attempt = null
       streak.error = error
     } else this.beginStreak(state, error)
+    if (streak && error === thrown) this.streaks.get(state)!.isRepeated = true
   }
 
   /**
@@ -92,6 +95,10 @@ export class Retries {
    */
   forgiveAll(): void {
     for (const streak of this.streaks.values()) streak.isForgiven = true
+  }
+
+  get keepsFailing(): boolean {
+    return [...this.streaks.values()].some(({ isRepeated }) => isRepeated)
   }
 
   isBackingOff(state: PartitionState): boolean {

@@ -52,6 +52,8 @@ export class Cluster {
   heartbeatsWaitUntil = 0
   /** A SASL session's lifetime in ms, within which a client must authenticate again (KIP-368). 0 means unlimited. */
   saslLifetime = 0
+  /** The broker setting group.min.session.timeout.ms. */
+  minSessionTimeout = 0
   /** How the coordinator answers a JoinGroup with made-up ids, if not as Apache Kafka does: see requests.ts. */
   unknownJoin?: 'accepts' | 'closes' | 'ignores' | number | undefined
   /** Changes each partition of a Fetch response, as Apache Kafka never would. Returning null leaves it out. */

@@ -128,6 +128,7 @@ export const errors = {
   illegalGeneration: 22,
   inconsistentProtocol: 23,
   unknownMemberId: 25,
+  invalidSessionTimeout: 26,
   rebalanceInProgress: 27,
   invalidCommitOffsetSize: 28,
   topicAuthorizationFailed: 29,

@@ -92,6 +92,8 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     const isUnknown = memberId && instanceId && !group.all.some(m => m.instanceId === instanceId)
     const error = coordinatorError(cluster, broker)
     if (error) joined(joinError(error, memberId))
+    else if (request.sessionTimeout < cluster.minSessionTimeout)
+      joined(joinError(errors.invalidSessionTimeout, memberId))
     else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
     // The package finds out a group's protocols by sending a JoinGroup with made-up ids (src/group/protocol-probe.ts).
     // `cluster.unknownJoin` simulates non-Apache brokers that accept it, hang up, ignore it, or return a given error.

@@ -15,6 +15,8 @@ export class Config {
   initialDelay = 0
   /** Whether the coordinator responds to a first JoinGroup with MEMBER_ID_REQUIRED. */
   issuesIds = true
+  /** The broker setting group.min.session.timeout.ms. */
+  minSessionTimeout = 0
   /** The one-way network latency. */
   latency: [min: number, max: number] = [0.5, 1]
   /** The approximate interval between two batches produced to one partition. */
@@ -71,6 +73,8 @@ export class Config {
   maxStopMs?: number
   /** How many records must be handled by `durationMs`. */
   minRecords?: number
+  /** How many records may be handled twice. */
+  maxRepeated?: number
 }
 
 export interface PodSpec {
@@ -80,6 +84,8 @@ export interface PodSpec {
   assigners?: Assigner[]
   rack?: string
   version?: string
+  /** Whether its handler throws at every record. */
+  isBroken?: boolean
   /** The group.instance.id. */
   instance?: string
   /** Members on one host share their files. By default each has a host to itself, and so has its replacement. */

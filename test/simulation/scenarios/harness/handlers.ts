@@ -32,7 +32,7 @@ export class Handlers {
     if (member.gone) member.wasActiveAfterStop = true
     const call = recorder.started(member, { topic, partition, offset: Number(message.offset) }, calledAt)
     await sleep(random.chance(config.slowProbability) ? config.slowMs : config.handlerMs * (0.5 + random.next()))
-    const fails = this.throwNext
+    const fails = this.throwNext || Boolean(member.spec.isBroken)
     this.throwNext = false
     recorder.ended(call, fails)
     if (!fails) return this.sim.logs.finished(call, message)

@@ -169,7 +169,7 @@ export class Pod extends PodFacts {
     const line = `[${namespace}] ${message} ${text.length > 400 ? `${text.slice(0, 400)}…` : text}`
     sim.quote(`${this.name} ${label} ${line}`)
     // kafkajs' own code logs ordinary rebalances as errors.
-    if (label === 'ERROR' && !sim.hadFault && !this.stopping && !this.usesStockLoop)
+    if (label === 'ERROR' && !sim.hadFault && !this.spec.isBroken && !this.stopping && !this.usesStockLoop)
       sim.fail('error logged without a fault', line)
     if (sim.config.movesOnce && ['hand-over-timeout', 'rebalance-storm'].includes(more.event))
       sim.fail('warning in a deploy', line)

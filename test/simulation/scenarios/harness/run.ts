@@ -124,6 +124,8 @@ class GroupSimulation extends World<Pod> {
     for (const { name, process, killed } of members)
       for (const path of killed ? [] : leftoversOf(process))
         this.fail('state outlives its partition', `${name}: ${path}`)
+    const repeated = recorder.count - recorder.distinct
+    if (repeated > (config.maxRepeated ?? Infinity)) this.fail('too many repeats', `${repeated} records`)
     const { coPartitioned = [] } = config.options
     const history = { ...recorder.history(topic => topics.has(topic)), coPartitioned }
     for (const { rule, at, detail, members: involved } of check(history)) {

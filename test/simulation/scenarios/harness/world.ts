@@ -40,7 +40,7 @@ export class PodFacts {
   /** When the member last found out that it had lost its partitions. */
   lostAt = -1
   /** Whether its handler was made to fail, or another process has its instance id. */
-  mayCrash = false
+  mayCrash: boolean
   wasActiveAfterStop = false
   /** The partitions that are paused now, such as `orders-3`. */
   readonly paused = new Set<string>()
@@ -53,6 +53,7 @@ export class PodFacts {
   ) {
     this.name = `m${spec.who}`
     this.instance = spec.instance
+    this.mayCrash = spec.isBroken ?? false
     this.topics = spec.topics ?? topics.map(([topic]) => topic)
     this.assigners = spec.assigners ?? (assigner === 'mixed' || assigner === 'changeover' ? [] : [assigner])
     this.isStock = this.assigners.every(name => name === 'stock')
@@ -94,6 +95,7 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
     super({ ...config, seed, modules, trace })
     this.config = config
     this.group.issuesIds = config.issuesIds
+    this.cluster.minSessionTimeout = config.minSessionTimeout
     this.unreached = [...reaches]
     this.random = createRandom(mix(seed, 7))
     for (const [topic, count] of config.topics) {
@@ -172,7 +174,9 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
   silence(member: PodFacts, ms: number) {
     const { clock, config } = this
     this.trouble(member, ms)
-    if (ms <= Math.min(config.sessionTimeout, config.rebalanceTimeout) / 2) return
+    // A member that hands over asks for a session of 6 s.
+    const sessionMs = Math.min(config.sessionTimeout, member.isHandingOver ? 6000 : Infinity)
+    if (ms <= Math.min(sessionMs, config.rebalanceTimeout) / 2) return
     member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, clock.now + ms + config.sessionTimeout)
     clock.at(member.mayBeEvictedUntil, null, 11, () => {
       if (clock.now >= member.mayBeEvictedUntil) this.recorder.note('noticed', member)
