@@ -1,5 +1,5 @@
 /** A Kubernetes Deployment whose pods are the members of a group. This file also plays the kubelet for those pods. */
-import { readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -7,6 +7,7 @@ import type { GroupDriver } from '../../test/support/driver'
 import { kafkajsMember } from '../../test/support/member-process'
 import { root } from '../../test/support/root'
 import { sleep, Unrecoverable, until } from '../../test/support/wait'
+import { temporaryDirectory } from '../../test/support/watchdog'
 import type { Api } from './control-plane'
 
 const deployments = '/apis/apps/v1/namespaces/default/deployments'
@@ -29,6 +30,10 @@ export interface Rollout {
   rollingUpdate?: { maxSurge: number; maxUnavailable: number }
   /** Removes the manifest's readiness probe, so that a pod is ready as soon as its process runs. */
   withoutProbe?: boolean
+  /** How long a deleted pod's preStop hook delays SIGTERM. */
+  preStopMs?: number
+  /** How long a pod takes to start once `roll()` has been called, as if it had to pull a new image. */
+  startMs?: number
 }
 
 export class Deployment {
@@ -38,15 +43,20 @@ export class Deployment {
   private failure: unknown
   private replicas = 0
   private isScalingIn = false
+  private startMs = containerStartMs
+  /** Holds a directory for each pod, because real pods do not see each other's files. */
+  private readonly directory = temporaryDirectory('pods')
 
   constructor(
     private readonly kubernetes: Api,
     readonly group: GroupDriver,
+    private readonly rollout: Rollout,
   ) {}
 
   /** Creates the Deployment of examples/deployment.yaml, named after the group and with no pods yet. */
-  async create({ rollingUpdate, withoutProbe }: Rollout): Promise<void> {
+  async create(): Promise<void> {
     const { kubernetes } = this
+    const { rollingUpdate, withoutProbe } = this.rollout
     // In a dry run the API server validates the file, and returns it as JSON.
     const manifest = readFileSync(join(root, 'examples/deployment.yaml'), 'utf8')
     const dryRun = `${deployments}?dryRun=All&fieldValidation=Strict`
@@ -81,6 +91,7 @@ export class Deployment {
   /** Replaces every pod, as `kubectl rollout restart` does. */
   async roll(): Promise<void> {
     const old = [...this.pods.keys()]
+    this.startMs = this.rollout.startMs ?? containerStartMs
     await this.patch({ template: { metadata: { annotations: { revision: String(Date.now()) } } } })
     await this.settled(old)
   }
@@ -91,6 +102,15 @@ export class Deployment {
     await member.kill()
     await this.remove(member.name)
     await this.settled([member.name])
+  }
+
+  /** Kills the process of the youngest pod, and starts it again in the same pod, as a kubelet does after a crash. */
+  async restartContainer(): Promise<void> {
+    const member = this.group.running.at(-1)!
+    await member.kill()
+    await sleep(containerStartMs)
+    await this.startProcess(member.name)
+    await this.settled([])
   }
 
   async close(): Promise<void> {
@@ -119,17 +139,18 @@ export class Deployment {
       this.pods.set(name, 'terminating')
       // Scaling in only prepares a run, and a hand-over would wait for a successor until its timeout.
       if (this.isScalingIn) await this.group.member(name).stop()
-      await this.group.member(name)?.terminate(pod.spec.terminationGracePeriodSeconds * 1000)
+      const { preStopMs = 0 } = this.rollout
+      await sleep(preStopMs)
+      await this.group.member(name)?.terminate(pod.spec.terminationGracePeriodSeconds * 1000 - preStopMs)
       await this.remove(name)
     }
   }
 
   private async startPod({ metadata: { name }, spec }: Pod): Promise<void> {
     this.pods.set(name, 'starting')
-    await sleep(containerStartMs)
+    await sleep(this.startMs)
     if (this.pods.get(name) !== 'starting') return
-    const command = ['env', `HOSTNAME=${name}`, 'KUBERNETES_SERVICE_HOST=127.0.0.1', process.execPath, kafkajsMember()]
-    const member = await this.group.addWith(name, {}, command)
+    const member = await this.startProcess(name)
     if (this.pods.get(name) !== 'starting') return member.kill()
     this.pods.set(name, 'running')
     const { readinessProbe } = spec.containers[0]
@@ -139,6 +160,13 @@ export class Deployment {
     }
     const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: new Date() }] }
     if (member.running) await this.kubernetes.call('PATCH', `${pods}/${name}/status`, { status })
+  }
+
+  private startProcess(name: string) {
+    const stateDirectory = join(this.directory, name)
+    mkdirSync(stateDirectory, { recursive: true })
+    const command = ['env', `HOSTNAME=${name}`, 'KUBERNETES_SERVICE_HOST=127.0.0.1', process.execPath, kafkajsMember()]
+    return this.group.addWith(name, { options: { stateDirectory } }, command)
   }
 
   private async remove(name: string): Promise<void> {

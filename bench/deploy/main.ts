@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util'
 import { fewestMoves } from '../../test/support/broker-view'
 import { GroupDriver } from '../../test/support/driver'
 import { countMoves, percentile, waitsOf } from '../../test/support/figures'
+import { partitionKey } from '../../test/support/history'
 import { type KafkaAddress, startKafka } from '../../test/support/kafka'
 import { runMain } from '../../test/support/run-main'
 import { now, say, seconds } from '../../test/support/wait'
@@ -19,6 +20,8 @@ interface Scenario extends Rollout {
   title: string
   /** The number of pods before the change, if that is not `pods`. */
   from?: number
+  /** 3 by default. A scenario that takes a minute or more is measured once. `--runs` overrides both. */
+  runs?: number
   /** By default the change is a rolling deploy. */
   change?: (deployment: Deployment) => Promise<void>
 }
@@ -26,16 +29,20 @@ interface Scenario extends Rollout {
 const scenarios: Record<string, Scenario> = {
   defaults: { title: 'deploy, default strategy', withoutProbe: true },
   probe: { title: 'deploy with a readiness probe' },
-  surge: { title: 'deploy, `maxUnavailable: 0`', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
-  'no-surge': { title: 'deploy, `maxSurge: 0`', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } },
+  surge: { title: 'deploy, `maxUnavailable: 0`', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }, runs: 1 },
+  'no-surge': { title: 'deploy, `maxSurge: 0`', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 }, runs: 1 },
+  'pre-stop': { title: 'deploy with a `preStop` hook of 10 s', preStopMs: 10_000, runs: 1 },
+  slow: { title: 'deploy of pods that need 40 s to start', startMs: 40_000, runs: 1 },
   'scale-out': { title: `6 pods become ${pods}`, from: 6, change: deployment => deployment.scale(pods) },
-  kill: { title: 'a pod is killed and replaced', change: deployment => deployment.killPod() },
+  kill: { title: 'a pod is killed and replaced', change: deployment => deployment.killPod(), runs: 1 },
+  restart: { title: 'a container is killed and restarted', change: deployment => deployment.restartContainer() },
 }
 
 const columns: [head: string, figure: keyof Figures, format: (value: number) => string][] = [
   ['partitions moved', 'moves', whole],
   ['most on one pod', 'mostOnPod', whole],
   ['longest wait of a record', 'longestWaitMs', seconds],
+  ["longest wait on the other pods' partitions", 'othersWaitMs', seconds],
   ['records that waited over 1 s', 'late', whole],
   ['records handled twice', 'repeated', whole],
   ['duration', 'durationMs', seconds],
@@ -44,7 +51,12 @@ const columns: [head: string, figure: keyof Figures, format: (value: number) => 
 async function main(argv: string[]): Promise<number> {
   const { values } = parseArgs({
     args: argv,
-    options: { ...comparisonOptions, bin: { type: 'string' }, 'state-seconds': { type: 'string', default: '3' } },
+    options: {
+      ...comparisonOptions,
+      runs: { type: 'string' },
+      bin: { type: 'string' },
+      'state-seconds': { type: 'string', default: '3' },
+    },
   })
   if (values.bin) process.env.PATH = resolve(values.bin) + delimiter + process.env.PATH
   if (!isInstalled()) {
@@ -56,18 +68,22 @@ async function main(argv: string[]): Promise<number> {
   const cells: string[][] = []
   for (const loadMs of values['state-seconds'].split(',').map(state => Number(state) * 1000))
     for (const [name, scenario] of chosen) {
+      const runs = Number(values.runs ?? scenario.runs ?? 3)
       const runsOf = async (side: 'stock' | 'ours') => {
         const group = await startGroup(kafka, `${name}-${loadMs}-${side}`, loadMs, side === 'stock')
-        return measure(new Deployment(api, group), scenario, Number(values.runs))
+        return measure(new Deployment(api, group, scenario), scenario, runs)
       }
       const [stock, ours] = [await runsOf('stock'), await runsOf('ours')]
-      const pairs = columns.map(([, key, format]) => `${format(median(stock, key))} / ${format(median(ours, key))}`)
-      cells.push([scenario.title, loadMs ? seconds(loadMs) : '–', whole(median(ours, 'least')), ...pairs])
+      const pairs = columns.map(([, key, format]) => {
+        const medians = [median(stock, key), median(ours, key)]
+        return medians.some(Number.isNaN) ? '–' : medians.map(format).join(' / ')
+      })
+      cells.push([scenario.title, String(runs), loadMs ? seconds(loadMs) : '–', whole(median(ours, 'least')), ...pairs])
     }
   console.log(`${origin('bench:deploy', argv)}
-${pods} pods, ${partitions} partitions. Each cell reads kafkajs' default / this package, as the median of ${values.runs} runs. No record was lost.
+${pods} pods, ${partitions} partitions. Each cell reads kafkajs' default / this package, as the median of its runs. No record was lost.
 
-${table(['', 'state loads in', 'least possible moves', ...columns.map(([head]) => head)], cells)}`)
+${table(['', 'runs', 'state loads in', 'least possible moves', ...columns.map(([head]) => head)], cells)}`)
   return 0
 }
 
@@ -98,7 +114,7 @@ async function measure(deployment: Deployment, scenario: Scenario, runs: number)
   const { group } = deployment
   const { from = pods } = scenario
   const results: Figures[] = []
-  await deployment.create(scenario)
+  await deployment.create()
   while (results.length < runs) {
     if (group.running.length !== from) {
       await deployment.scale(from)
@@ -115,6 +131,7 @@ async function measure(deployment: Deployment, scenario: Scenario, runs: number)
 async function measureChange(deployment: Deployment, { change }: Scenario) {
   const { group } = deployment
   const before = await group.balanced()
+  const processes = group.running
   const start = now()
   await (change ? change(deployment) : deployment.roll())
   const end = now()
@@ -122,6 +139,11 @@ async function measureChange(deployment: Deployment, { change }: Scenario) {
   await group.caughtUp(1000)
   const records = waitsOf(group.ledger, start, end + 1000)
   const waits = records.map(({ waitMs }) => waitMs)
+  // The other pods are those whose process outlasts the change. A deploy leaves none.
+  const others = processes.filter(({ running }) => running).map(({ name }) => name)
+  const othersWaits = records
+    .filter(record => others.includes(before.get(partitionKey(record))!))
+    .map(({ waitMs }) => waitMs)
   const { assignments } = group
   const names = group.running.map(({ name }) => name)
   return {
@@ -129,6 +151,7 @@ async function measureChange(deployment: Deployment, { change }: Scenario) {
     least: fewestMoves(before, names),
     mostOnPod: Math.max(...assignments.filter(({ at }) => at >= start).map(({ partitions }) => partitions.length)),
     longestWaitMs: Math.round(percentile(waits, 1)),
+    othersWaitMs: Math.round(percentile(othersWaits, 1)),
     records: records.length,
     late: waits.filter(ms => ms > 1000).length,
     repeated: records.filter(({ isRepeated }) => isRepeated).length,

@@ -27,9 +27,9 @@ export function countMoves(holdings: Holding[], since: number): number {
 export function waitsOf({ acked, finished }: Ledger, from = -Infinity, to = Infinity) {
   return [...acked]
     .filter(([, { at }]) => at >= from && at <= to)
-    .map(([key, { topic, at }]) => {
+    .map(([key, { topic, partition, at }]) => {
       const starts = (finished.get(key) ?? []).map(({ start }) => start)
-      return { topic, waitMs: Math.max(0, Math.min(...starts) - at), isRepeated: starts.length > 1 }
+      return { topic, partition, waitMs: Math.max(0, Math.min(...starts) - at), isRepeated: starts.length > 1 }
     })
 }
 
