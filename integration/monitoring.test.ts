@@ -1,11 +1,11 @@
-/** A real Prometheus scrapes a live group. Its metrics must match the log, and every dashboard query must have data. */
+/** A real Prometheus scrapes a live group. The dashboard's own queries must give what has happened at the broker. */
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
-import { stableOwners } from '../test/support/broker-view'
+import { movedBetween, type Owners, stableOwners } from '../test/support/broker-view'
 import { run } from '../test/support/cache'
 import { freePort } from '../test/support/kafka/ports'
-import { type LogRecord, startProgram } from '../test/support/program'
+import { type LogRecord, type Program, startProgram } from '../test/support/program'
 import { root } from '../test/support/root'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
 import { createTopics } from '../test/support/topics'
@@ -21,79 +21,141 @@ const topic = 'monitored'
 const processes: WatchedProcess[] = []
 afterAll(() => Promise.all(processes.map(each => each.end('SIGKILL'))))
 
-const settled = (size: number) => stableOwners(sharedAdmin, groupId, size, [topic])
-
-async function addConsumer(name: string, groupSize: number) {
-  const port = String(await freePort())
-  const lines: LogRecord[] = []
-  const BROKERS = sharedKafka.brokers.join(',')
-  const env = { NAME: name, BROKERS, TOPIC: topic, GROUP: groupId, ASSIGNOR: 'sticky', METRICS_PORT: port }
-  processes.push(startProgram('orders/consumer.js', env, line => lines.push(line)))
-  await settled(groupSize)
-  return { name, address: `127.0.0.1:${port}`, lines }
+interface Panel {
+  title: string
+  targets?: { expr: string }[]
 }
+const panels: Panel[] = require('../examples/monitoring/grafana/dashboard.json').panels
 
-/** Starts Prometheus to scrape `targets` (host:port). Returns a function that gives a PromQL query's first value. */
-async function startPrometheus(targets: string[]) {
+/** Starts Prometheus to scrape `ports`. It scrapes only during `watch()`, so a test decides what it can have seen. */
+async function startPrometheus(ports: number[]) {
   const cwd = temporaryDirectory('prometheus')
+  const targets = ports.map(port => `127.0.0.1:${port}`)
   const job = { job_name: 'consumers', scrape_interval: '1s', static_configs: [{ targets }] }
   // Prometheus expects YAML, and JSON is valid YAML.
   writeFileSync(join(cwd, 'config.yml'), JSON.stringify({ scrape_configs: [job] }))
   const address = `127.0.0.1:${await freePort()}`
   const flags = ['--config.file=config.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`]
-  processes.push(spawnWatched(`${bin}/prometheus`, flags, { cwd, stdio: 'ignore' }))
-  return async (query: string): Promise<string | undefined> => {
-    const response = await fetch(`http://${address}/api/v1/query?${new URLSearchParams({ query })}`)
-    if (!response.ok) throw new Error(await response.text())
-    return JSON.parse(await response.text()).data.result[0]?.value[1]
-  }
-}
-
-function metricsFromLog(lines: readonly LogRecord[]): Record<string, number> {
-  const rebalances = lines.filter(({ event }) => event === 'rebalance')
-  const assignments = lines.filter(({ event }) => event === 'assignment')
-  const sum = (records: readonly LogRecord[], field: string) =>
-    records.reduce((total, record) => total + Number(record[field] ?? 0), 0)
-  // For a group's first assignment, the log says `moved: 0, kept: 0`, but the metrics count all partitions as moved.
-  const firsts = rebalances.filter(({ moved, kept }) => moved === 0 && kept === 0)
-  const first = sum(firsts, 'partitions')
-  const losses = lines.filter(({ event }) => event === 'partitions-lost')
+  const prometheus = spawnWatched(`${bin}/prometheus`, flags, { cwd, stdio: 'ignore' })
+  processes.push(prometheus)
   return {
-    kafka_consumer_assigned_partitions: Number(assignments.at(-1)?.assigned ?? 0),
-    kafka_consumer_partitions_assigned_total: sum(assignments, 'gained'),
-    kafka_consumer_partitions_revoked_total: sum(assignments, 'gaveUp'),
-    kafka_consumer_partitions_lost_total: sum(losses, 'partitions'),
-    kafka_consumer_rebalance_storms_total: lines.filter(({ event }) => event === 'rebalance-storm').length,
-    kafka_assignor_plan_duration_seconds_count: rebalances.length,
-    kafka_assignor_partitions_moved_total: first + sum(rebalances, 'moved'),
-    kafka_assignor_partitions_kept_total: sum(rebalances, 'kept'),
-    kafka_assignor_minimum_moves_total: first + sum(rebalances, 'minimumMoves'),
+    /** Runs a query of the dashboard over the time `since` then, and returns the sum of its values. */
+    async query(expr: string, since: number): Promise<number> {
+      const time = Date.now()
+      const query = expr.replaceAll(/\$__(rate_interval|range)/g, `${time - since}ms`).replaceAll('$group', groupId)
+      const parameters = new URLSearchParams({ query, time: String(time / 1000) })
+      const response = await fetch(`http://${address}/api/v1/query?${parameters}`)
+      if (!response.ok) throw new Error(await response.text())
+      const results: { value: [number, string] }[] = JSON.parse(await response.text()).data.result
+      if (results.length === 0) throw new Error(`no data for ${query}`)
+      return results.reduce((sum, { value }) => sum + Number(value[1]), 0)
+    },
+    async watch(what: string, check: () => Promise<void>) {
+      prometheus.child.kill('SIGCONT')
+      await until(what, () => check().then(() => true), { timeoutMs: 60_000 })
+      prometheus.child.kill('SIGSTOP')
+    },
   }
 }
 
-testWithPrometheus('metrics match the log, and every dashboard query has data (needs Prometheus)', async () => {
-  await createTopics(sharedAdmin, { [topic]: 12 })
-  const consumers = [await addConsumer('A', 1), await addConsumer('B', 2)]
-  await addConsumer('leaves', 3)
-  await processes.pop()!.end('SIGTERM')
-  await settled(2)
-  expect(metricsFromLog(consumers[0]!.lines).kafka_assignor_partitions_moved_total).toBeGreaterThan(12)
+/** Pods of the example service, each with its own metrics port, and what the broker says about their partitions. */
+class Pods {
+  readonly lines: LogRecord[] = []
+  readonly running = new Map<string, Program>()
+  moves = 0
+  private owners: Owners | undefined
 
-  const query = await startPrometheus(consumers.map(({ address }) => address))
-  for (const { name, lines } of consumers)
-    await until(`that the metrics of ${name} match its log`, async () => {
-      for (const [metric, value] of Object.entries(metricsFromLog(lines)))
-        expect([metric, await query(`sum(${metric}{client_id="${name}"}) or vector(0)`)]).toEqual([metric, `${value}`])
-      return true
+  constructor(private readonly ports: Map<string, number>) {}
+
+  async start(name: string, version: string, timeoutMs = 120_000) {
+    const env = { NAME: name, VERSION: version, BROKERS: sharedKafka.brokers.join(','), TOPIC: topic, GROUP: groupId }
+    const more = { METRICS_PORT: String(this.ports.get(name)), HAND_OVER_TIMEOUT_MS: String(timeoutMs) }
+    const program = startProgram('orders/consumer.js', { ...env, ...more }, line => this.lines.push(line))
+    processes.push(program)
+    this.running.set(name, program)
+    await this.settled()
+  }
+
+  async stop(name: string) {
+    await this.running.get(name)!.end('SIGTERM')
+    this.running.delete(name)
+    await this.settled()
+  }
+
+  /** Kills a pod's process, and starts it again as a container runtime would: with the same name and address. */
+  async crash(name: string, version: string) {
+    await this.running.get(name)!.end('SIGKILL')
+    const assignments = () => this.lines.filter(({ event }) => event === 'assignment').length
+    const before = assignments()
+    await this.start(name, version)
+    await until(`that ${name} has partitions again`, () => assignments() > before)
+    await this.settled()
+  }
+
+  /** Replaces the oldest pod by each of `names` in turn. */
+  async deploy(version: string, names: string) {
+    for (const name of names) {
+      await this.start(name, version)
+      await this.stop([...this.running.keys()][0]!)
+    }
+  }
+
+  private async settled() {
+    const owners = await stableOwners(sharedAdmin, groupId, this.running.size, [topic])
+    this.moves += movedBetween(this.owners ?? owners, owners).length
+    this.owners = owners
+  }
+}
+
+testWithPrometheus('the dashboard is exact although pods exit unscraped (needs Prometheus)', async () => {
+  await createTopics(sharedAdmin, { [topic]: 12 })
+  const ports = new Map<string, number>()
+  for (const name of 'ABCDEFGH') ports.set(name, await freePort())
+  const pods = new Pods(ports)
+  const start = Date.now()
+  const { query, watch } = await startPrometheus([...ports.values()])
+  const shown = (title: string, since = start) =>
+    query(panels.find(each => each.title === title)!.targets![0]!.expr, since)
+  const showsAllMoves = () =>
+    watch(`${pods.moves} moves on the dashboard`, async () => {
+      expect([await shown('Moved'), await shown('Least possible')]).toEqual([pods.moves, pods.moves])
+      expect(await shown('Partitions by client')).toBe(12)
     })
 
-  const panels: { targets?: { expr: string }[] }[] = require('../examples/monitoring/grafana/dashboard.json').panels
-  const targets = panels.flatMap(panel => panel.targets ?? [])
-  expect(targets).not.toEqual([])
-  for (const { expr } of targets) {
-    const expression = expr.replaceAll(/\$__(rate_interval|range)/g, '1m').replaceAll('$group', groupId)
-    await until(`a value of ${expression}`, () => query(expression))
+  await pods.start('A', 'v1', 5000)
+  await showsAllMoves()
+  // The leader plans two scale-outs, waits in vain for a successor, and exits, all between two scrapes.
+  await pods.start('B', 'v1')
+  await pods.start('C', 'v1')
+  await pods.stop('A')
+  await showsAllMoves()
+  const warnings = () => pods.lines.filter(({ level }) => level === 40).map(({ event }) => event)
+  expect(warnings()).toEqual(['hand-over-timeout'])
+
+  await pods.deploy('v2', 'DE')
+  await showsAllMoves()
+  const beforeLastDeploy = Date.now()
+  await pods.deploy('v3', 'FG')
+  await pods.start('H', 'v3')
+  await showsAllMoves()
+
+  await watch('the answers of the other panels', async () => {
+    expect(await shown('Moved', beforeLastDeploy)).toBe(12 + 4)
+    expect(await shown('Hand-over timeouts')).toBe(1)
+    expect(await shown('Hand-over timeouts', beforeLastDeploy)).toBe(0)
+    expect(await shown('Longest pause', beforeLastDeploy)).toBeGreaterThan(0)
+    for (const { expr } of panels.flatMap(panel => panel.targets ?? [])) await query(expr, start)
+  })
+  expect(pods.moves).toBe(6 + 4 + 4 + 12 + 12 + 4)
+  expect(pods.lines.reduce((sum, { moved = 0 }) => sum + Number(moved), 0)).toBe(pods.moves)
+  expect(warnings()).toEqual(['hand-over-timeout'])
+
+  // Each new process has counted one crash when it is first scraped.
+  for (const crashes of [1, 2]) {
+    await pods.crash('H', 'v3')
+    await watch(`${crashes} crashes on the dashboard`, async () => expect(await shown('Crashes')).toBe(crashes))
   }
+  await showsAllMoves()
 })
 
 testWithPrometheus('the alerts fire as expected, and the configuration is valid (needs Prometheus)', async () => {

@@ -22,9 +22,7 @@ test.each(['eachMessage', 'eachBatch'] as const)(
     const b = await group.visit({}, traced)
 
     for (const { name, logs, events } of [a, b]) {
-      // No warning or error is allowed but "The group is rebalancing", which stock kafkajs logs at each rebalance too.
-      const unusual = logs.filter(({ message }) => message !== 'The group is rebalancing, re-joining')
-      expect(unusual.filter(({ level }) => level === 'WARN' || level === 'ERROR')).toEqual([])
+      expect(logs.filter(({ level }) => level === 'WARN' || level === 'ERROR')).toEqual([])
       const spans = () => events.map(({ payload }) => payload).filter(span => span.name === `process ${topic}`)
       const tracedRecords = () =>
         spans().map(span => `${topic}-${span['messaging.destination.partition.id']}@${span['messaging.kafka.offset']}`)

@@ -25,6 +25,8 @@ export type {
   GroupPlanReport,
   HandOverState,
   HandOverWait,
+  MoveCounts,
+  OwnerChanges,
   RebalanceMetrics,
   RebalanceReport,
   Role,

@@ -93,8 +93,8 @@ test('alert rules and dashboard query only existing metrics', () => {
       expect(metricNames).toContain(name!.replace(/_(bucket|count|sum)$/, ''))
 })
 
-test('every metric is in the tables of docs/observability.md, with its labels, and nothing else is', () => {
-  const named = ['Of every member', 'Of the leader'].flatMap(heading => column(observability, heading))
+test('every metric is in the table of docs/observability.md, with its labels, and nothing else is', () => {
+  const named = column(observability, 'Metrics')
   expect(named.sort()).toEqual(metricNames.toSorted())
   for (const name of metricNames) {
     const { labelNames } = registry.getSingleMetric(name) as unknown as { labelNames: string[] }
@@ -103,7 +103,7 @@ test('every metric is in the tables of docs/observability.md, with its labels, a
   }
 })
 
-test('all counters exist after the first rebalance, even leader counters on a follower', async () => {
+test('all counters exist after the first rebalance, even on a follower', async () => {
   new ReportedGroup('sticky', { metrics }).round(['a', 'b'], { orders: 4 }, { leaderId: 'b' })
   const counters = (await registry.getMetricsAsJSON()).filter(({ type }) => String(type) === 'counter')
   expect(counters.filter(({ values }) => values.length === 0).map(({ name }) => name)).toEqual([])

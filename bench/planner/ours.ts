@@ -40,7 +40,8 @@ async function leader() {
   const found = new Map(Object.entries(group.topics).map(([name, partitions]) => [name, new Array(partitions)]))
   const topics = { read: async () => ({ found, failed: new Map() }) }
   const reporter = { warn: assert.fail, warnOnce: assert.fail, error: assert.fail, forget() {} }
-  const groupLeader = new Leader(topics, { groupId: 'bench', generation: 1 }, reporter, { wasAdded: () => false })
+  const never = { wasAdded: () => false, isNew: () => false }
+  const groupLeader = new Leader(topics, { groupId: 'bench', generation: 1 }, reporter, never, never)
   const runs: { times: number[]; stalls: number[] } = { times: [], stalls: [] }
   while (runs.times.length < 7) {
     global.gc?.()

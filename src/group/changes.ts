@@ -45,9 +45,5 @@ export function changesSince(before: PlannedGroup | null, current: PlannedGroup,
     topicsAppeared: [...topics.keys()].filter(topic => !hadTopics.has(topic) || !hasNotShrunk(topic)).sort(),
     topicsGrown: [...topics.keys()].filter(topic => (hadTopics.get(topic) ?? Infinity) < topics.get(topic)!).sort(),
     topicsVanished: [...hadTopics.keys()].filter(topic => !topics.has(topic) || !hasNotShrunk(topic)).sort(),
-    newPartitions: [...topics].reduce(
-      (sum, [topic, count]) => sum + count - (hasNotShrunk(topic) ? (hadTopics.get(topic) ?? 0) : 0),
-      0,
-    ),
   }
 }

@@ -10,7 +10,7 @@ withFakeTimers()
 /** Makes the `HandOver` of a new member, with a timeout of 1 s. `round(told)` ends a round with the leader's words. */
 function start() {
   const rejoin = jest.fn()
-  const reporter = { log() {}, handOverChanged() {}, handOverTimedOut() {} }
+  const reporter = { log() {}, stateChanged() {}, handOverTimedOut() {} }
   const options = { handOverTimeoutMs: 1000, version: '2', onWarmUp: () => new Promise(() => {}) }
   const membership = { options, rejoin, group: { reporter, subscription: {}, coordinator: { instanceId: null } } }
   const handOver = new HandOver(membership as unknown as Membership, () => false)

@@ -15,7 +15,8 @@ jest.mock('../planner/sticky', () => ({
 function createLeader() {
   const { reporter, lines } = new ReportedGroup('sticky')
   const topics = { read: async () => ({ found: new Map([['orders', [[], [], [], []]]]), failed: new Map() }) }
-  return { leader: new Leader(topics, { groupId: 'g', generation: 2 }, reporter, { wasAdded: () => false }), lines }
+  const never = { wasAdded: () => false, isNew: () => false }
+  return { leader: new Leader(topics, { groupId: 'g', generation: 2 }, reporter, never, never), lines }
 }
 
 const orders = (...partitions: number[]) => [{ topic: 'orders', partitions }]

@@ -14,10 +14,13 @@ import { partitionsWhere } from '../report/topics'
 import { timers, yieldToEventLoop } from '../timing'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
 import type { Coordinator } from './coordinator'
+import type { Gains } from './gains'
+import { type MemberHistory, Owners } from './owners'
 import type { Reporter } from './reporter'
 import { toBuffer } from './subscription'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 import { UnitWarnings } from './units'
+import { appointWitness } from './witness'
 
 /** Publishes the start and end of each plan, from which a tracer can build a span. */
 const planChannel = tracingChannel('kafkajs-sticky-assignor:plan')
@@ -50,6 +53,7 @@ export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
 export class Leader {
   /** The members and topics of the last plan that took effect; null if none has since this member became the leader. */
   private last: PlannedGroup | null = null
+  private owners = new Owners()
   /**
    * The topic metadata of the previous plan. If a Metadata response has an error for a topic, other than "unknown
    * topic", the leader plans with these older metadata, so that its partitions stay assigned. Null for a missing topic.
@@ -69,6 +73,7 @@ export class Leader {
     private readonly coordinator: Pick<Coordinator, 'groupId' | 'generation'>,
     private readonly reporter: Pick<Reporter, 'warn' | 'warnOnce' | 'forget' | 'error'>,
     private readonly cluster: Pick<Cluster, 'wasAdded'>,
+    private readonly gains: Pick<Gains, 'isNew'>,
   ) {
     this.unitWarnings = new UnitWarnings(reporter)
   }
@@ -112,10 +117,13 @@ export class Leader {
       })
       if (isSticky(strategy)) this.unitWarnings.check(request, plan, !isSticky(previous.protocol))
       const { generation } = this.coordinator
+      const counting = this.owners.after(plan, generation, group.members, current.topics, this.gains.isNew)
+      const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
       return {
-        assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
+        assignments: await runInSlices(this.encode(plan, strategy, group.members), yieldToEventLoop),
         report: {
           ...plan.report,
+          ...ownerChanges,
           planMs: timers.now() - start,
           fallback,
           unreadableMembers: group.unreadable,
@@ -124,6 +132,7 @@ export class Leader {
         topics,
         accepted: () => {
           this.last = current
+          this.owners = owners
           // Under `range` and `roundrobin`, other Kafka clients do not say which partitions they owned. So the leader
           // remembers every member's assignment, to count the moves of the next plan.
           const remembersAll = strategy === 'range' || strategy === 'roundrobin'
@@ -144,6 +153,7 @@ export class Leader {
   /** Called when another member is the leader. Forgets this member's last plan, which is outdated from then on. */
   follow(): void {
     this.last = null
+    this.owners = new Owners()
     this.remembered.clear()
   }
 
@@ -151,7 +161,7 @@ export class Leader {
   private *readGroup(joined: readonly GroupMember[], strategy: Strategy) {
     const names = new NameTable()
     const unreadable: UnreadableMember[] = []
-    const members: PlanMember[] = []
+    const members: MemberHistory[] = []
     const allTopics = new Set<string>()
     for (const { memberId, memberMetadata, groupInstanceId: instanceId = null } of joined) {
       const subscription = decodeSubscription(memberMetadata, names)
@@ -162,16 +172,18 @@ export class Leader {
       if (problem) unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: topics.length > 0 })
       // A member that sent no generation has not said what it owned, so the planner gets its `remembered` assignment.
       const remembered = (claims.generation ?? -1) < 0 && this.remembered.get(instanceId ?? memberId)
-      members.push({ memberId, topics, ...claims, instanceId, rackId, ...remembered })
+      const lastGeneration = subscription.generationId ?? claims.generation
+      members.push({ memberId, topics, ...claims, instanceId, rackId, lastGeneration, ...remembered })
       yield
     }
     return { members, unreadable, topics: allTopics }
   }
 
-  private *encode(plan: Plan, strategy: Strategy): Work<MemberAssignment[]> {
+  private *encode(plan: Plan, strategy: Strategy, members: readonly PlanMember[]): Work<MemberAssignment[]> {
     const entries: MemberAssignment[] = []
     const waiting = new Set(plan.report.handOver?.waiting)
     const leaving = new Set(plan.report.handOver?.leaving)
+    const ordersFor = appointWitness(members, plan.report)
     for (const memberId of plan.memberIds) {
       const assigned = plan.assignment(memberId)
       // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from
@@ -179,7 +191,7 @@ export class Leader {
       const added = partitionsWhere(strategy === 'sticky' ? [] : assigned, (topic, id) =>
         this.cluster.wasAdded(topic, id),
       )
-      const roles = { waiting: waiting.has(memberId), leaving: leaving.has(memberId) }
+      const roles = { waiting: waiting.has(memberId), leaving: leaving.has(memberId), ...ordersFor(memberId) }
       entries.push(entryOf(memberId, { partitions: assigned, added, ...roles, incoming: plan.incoming(memberId) }))
       yield
     }

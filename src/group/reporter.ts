@@ -2,10 +2,11 @@ import { channel } from 'node:diagnostics_channel'
 import { describeError } from '../errors'
 import type { AssignorOptions } from '../options'
 import type { PartitionList } from '../protocol'
-import { type PlannedRound, RebalanceTotals } from '../report/finished-rebalance'
-import { assignmentLine, type LogFields, type LogLine, leftLine, rebalanceLine, roundLine } from '../report/log-lines'
-import type { ConsumerLabels, HandOverState, HandOverWait, RebalanceMetrics } from '../report/rebalance-report'
-import { type RebalanceReport, stockName } from '../report/rebalance-report'
+import { type PlannedRound, RebalanceCauses } from '../report/finished-rebalance'
+import type { Arrival, LogFields, LogLine } from '../report/log-lines'
+import { assignmentLine, handOverLine, leftLine, rebalanceLine, roundLine } from '../report/log-lines'
+import type { ConsumerLabels, HandOverWait, RebalanceMetrics } from '../report/rebalance-report'
+import { type MoveCounts, type RebalanceReport, stockName } from '../report/rebalance-report'
 import { StormWatch } from '../report/storm-watch'
 import { partitionsByTopic, subtract } from '../report/topics'
 import { now } from '../timing'
@@ -15,11 +16,15 @@ const rebalanceChannel = channel('kafkajs-sticky-assignor:rebalance')
 
 type Level = 'debug' | 'info' | 'warn' | 'error'
 
+/** A round whose SyncGroup has succeeded. */
+export interface SyncedRound extends PlannedRound, Pick<RebalanceReport, 'generation' | 'finished'> {
+  readonly protocol: string
+}
+
 /** One JoinGroup and SyncGroup exchange, as this member saw it. */
-export interface Round extends PlannedRound, Pick<RebalanceReport, 'memberId' | 'generation' | 'durationMs'> {
+export interface Round extends SyncedRound, Pick<RebalanceReport, 'memberId' | 'durationMs'> {
   /** The group leader's member id. Empty with KIP-848, where the broker assigns partitions and no member leads. */
   readonly leaderId: string
-  readonly protocol: string
   readonly isCooperative: boolean
   /** The part of `durationMs` up to the JoinGroup response. */
   readonly joinMs: number
@@ -29,6 +34,8 @@ export interface Round extends PlannedRound, Pick<RebalanceReport, 'memberId' | 
   /** `before` is this member's assignment from the previous round, and `assigned` is its assignment from this round. */
   readonly before: readonly PartitionList[]
   readonly assigned: readonly PartitionList[]
+  /** The moves to this member that it can count by itself. */
+  readonly gains: MoveCounts
 }
 
 /** Sends a consumer's events to the log, metrics and diagnostics channels. Never throws. */
@@ -36,7 +43,7 @@ export class Reporter {
   private options: AssignorOptions = {}
   /** The `client_id` label of metrics. `Consumer` sets it later, as kafkajs reveals it only asynchronously. */
   clientId = ''
-  private totals = new RebalanceTotals()
+  private causes = new RebalanceCauses()
   private lastStrategy = ''
   private readonly storms = new StormWatch()
   private readonly logged = new Set<string>()
@@ -78,15 +85,26 @@ export class Reporter {
     this.logged.delete(event)
   }
 
-  /** Reports a completed round, and returns the report. */
+  /**
+   * Logs the leader's plan. Call it as soon as SyncGroup has succeeded, in every round: the plan is in effect then, even
+   * if this member is stopping and ignores its own assignment.
+   */
+  synced(round: Omit<SyncedRound, 'finished'>): SyncedRound {
+    const synced = { ...round, finished: this.causes.add(round, now()) }
+    this.logSafely(() => this.logPlan(synced))
+    return synced
+  }
+
+  /** Reports a round whose assignment this member has applied, and returns the report. */
   rebalanced(round: Round): RebalanceReport {
     const report = this.reportOf(round)
-    try {
-      this.logRound(report)
-    } catch (error) {
-      this.error('report-failed', { error: describeError(error) }, 'The rebalance could not be logged')
-    }
+    this.logSafely(() => {
+      const line = assignmentLine(report)
+      if (line) this.log('info', line)
+    })
     this.measure(metrics => metrics.rebalanced(this, this.labels, report))
+    // The pause of a hand-over is recorded by the successor, which outlives the leader.
+    if (!report.plan?.handOver && report.strategy !== stockName) this.paused(report.finished?.noReaderMs)
     rebalanceChannel.publish(report)
     const { stormWatch } = this.options
     const storm = stormWatch !== false && this.storms.observe(report, now(), stormWatch)
@@ -97,23 +115,29 @@ export class Reporter {
     return report
   }
 
-  private logRound(report: RebalanceReport): void {
-    const { plan, finished, strategy } = report
+  private logSafely(log: () => void): void {
+    try {
+      log()
+    } catch (error) {
+      this.error('report-failed', { error: describeError(error) }, 'The rebalance could not be logged')
+    }
+  }
+
+  private logPlan({ generation, protocol: strategy, plan, finished }: SyncedRound): void {
     if (plan && finished) {
-      this.log('info', rebalanceLine(report, plan, finished))
+      this.log('info', rebalanceLine({ generation, strategy }, plan, finished))
       const message = `No member runs stock kafkajs any more: the group uses ${strategy} now`
       if (this.lastStrategy === stockName && strategy !== stockName)
         this.log('info', { event: 'changed-over', strategy, message })
-    } else if (plan) this.log('debug', roundLine(report.generation, plan))
+    } else if (plan) this.log('debug', roundLine(generation, plan))
     // A rebalance can take several rounds, and the leader logs `changed-over` (above) only in the last. So the leader
     // keeps the old `lastStrategy` until then, or it would not notice that the strategy has changed.
     if (finished || !plan) this.lastStrategy = strategy
-    const assignment = assignmentLine(report)
-    if (assignment) this.log('info', assignment)
   }
 
   private reportOf(round: Round): RebalanceReport {
-    const { memberId, leaderId, durationMs, joinMs, afterLoss, before, assigned, plan } = round
+    const { memberId, leaderId, durationMs, joinMs, afterLoss, before, assigned, gains, plan } = round
+    const forNewcomers = plan && round.protocol !== stockName ? plan.ownerChangesToNewcomers : 0
     const planMs = plan?.planMs ?? 0
     return {
       groupId: this.groupId,
@@ -129,8 +153,9 @@ export class Reporter {
       gained: partitionsByTopic(subtract(assigned, afterLoss ? [] : before)),
       gaveUp: partitionsByTopic(subtract(before, afterLoss ? [] : assigned)),
       lostMembership: afterLoss,
+      counts: { moved: gains.moved + forNewcomers, minimumMoves: gains.minimumMoves + forNewcomers },
       plan,
-      finished: this.totals.add(round, now()),
+      finished: round.finished,
     }
   }
 
@@ -139,14 +164,26 @@ export class Reporter {
     stateChannel.publish({ groupId: this.groupId, clientId: this.clientId, what, state })
   }
 
-  handOverChanged(from: HandOverState | null, to: HandOverState | null): void {
-    this.stateChanged('hand-over', to ?? 'none')
-    this.measure(metrics => metrics.handOverChanged?.(this.labels, from, to))
+  /** Reports the partitions that have `arrived` in a round, after the leader had announced them to this member. */
+  tookOver(round: Round, arrived: readonly Arrival[]): void {
+    const line = handOverLine(round, arrived)
+    this.log('info', line)
+    this.paused(line.pausedMs)
+  }
+
+  private paused(ms: number | null | undefined): void {
+    if (typeof ms === 'number') this.measure(metrics => metrics.paused?.(this.labels, ms))
   }
 
   handOverTimedOut(waitingFor: HandOverWait, timeoutMs: number, advice: string): void {
     this.warn('hand-over-timeout', { waitingFor, timeoutMs }, `Waited ${timeoutMs} ms in vain. ${advice}`)
-    this.measure(metrics => metrics.handOverTimedOut?.(this.labels, waitingFor))
+    // A member that has waited for a successor exits next, so its witness counts that timeout.
+    if (waitingFor !== 'successor') this.measure(metrics => metrics.handOverTimedOut?.(this.labels, waitingFor))
+  }
+
+  /** Counts the hand-overs of other members that have ended before a successor took their partitions. */
+  witnessedTimeouts(count: number): void {
+    for (let i = 0; i < count; i++) this.measure(metrics => metrics.handOverTimedOut?.(this.labels, 'successor'))
   }
 
   /** Logs that one of the user's callbacks has failed. `what` completes the sentence, as in "threw Error: no". */
@@ -168,7 +205,7 @@ export class Reporter {
 
   /** Reports that the consumer has stopped. `remains` is true if it did not leave the group (static membership). */
   left(gaveUp: number, remains = false): void {
-    this.totals = new RebalanceTotals()
+    this.causes = new RebalanceCauses()
     this.log('info', leftLine(gaveUp, remains))
     this.measure(metrics => metrics.ended(this, this.labels))
   }

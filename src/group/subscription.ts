@@ -15,7 +15,7 @@ import { listOf, type Partitions } from './partitions'
 
 export const cooperativeName = 'cooperative-sticky'
 
-export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned'>
+export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned' | 'revoked'>
 
 export const noHandOver: HandOverFields = {
   version: null,
@@ -25,6 +25,7 @@ export const noHandOver: HandOverFields = {
   incoming: [],
   warming: [],
   waitingSince: null,
+  watched: [],
 }
 
 /** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions it asks to keep). */
@@ -39,6 +40,8 @@ export class Subscription {
    * generation beside an old assignment, the leader would take the latter for current (KAFKA-13419, KAFKA-14639).
    */
   last: { readonly generation: number; readonly partitions: readonly PartitionList[] } | null = null
+  /** The partitions that this member still held in its last round, and was not assigned. They have no new owner yet. */
+  revoked: readonly PartitionList[] = []
 
   constructor(
     private readonly partitions: Partitions,
@@ -64,7 +67,9 @@ export class Subscription {
     // A member with no partitions (it rebalances eagerly, stopped or lost its membership) sends its last assignment.
     const released = held.length > 0 ? [] : this.subscribed(this.past)
     const coPartitioned = this.coPartitioned.filter(list => list.every(topic => topics.includes(topic)))
-    const extension = handOver || coPartitioned.length > 0 ? { ...(handOver ?? noHandOver), coPartitioned } : null
+    const revoked = name === cooperativeName ? this.revoked : []
+    const hasExtension = handOver || coPartitioned.length + revoked.length > 0
+    const extension = hasExtension ? { ...(handOver ?? noHandOver), coPartitioned, revoked } : null
     // Report the held partitions, except those that no longer exist. A partition that was never in this member's
     // metadata is reported too: the leader assigned it from newer metadata, and would otherwise move it.
     const claimed = held.filter(({ topic, id, wasInMetadata }) => !wasInMetadata || this.exists(topic, id))

@@ -52,7 +52,9 @@ export class Events implements RecordEvents {
   }
 
   rebalancing(reason: string): void {
-    this.runner.logger.warn('The group is rebalancing, re-joining', { ...this.member, error: reason })
+    // In a cooperative group this event follows an ordinary change of partitions, and there is nothing to warn of.
+    const level = this.group.subscription.isCooperative ? 'debug' : 'warn'
+    this.runner.logger[level]('The group is rebalancing, re-joining', { ...this.member, error: reason })
     this.emit('rebalancing', this.member)
   }
 

@@ -129,22 +129,26 @@ export class StockMember {
     const response = await coordinator.syncGroup(request)
     const { partitions } = decodeAssignment(response.memberAssignment)
     const { startedAt, joinMs, memberId, leaderId, groupProtocol } = this.joined
-    const report = reporter.rebalanced({
-      memberId,
+    const synced = reporter.synced({
       generation: request.generationId,
-      leaderId,
       protocol: groupProtocol,
-      isCooperative: false,
       reason: 'kafkajs joined by itself',
+      stableAt: 0,
+      sessionMs: 0,
+      plan: plan?.report ?? null,
+    })
+    const report = reporter.rebalanced({
+      ...synced,
+      memberId,
+      leaderId,
+      isCooperative: false,
       durationMs: now() - startedAt,
       joinMs,
       callbackMs: callbacks.takeSpentMs(),
       afterLoss: this.wasLost,
-      stableAt: 0,
-      sessionMs: 0,
       before: subscription.last?.partitions ?? [],
       assigned: partitions,
-      plan: plan?.report ?? null,
+      gains: this.group.gains.count(groupProtocol, partitions),
     })
     callbacks.rebalanced(report)
     if (plan) plan.accepted()

@@ -9,8 +9,8 @@ import { Writer } from './writer'
 
 /** The ASCII bytes "KJSA". They tell this package's userData from that of other clients. */
 const marker = 0x4b4a5341
-const subscriptionVersion = 1
-const assignmentVersion = 0
+const subscriptionVersion = 2
+const assignmentVersion = 1
 
 /** What a member tells the leader of hand-overs and co-partitioning. The planner's `PlanMember` explains the fields. */
 export interface SubscriptionExtension {
@@ -22,6 +22,10 @@ export interface SubscriptionExtension {
   readonly warming: readonly PartitionList[]
   readonly coPartitioned: readonly (readonly string[])[]
   readonly waitingSince: number | null
+  /** The partitions that the last round took from the member. The leader uses them only to count moves. */
+  readonly revoked: readonly PartitionList[]
+  /** The last `watch` of an assignment. Null from a member that is too old to be a witness. */
+  readonly watched: readonly string[] | null
 }
 
 /** What the leader tells a member beside its partitions. */
@@ -33,9 +37,20 @@ export interface AssignmentExtension {
   /** The leader has understood that the member is leaving, and looks for a successor. */
   readonly leaving: boolean
   readonly incoming: readonly (PartitionList & { readonly from: string; readonly isRevoked: boolean })[]
+  /** The ids of the leaving members that still have partitions, if this member is their witness. */
+  readonly watch: readonly string[]
+  /** How many of the member's `watched` are still in the group. */
+  readonly stillThere: number
 }
 
-export const noAssignmentExtension: AssignmentExtension = { added: [], waiting: false, leaving: false, incoming: [] }
+export const noAssignmentExtension: AssignmentExtension = {
+  added: [],
+  waiting: false,
+  leaving: false,
+  incoming: [],
+  watch: [],
+  stillThere: 0,
+}
 
 /**
  * Appends the extension to a subscription's userData. It is followed by its length and the marker, so that it can be
@@ -51,6 +66,8 @@ export function extendUserData(standard: Uint8Array, extension: SubscriptionExte
   writer.int32(extension.coPartitioned.length)
   for (const topics of extension.coPartitioned) writer.strings(canonicalTopics(topics))
   writer.int32(extension.waitingSince ?? -1)
+  writer.topicPartitions(canonicalPartitions(extension.revoked))
+  writer.strings(extension.watched ?? [])
   writer.int32(writer.written.length)
   writer.int32(marker)
   return Uint8Array.from([...standard, ...writer.written])
@@ -80,10 +97,10 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
     version: reader.nullableString('extension.applicationVersion'),
     incoming: reader.topicPartitions('extension.incoming'),
     warming: reader.topicPartitions('extension.warming'),
-    coPartitioned: reader.array('extension.coPartitioned', 4, () =>
-      reader.array('extension.coPartitioned', 2, () => reader.string('extension.coPartitioned')),
-    ),
+    coPartitioned: reader.array('extension.coPartitioned', 4, () => stringsOf(reader, 'extension.coPartitioned')),
     waitingSince: version >= 1 ? generationOrNull(reader.int32('extension.waitingSince')) : null,
+    revoked: version >= 2 ? reader.topicPartitions('extension.revoked') : [],
+    watched: version >= 2 ? stringsOf(reader, 'extension.watched') : null,
   }
   const listed = extension.coPartitioned.flat()
   if (new Set(listed).size < listed.length) reader.fail('extension.coPartitioned', 'repeated', end - length)
@@ -93,8 +110,8 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
 
 /** Encodes an assignment's userData, or null if there is nothing to say: Kafka converts only such groups to KIP-848. */
 export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>): Uint8Array | null {
-  const { added, waiting, leaving, incoming } = { ...noAssignmentExtension, ...extension }
-  if (added.length + incoming.length === 0 && !waiting && !leaving) return null
+  const { added, waiting, leaving, incoming, watch, stillThere } = { ...noAssignmentExtension, ...extension }
+  if (added.length + incoming.length + watch.length + stillThere === 0 && !waiting && !leaving) return null
   const writer = new Writer()
   writer.int32(marker)
   writer.int16(assignmentVersion)
@@ -106,6 +123,8 @@ export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>
     writer.int16(flagsOf(each.isRevoked))
     writer.topicPartitions([each])
   }
+  writer.strings(watch)
+  writer.int32(stillThere)
   return writer.written
 }
 
@@ -113,7 +132,7 @@ export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>
 export function decodeAssignmentUserData(userData: Uint8Array | null, names: NameTable) {
   const reader = new Reader(userData, names)
   if (reader.int32('extension') !== marker) return { extension: null, problem: null }
-  reader.int16('extension.version')
+  const version = reader.int16('extension.version')
   const flags = reader.int16('extension.flags')
   const added = reader.topicPartitions('extension.added')
   const incoming = reader.array('extension.incoming', 8, () => {
@@ -121,9 +140,18 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
     const isRevoked = (reader.int16('extension.incoming') & 1) !== 0
     return canonicalPartitions(reader.topicPartitions('extension.incoming')).map(list => ({ ...list, from, isRevoked }))
   })
-  const extension = { added, waiting: (flags & 1) !== 0, leaving: (flags & 2) !== 0, incoming: incoming.flat() }
+  const extension: AssignmentExtension = {
+    added,
+    waiting: (flags & 1) !== 0,
+    leaving: (flags & 2) !== 0,
+    incoming: incoming.flat(),
+    watch: version >= 1 ? stringsOf(reader, 'extension.watch') : [],
+    stillThere: version >= 1 ? reader.int32('extension.stillThere') : 0,
+  }
   return { extension: reader.problem ? null : extension, problem: reader.problem }
 }
+
+const stringsOf = (reader: Reader, field: string) => reader.array(field, 2, () => reader.string(field))
 
 const generationOrNull = (generation: number) => (generation < 0 ? null : generation)
 

@@ -1,4 +1,3 @@
-import type { RejectedClaims } from '../planner/types'
 import { list } from './log-lines'
 import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './rebalance-report'
 
@@ -10,83 +9,65 @@ export interface PlannedRound extends Pick<RebalanceReport, 'plan' | 'reason'> {
   readonly sessionMs: number
 }
 
-const noRounds = {
+type Causes = Omit<FinishedRebalance, 'moved' | 'kept' | 'minimumMoves' | 'noReaderMs' | 'noReaderMsIfKilled'>
+
+const noCauses: Causes = {
   rounds: 0,
   reason: '',
-  joined: [] as readonly string[],
-  left: [] as readonly string[],
-  handedOver: [] as readonly string[],
-  /** The number of partitions that the group assigned for the first time. They do not count as moved. */
-  firstAssigned: 0,
-  moved: 0,
-  minimumMoves: 0,
-  noReaderMs: 0,
-  noReaderMsIfKilled: 0,
-  rejectedClaims: [] as readonly RejectedClaims[],
+  joined: [],
+  left: [],
+  handedOver: [],
+  rejectedClaims: [],
   fallback: false,
-  /** How many partitions the previous round assigned to nobody, because their old owners had to revoke them first. */
-  withheld: 0,
-  lastRoundAt: 0,
 }
 
-/** A cooperative rebalance can take several rounds of JoinGroup and SyncGroup. The leader sums their reports here. */
-export class RebalanceTotals {
-  private sum = noRounds
-  /** True once this member has completed a round. */
-  private hasJoined = false
+/**
+ * A cooperative rebalance moves partitions some rounds after its cause. The leader remembers the causes here. It keeps
+ * no counts: a round that moves partitions is reported at once, so that nothing is lost if the leader stops.
+ */
+export class RebalanceCauses {
+  private causes = noCauses
+  /** How many partitions the previous round assigned to nobody, for their owners to revoke them first, and when. */
+  private withheld = { partitions: 0, at: 0 }
 
-  /** Adds a round to the totals. Returns them if this member led the round and no other has to follow, or else null. */
-  add({ plan, reason, stableAt, sessionMs }: PlannedRound, now: number): FinishedRebalance | null {
-    const { sum, hasJoined } = this
-    this.sum = noRounds
-    this.hasJoined = true
+  /** Takes note of a round. Returns its summary if this member led it, unless it only prepares the next one. */
+  add(round: PlannedRound, now: number): FinishedRebalance | null {
+    const { plan, stableAt, sessionMs } = round
+    const { withheld, causes: earlier } = this
+    this.causes = noCauses
+    this.withheld = { partitions: plan?.withheld ?? 0, at: now }
     if (!plan) return null
-    // Partitions that get their first owner do not count as moved. Normally these are the new ones. But if no member
-    // owned a partition before this member's very first round, the group is taken as new, and nothing counts as moved.
-    const firstAssigned = hasJoined || plan.balanceBefore.max > 0 ? plan.newPartitions : plan.moved
-    const moved = Math.max(0, plan.moved - firstAssigned)
-    // The moved partitions have had no reader since the previous round, if that round left them unassigned for their
-    // owners to revoke, and otherwise since `stableAt`.
-    const unreadSince = sum.withheld > 0 ? sum.lastRoundAt : stableAt
-    const noReaderMs = moved === 0 ? 0 : unreadSince > 0 ? now - unreadSince : Number.POSITIVE_INFINITY
-    const mayFollowKill = plan.unclaimed - firstAssigned > sum.withheld
-    const total = {
-      rounds: sum.rounds + 1,
-      reason: sum.reason || reasonOf(reason, plan),
-      joined: [...without(sum.joined, plan.left), ...without(plan.joined, sum.left)],
-      left: [...without(sum.left, plan.joined), ...without(plan.left, sum.joined)],
-      handedOver: [...new Set([...sum.handedOver, ...handingOver(plan)])],
-      firstAssigned: sum.firstAssigned + firstAssigned,
-      moved: sum.moved + moved,
-      // `plan.minimumMoves` includes first assignments, which are not moves, and `sum.withheld`, already counted.
-      minimumMoves: sum.minimumMoves + plan.minimumMoves - firstAssigned - sum.withheld,
-      noReaderMs: Math.max(sum.noReaderMs, noReaderMs),
-      noReaderMsIfKilled: Math.max(sum.noReaderMsIfKilled, noReaderMs + (mayFollowKill ? sessionMs : 0)),
-      rejectedClaims: [...sum.rejectedClaims, ...plan.rejectedClaims],
-      fallback: sum.fallback || plan.fallback,
-      withheld: plan.withheld,
-      lastRoundAt: now,
-    }
+    const causes = withRound(earlier, plan, round.reason)
+    const { ownerChanges: moved, firstAssigned, handOver } = plan
     // The rounds in which members only announce that they leave or are ready belong to the move that they prepare.
-    const onlyAnnounces = plan.handOver && (plan.handOver.deferred > 0 || total.joined.length + total.left.length === 0)
-    const isPreparing = onlyAnnounces && total.moved + total.firstAssigned === 0
-    if (plan.withheld === 0 && !isPreparing) return finished(total, plan.partitions)
-    this.sum = total
-    return null
+    const onlyAnnounces = handOver && (handOver.deferred > 0 || causes.joined.length + causes.left.length === 0)
+    const isUnfinished = plan.withheld > 0 || (onlyAnnounces && moved + firstAssigned === 0)
+    if (isUnfinished) this.causes = causes
+    if (isUnfinished && moved === 0) return null
+    const unreadSince = withheld.partitions > 0 ? withheld.at : stableAt
+    const noReaderMs = moved > 0 && unreadSince > 0 ? now - unreadSince : null
+    const mayFollowKill = plan.unclaimed - firstAssigned > withheld.partitions
+    const avoidable = plan.moved + plan.withheld - plan.minimumMoves
+    return {
+      ...causes,
+      moved,
+      kept: plan.partitions - plan.withheld - firstAssigned - moved,
+      minimumMoves: Math.max(0, moved - avoidable),
+      noReaderMs,
+      noReaderMsIfKilled: noReaderMs === null ? null : noReaderMs + (mayFollowKill ? sessionMs : 0),
+    }
   }
 }
 
-function finished(total: typeof noRounds, partitions: number): FinishedRebalance {
-  const { firstAssigned, withheld, lastRoundAt, ...sum } = total
-  const isKnown = sum.moved > 0 && sum.noReaderMs < Number.POSITIVE_INFINITY
-  return {
-    ...sum,
-    kept: Math.max(0, partitions - firstAssigned - sum.moved),
-    minimumMoves: Math.max(0, sum.minimumMoves),
-    noReaderMs: isKnown ? sum.noReaderMs : null,
-    noReaderMsIfKilled: isKnown ? sum.noReaderMsIfKilled : null,
-  }
-}
+const withRound = (earlier: Causes, plan: GroupPlanReport, reason: string): Causes => ({
+  rounds: earlier.rounds + 1,
+  reason: earlier.reason || reasonOf(reason, plan),
+  joined: [...without(earlier.joined, plan.left), ...without(plan.joined, earlier.left)],
+  left: [...without(earlier.left, plan.joined), ...without(plan.left, earlier.joined)],
+  handedOver: [...new Set([...earlier.handedOver, ...handingOver(plan)])],
+  rejectedClaims: [...earlier.rejectedClaims, ...plan.rejectedClaims],
+  fallback: earlier.fallback || plan.fallback,
+})
 
 /** The leaving members that have to revoke partitions in this round. */
 const handingOver = ({ handOver, changes }: GroupPlanReport) =>

@@ -17,9 +17,12 @@ export interface FieldsFirstLogger {
 
 export type LogLine = LogFields & { readonly event: string; readonly message: string }
 
-/** Builds the log line `rebalance`, which the leader writes when a rebalance finishes: its cause, and what moved. */
-export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, finished: FinishedRebalance): LogLine {
-  const { generation, strategy } = report
+/** Builds the log line `rebalance`, which the leader writes after a round that moves partitions or ends a rebalance. */
+export function rebalanceLine(
+  { generation, strategy }: Pick<RebalanceReport, 'generation' | 'strategy'>,
+  plan: GroupPlanReport,
+  finished: FinishedRebalance,
+): LogLine {
   const { members, partitions } = plan
   const { moved, kept, minimumMoves, noReaderMs } = finished
   const joined = clients(finished.joined)
@@ -56,14 +59,14 @@ export function rebalanceLine(report: RebalanceReport, plan: GroupPlanReport, fi
 }
 
 /** Builds the log line `round`. The leader writes it when partitions must first be revoked, or a member is ready. */
-export function roundLine(generation: number, { moved, kept, withheld, handOver }: GroupPlanReport): LogLine {
+export function roundLine(generation: number, { withheld, handOver }: GroupPlanReport): LogLine {
   const { waiting = [], warming = [], leaving = [] } = handOver ?? {}
   const roles = unlessEmpty({ waiting: clients(waiting), warming: clients(warming), leaving: clients(leaving) })
   const message =
     withheld > 0
       ? `${counted(withheld, 'partition')} will move in the next round, once revoked`
       : 'A hand-over is being prepared'
-  return { event: 'round', generation, moved, kept, withheld, ...roles, message }
+  return { event: 'round', generation, withheld, ...roles, message }
 }
 
 /** The way of a partition to this member. The times are values of `now()`. */
@@ -81,7 +84,7 @@ export interface Arrival {
 export function handOverLine(
   { memberId, generation }: { memberId: string; generation: number },
   arrived: readonly Arrival[],
-): LogLine {
+): LogLine & { readonly pausedMs?: number } {
   const longest = (msOf: (each: Arrival) => number) => arrived.reduce((ms, each) => Math.max(ms, msOf(each)), 0)
   const from = clients([...new Set(arrived.map(each => each.from || 'several members'))])
   const to = clients([memberId])

@@ -53,14 +53,24 @@ export interface RebalanceReport {
   readonly gaveUp: PartitionsByTopic
   /** Whether the member dropped out of the group since the last round, losing partitions with no chance to commit. */
   readonly lostMembership: boolean
+  /** The moves that this member counts. Summed over all members and rounds, each move of the group occurs once. */
+  readonly counts: MoveCounts
   /** The report on the plan for the whole group. It is null unless this member is the leader. */
   readonly plan: GroupPlanReport | null
-  /** The totals over all rounds of the rebalance. Null unless this member is the leader and this round is the last. */
+  /** What has moved, and why. Null unless this member leads, and the round moves partitions or ends a rebalance. */
   readonly finished: FinishedRebalance | null
 }
 
-/** The totals of a whole rebalance, as the leader saw it. A cooperative rebalance may consist of several rounds. */
+/** One member's part of the group's moves: the partitions it has gained, and on the leader those of new members. */
+export interface MoveCounts {
+  readonly moved: number
+  /** Equal to `moved` under the sticky strategies. Otherwise the moves that raised a member's partition count. */
+  readonly minimumMoves: number
+}
+
+/** The moves of one round as the leader saw them, with the causes that it has seen since the rebalance began. */
 export interface FinishedRebalance {
+  /** How many rounds of the rebalance this member has led. */
   readonly rounds: number
   /** The cause as text, like `topics grew: orders`. Members that joined or left are in `joined` and `left` instead. */
   readonly reason: string
@@ -69,7 +79,7 @@ export interface FinishedRebalance {
   readonly left: readonly string[]
   /** Ids of the members that gave partitions to a successor, after they had called `handOver()`. */
   readonly handedOver: readonly string[]
-  /** The number of partitions that changed owner. A partition's first assignment does not count. */
+  /** The number of partitions that got a new owner in this round. A partition's first assignment does not count. */
   readonly moved: number
   readonly kept: number
   /** The lowest `moved` with which any plan could have balanced the group equally well. */
@@ -89,8 +99,18 @@ export interface FinishedRebalance {
   readonly fallback: boolean
 }
 
+/** How a plan changes the owners of partitions. */
+export interface OwnerChanges {
+  /** The partitions that are assigned to another member than the last time. */
+  readonly ownerChanges: number
+  /** The part of `ownerChanges` that goes to members in their first round. */
+  readonly ownerChangesToNewcomers: number
+  /** The partitions that are assigned for the first time since the group was empty. */
+  readonly firstAssigned: number
+}
+
 /** The planner's report, plus the changes that the leader saw since its previous plan. */
-export interface GroupPlanReport extends PlanReport {
+export interface GroupPlanReport extends PlanReport, OwnerChanges {
   /** Milliseconds from decoding subscriptions to encoding assignments, including the topic metadata request. */
   readonly planMs: number
   /** True if planning failed and a plain round robin over the subscriptions was sent instead. */
@@ -111,8 +131,6 @@ export interface GroupPlanReport extends PlanReport {
   readonly topicsGrown: readonly string[]
   /** Topics of the previous plan that were deleted or have no subscriber any more. */
   readonly topicsVanished: readonly string[]
-  /** How many partitions new or grown topics have added since this leader's previous plan. 0 in its first plan. */
-  readonly newPartitions: number
 }
 
 /** A member whose subscription bytes in JoinGroup were malformed, wholly or in part. */
@@ -142,8 +160,9 @@ export interface RebalanceMetrics {
   callbackFailed(labels: ConsumerLabels, callback: string): void
   /** Called when the consumer logs the warning `rebalance-storm`, which means that the group rebalances too often. */
   stormed(labels: ConsumerLabels): void
-  /** Called when the consumer's part in a hand-over changes. Null stands for no part. */
-  handOverChanged?(labels: ConsumerLabels, from: HandOverState | null, to: HandOverState | null): void
+  /** Called on one member for each move of partitions, with an upper bound in ms on how long they had no reader. */
+  paused?(labels: ConsumerLabels, ms: number): void
+  /** Called once in the group for each wait that has timed out. For a `successor`, a member that stays is called. */
   handOverTimedOut?(labels: ConsumerLabels, waitingFor: HandOverWait): void
   /** Called when a starting consumer has removed `count` members from the group whose processes have died. */
   deadMembersRemoved?(labels: ConsumerLabels, count: number): void

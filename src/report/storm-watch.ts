@@ -86,7 +86,7 @@ const summarize = (
 ) => ({
   at,
   /** Whether the round counts as a rebalance: the member led it and it was the last, or its membership was lost. */
-  isCounted: (finished !== null && !isHandOver) || lostMembership,
+  isCounted: (finished !== null && !plan?.withheld && !isHandOver) || lostMembership,
   changed: [gained, gaveUp].flatMap(namesOf),
   lostMembership,
   joined: plan?.joined.length ?? 0,

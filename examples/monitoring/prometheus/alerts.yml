@@ -1,26 +1,55 @@
-# Recommended alert rules. docs/observability.md describes the metrics and the matching log lines.
+# Recommended alert rules. docs/observability.md describes the metrics, and why these rules do not use increase().
 groups:
   - name: kafkajs-sticky-assignor
     rules:
+      - alert: ConsumerCrashes
+        expr: |
+          sum by (group_id) (
+            max_over_time(kafka_consumer_dead_members_removed_total[15m])
+              - max_over_time(kafka_consumer_dead_members_removed_total[10m] offset 15m)
+              or max_over_time(kafka_consumer_dead_members_removed_total[15m])
+          ) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Members of {{ $labels.group_id }} die and are restarted
+      - alert: ConsumerHandOverTimesOut
+        expr: |
+          sum by (group_id, waiting_for) (
+            max_over_time(kafka_consumer_hand_over_timeouts_total[15m])
+              - max_over_time(kafka_consumer_hand_over_timeouts_total[10m] offset 15m)
+              or max_over_time(kafka_consumer_hand_over_timeouts_total[15m])
+          ) > 0
+        labels: { severity: info }
+        annotations:
+          summary: Members of {{ $labels.group_id }} have waited in vain for a {{ $labels.waiting_for }}
       - alert: ConsumerGroupRebalanceStorm
-        expr: sum by (group_id) (increase(kafka_consumer_rebalance_storms_total[15m])) > 0
+        expr: |
+          sum by (group_id) (
+            max_over_time(kafka_consumer_rebalance_storms_total[15m])
+              - max_over_time(kafka_consumer_rebalance_storms_total[10m] offset 15m)
+              or max_over_time(kafka_consumer_rebalance_storms_total[15m])
+          ) > 0
         labels: { severity: warning }
         annotations:
           summary: Group {{ $labels.group_id }} rebalances again and again
       - alert: ConsumerLosesPartitions
-        expr: sum by (group_id) (increase(kafka_consumer_partitions_lost_total[15m])) > 0
+        expr: |
+          sum by (group_id) (
+            max_over_time(kafka_consumer_partitions_lost_total[15m])
+              - max_over_time(kafka_consumer_partitions_lost_total[10m] offset 15m)
+              or max_over_time(kafka_consumer_partitions_lost_total[15m])
+          ) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: Members of {{ $labels.group_id }} are expelled and lose partitions without a chance to commit
-      - alert: ConsumerClaimsRejected
-        expr: sum by (group_id, reason) (increase(kafka_assignor_claims_rejected_total[1h])) > 0
-        for: 1h
-        labels: { severity: info }
-        annotations:
-          summary: Group {{ $labels.group_id }} keeps rejecting claims ({{ $labels.reason }})
       - alert: ConsumerCallbackFails
-        expr: sum by (group_id, callback) (increase(kafka_consumer_callback_errors_total[15m])) > 0
+        expr: |
+          sum by (group_id, callback) (
+            max_over_time(kafka_consumer_callback_errors_total[15m])
+              - max_over_time(kafka_consumer_callback_errors_total[10m] offset 15m)
+              or max_over_time(kafka_consumer_callback_errors_total[15m])
+          ) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.callback }} of {{ $labels.group_id }} throws or does not end"
@@ -28,7 +57,7 @@ groups:
         # A consumer that never had a partition exports no kafka_consumer_assigned_partitions, so `== 0` would miss it.
         # The expression therefore selects every group that has rebalanced, unless the group has an assigned partition.
         expr: |
-          count by (group_id) (kafka_consumer_last_rebalance_timestamp_seconds)
+          count by (group_id) (kafka_assignor_partitions_moved_total)
             unless sum by (group_id) (kafka_consumer_assigned_partitions) > 0
         for: 10m
         labels: { severity: warning }

@@ -1,9 +1,11 @@
 import type { AssignorOptions } from '../../options'
 import { plan } from '../../planner'
 import type { PartitionList, PlanMember, Strategy } from '../../planner/types'
+import { runAtOnce } from '../../planner/work'
 import type { LogFields } from '../../report/log-lines'
 import type { RebalanceReport } from '../../report/rebalance-report'
 import { changesSince, type PlannedGroup, plannedGroup } from '../changes'
+import { Owners } from '../owners'
 import { Reporter } from '../reporter'
 
 /** Test helper: plans rounds with the real planner, passes them to a Reporter, and collects its output. */
@@ -13,6 +15,7 @@ export class ReportedGroup {
   readonly reporter: Reporter
   private last: PlannedGroup | null = null
   private owned = new Map<string, readonly PartitionList[]>()
+  private owners = new Owners()
   private generation = 0
 
   constructor(
@@ -41,32 +44,43 @@ export class ReportedGroup {
   ): void {
     const own = memberIds[0]!
     const common = { topics: Object.keys(topics), generation: this.generation }
-    const members = memberIds.map(id => ({ memberId: id, owned: this.owned.get(id) ?? [], ...common, ...says[id] }))
+    const members = memberIds.map(memberId => {
+      const lastGeneration = this.owned.has(memberId) ? this.generation : null
+      return { memberId, owned: this.owned.get(memberId) ?? [], lastGeneration, ...common, ...says[memberId] }
+    })
     const request = { strategy: this.strategy, topics, members }
     const planned = plan(request)
-    const changes = changesSince(this.last, plannedGroup(request), '')
+    const current = plannedGroup(request)
+    const counting = this.owners.after(planned, this.generation + 1, members, current.topics, () => false)
+    const { owners, ...ownerChanges } = runAtOnce(counting)
+    this.owners = owners
+    const changes = { ...changesSince(this.last, current, ''), ...ownerChanges }
     const report = { ...planned.report, ...changes, planMs: 1, fallback: false, unreadableMembers: [] }
     const before = this.owned.get(own) ?? []
     this.owned = new Map(memberIds.map(memberId => [memberId, planned.assignment(memberId)]))
-    const reported = this.reporter.rebalanced({
-      memberId: own,
+    const synced = this.reporter.synced({
       generation: ++this.generation,
-      leaderId,
       protocol,
-      isCooperative: this.strategy === 'cooperative-sticky',
       reason: 'the group is rebalancing',
+      stableAt,
+      sessionMs: 10_000,
+      plan: leaderId === own ? report : null,
+    })
+    const reported = this.reporter.rebalanced({
+      ...synced,
+      memberId: own,
+      leaderId,
+      isCooperative: this.strategy === 'cooperative-sticky',
       durationMs: 12,
       joinMs: 7,
       callbackMs: { revoke: 0, assign: 0 },
       afterLoss,
-      stableAt,
-      sessionMs: 10_000,
       before,
       assigned: planned.assignment(own),
-      plan: leaderId === own ? report : null,
+      gains: { moved: 0, minimumMoves: 0 },
     })
     this.reports.push(reported)
-    if (leaderId === own) this.last = plannedGroup(request)
+    if (leaderId === own) this.last = current
   }
 
   takeLines() {

@@ -40,7 +40,8 @@ function metadataOf({ topics = [], claimed, generation = -1, rackId = '', says }
   const ownedPartitions = listsOf(claimed)
   if (protocol === 'sticky')
     return wire.encodeSubscription({ topics, rackId, userData: wire.encodeStickyUserData(ownedPartitions, generation) })
-  const userData = says ? wire.extendUserData(new Uint8Array(4), { ...noHandOver, coPartitioned: [], ...says }) : null
+  const extension = { ...noHandOver, coPartitioned: [], revoked: [], ...says }
+  const userData = says ? wire.extendUserData(new Uint8Array(4), extension) : null
   return wire.encodeSubscription({ topics, rackId, userData, ownedPartitions, generationId: generation })
 }
 

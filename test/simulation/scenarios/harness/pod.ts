@@ -10,6 +10,7 @@ import type { Client } from '../../runtime/network'
 import type { PodSpec } from './config'
 import { Handlers } from './handlers'
 import { addListeners } from './listeners'
+import type { MoveInvariants } from './move-invariants'
 import { PodFacts, type World } from './world'
 
 export class Pod extends PodFacts {
@@ -20,7 +21,7 @@ export class Pod extends PodFacts {
   private runCalled = false
 
   constructor(
-    private readonly sim: World,
+    private readonly sim: World & { moves: MoveInvariants },
     private readonly callbacks: Callbacks<PodFacts>,
     spec: PodSpec,
   ) {
@@ -143,6 +144,7 @@ export class Pod extends PodFacts {
       groupInstanceId: this.instance,
       onStop: this.spec.onStop,
       version: this.spec.version,
+      metrics: this.sim.moves.metricsOf(this),
       ...(config.warmUpMs !== null && { onWarmUp: (event: WarmUpEvent) => this.warmUp(event) }),
       ...config.options,
     }
@@ -171,8 +173,8 @@ export class Pod extends PodFacts {
     // kafkajs' own code logs ordinary rebalances as errors.
     if (label === 'ERROR' && !sim.hadFault && !this.spec.isBroken && !this.stopping && !this.usesStockLoop)
       sim.fail('error logged without a fault', line)
-    if (sim.config.movesOnce && ['hand-over-timeout', 'rebalance-storm'].includes(more.event))
-      sim.fail('warning in a deploy', line)
+    if (sim.config.movesOnce && label === 'WARN') sim.fail('warning in a deploy', line)
+    sim.moves.logged(this, more)
     if (more.event !== 'partitions-lost') return
     // The member has noticed its eviction. From now on it must not start records of partitions that others own.
     sim.lostSession(this, more.reason)
@@ -282,6 +284,7 @@ export class Pod extends PodFacts {
       const result = await this.service.assignor?.handOver({ timeoutMs })
       const { outcome, remaining } = result ?? { outcome: 'stock', remaining: {} }
       this.log(`handOver(): ${outcome}`)
+      this.hasHandedOver = outcome === 'complete'
       if (clock.now > Math.max(dueAt, this.troubledUntil) + 2 * (config.cost?.[1] ?? 1))
         this.sim.fail('handOver() returns late', `${this.name}, due at ${Math.round(dueAt)}`)
       if (config.movesOnce && (outcome !== 'complete' || Object.keys(remaining).length > 0))

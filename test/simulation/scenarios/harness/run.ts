@@ -7,6 +7,7 @@ import { leftoversOf } from '../../driver/leftovers'
 import type { Modules, Trace } from '../../driver/simulation'
 import { Deploys } from './deploy'
 import { GroupInvariants } from './group-invariants'
+import { MoveInvariants } from './move-invariants'
 import type { Pod } from './pod'
 import { Restarts } from './restarts'
 import type { Scenario } from './scenario'
@@ -19,6 +20,7 @@ const lookupMs = 5000
 class GroupSimulation extends World<Pod> {
   readonly callbacks = new Callbacks<PodFacts>(this)
   readonly groupInvariants = new GroupInvariants(this)
+  readonly moves = new MoveInvariants(this)
   readonly deploys = new Deploys(this)
   readonly restarts = new Restarts(this)
   private converged = false
@@ -42,6 +44,7 @@ class GroupSimulation extends World<Pod> {
       saved: () => {
         recorder.saved()
         this.deploys.assigned()
+        this.moves.stored()
       },
       expelled: id => {
         const member = this.memberOf(id)
@@ -126,6 +129,7 @@ class GroupSimulation extends World<Pod> {
         this.fail('state outlives its partition', `${name}: ${path}`)
     const repeated = recorder.count - recorder.distinct
     if (repeated > (config.maxRepeated ?? Infinity)) this.fail('too many repeats', `${repeated} records`)
+    this.moves.check()
     const { coPartitioned = [] } = config.options
     const history = { ...recorder.history(topic => topics.has(topic)), coPartitioned }
     for (const { rule, at, detail, members: involved } of check(history)) {

@@ -9,6 +9,7 @@ import type { Loss } from '../../runtime/network'
 import type { PodSpec } from './config'
 import type { Deploys, Rollout } from './deploy'
 import type { GroupInvariants } from './group-invariants'
+import type { MoveInvariants } from './move-invariants'
 import { Pod } from './pod'
 import type { Restarts } from './restarts'
 import type { PodFacts, World } from './world'
@@ -18,6 +19,7 @@ type Stage = World<Pod> & {
   groupInvariants: GroupInvariants
   deploys: Deploys
   restarts: Restarts
+  moves: MoveInvariants
 }
 type Action<Parameters> = (sim: Stage, step: Parameters) => unknown
 type Numbers<Name extends string> = Record<Name, number>

@@ -29,6 +29,7 @@ export class PodFacts {
   killedAt = -1
   /** Whether the pod is deleted. After its hook it calls handOver(), and is told to stop when that has resolved. */
   isHandingOver = false
+  hasHandedOver = false
   /** When its current part in a hand-over began. */
   handOverSince = -1
   /** The partitions for which its onWarmUp has finished. */

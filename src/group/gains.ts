@@ -1,0 +1,37 @@
+import type { Cluster } from '../cluster/cluster'
+import type { PartitionList } from '../protocol'
+import { type MoveCounts, stockName } from '../report/rebalance-report'
+import { partitionsWhere, sizeOf, subtract } from '../report/topics'
+import type { Subscription } from './subscription'
+
+/**
+ * Counts the partitions that move to this member. Metrics count a move on its new owner, because that member stays,
+ * while every deploy replaces the leader.
+ */
+export class Gains {
+  /** The partition count of each subscribed topic at the end of the last round. */
+  private sizes = new Map<string, number>()
+
+  constructor(
+    private readonly subscription: Pick<Subscription, 'topics' | 'last' | 'revoked'>,
+    private readonly cluster: Pick<Cluster, 'partitions'>,
+  ) {}
+
+  /** Whether a partition has come into being since this member's last round, so that nobody can have owned it. */
+  readonly isNew = (topic: string, id: number): boolean => id >= (this.sizes.get(topic) ?? Number.POSITIVE_INFINITY)
+
+  /** Counts the moves in a round's assignment. Call it before the subscription remembers that assignment. */
+  count(protocol: string, assigned: readonly PartitionList[]): MoveCounts {
+    const { last, revoked, topics } = this.subscription
+    const before = last?.partitions ?? []
+    const notNew = partitionsWhere(assigned, (topic, id) => !this.isNew(topic, id))
+    this.sizes = new Map(topics.map(topic => [topic, this.cluster.partitions(topic).length]))
+    // The leader's metadata may be newer than this member's.
+    for (const { topic, partitions } of assigned)
+      this.sizes.set(topic, Math.max(this.sizes.get(topic) ?? 0, (partitions.at(-1) ?? -1) + 1))
+    // In its first round a member cannot tell a move from the start of the group, so the leader counts for it.
+    const moved = last && protocol !== stockName ? sizeOf(subtract(subtract(notNew, before), revoked)) : 0
+    const raisedBy = Math.max(0, sizeOf(notNew) - sizeOf(before))
+    return { moved, minimumMoves: protocol.endsWith('sticky') ? moved : Math.min(moved, raisedBy) }
+  }
+}

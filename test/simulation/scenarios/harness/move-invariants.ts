@@ -1,0 +1,184 @@
+// Checks the number of moves in the log and in the metrics against the changes of owner at the coordinator. What the
+// members cannot know is excused; docs/observability.md lists the same cases.
+import type { RebalanceMetrics, RebalanceReport } from '../../../../src'
+import { keysOf } from '../../driver/callbacks'
+import type { Partition } from '../../kafka/cluster'
+import { partitionsOf } from '../../kafka/protocol'
+import type { PodFacts, World } from './world'
+
+/** An assignment that the coordinator has stored. */
+interface Stored {
+  generation: number
+  leader: PodFacts
+  /** False under the protocol of stock kafkajs or of a third party. */
+  isCounted: boolean
+  /** The new owner of each partition that has changed owner. */
+  moves: PodFacts[]
+  /** For how many partitions the leader cannot know whether they have changed owner. */
+  unknowable: number
+  /** For how many partitions their new owner, which counts for the metrics, cannot know that. */
+  unknowableToOwner: number
+  /** The members that have received their part. */
+  received: Set<PodFacts>
+  logged: number
+}
+
+interface Owner {
+  pod: PodFacts
+  /** Its instance id or member id. Under a new member id, the pod is the same owner only if it `knows` to be one. */
+  id: string
+  knows: boolean
+  /** A topic that is created again has other `Partition` objects. */
+  partition: Partition | undefined
+  /** When the partition was first assigned, if the group had been reading its topic before. */
+  addedAt: number
+}
+
+type LogFields = { predecessor?: string } & Partial<
+  Record<'partitions' | 'generation' | 'moved' | 'minimumMoves', number>
+>
+
+const countedProtocols = ['cooperative-sticky', 'sticky', 'range', 'roundrobin']
+const topicOf = (key: string) => key.slice(0, key.lastIndexOf('-'))
+
+export class MoveInvariants {
+  private readonly history: Stored[] = []
+  /** The last owner of each partition that has had one. */
+  private readonly owners = new Map<string, Owner>()
+  /** The names of all members of the stored assignments. */
+  private readonly named = new Set<string>()
+  /** The last assignment that each member has received. An empty one under stock kafkajs' protocol says nothing. */
+  private readonly claims = new Map<PodFacts, readonly string[]>()
+  /** The sum of all members' metrics. */
+  private counted = 0
+  private successorTimeouts = 0
+
+  constructor(private readonly sim: World) {}
+
+  /** Called whenever the coordinator has stored the group. */
+  stored() {
+    const { group, cluster, config, clock } = this.sim
+    const { generation } = group
+    const previous = this.history.at(-1)
+    // When a static member takes its former place, the same assignment is stored again.
+    if (group.state === 'empty' || previous?.generation === generation) return
+    const pods = group.all.map(({ id }) => this.podOf(id))
+    const leader = this.podOf(group.leader!)
+    const hasLedBefore = previous?.leader === leader && previous.received.has(leader)
+    // If no member remembers reading a topic, the group was empty as far as that topic is concerned.
+    const known = new Set(pods.filter(pod => hasLedBefore || this.claims.has(pod)).flatMap(pod => pod.topics))
+    for (const key of this.owners.keys()) if (!known.has(topicOf(key))) this.owners.delete(key)
+    const partitions = new Map(cluster.partitions.map(partition => [partition.key, partition]))
+    const moves: PodFacts[] = []
+    let [unknowable, unknowableToOwner] = [0, 0]
+    for (const member of group.all) {
+      const pod = this.podOf(member.id)
+      const [id, name] = [member.instanceId ?? member.id, pod.instance ?? pod.name]
+      // A new leader learns the last assignment from the members, and one that has not received it cannot tell. A
+      // successor can, so a deploy without faults has no such excuse.
+      const cannotTell = this.named.has(name) && (pod.gone || !previous?.received.has(pod)) && !config.movesOnce
+      for (const key of partitionsOf(member.assignment)) {
+        const [before, partition] = [this.owners.get(key), partitions.get(key)]
+        const knows = before?.pod === pod && before.knows
+        if (before && before.id !== id && !knows) moves.push(pod)
+        const addedAt = before?.addedAt ?? (known.has(topicOf(key)) ? clock.now : -Infinity)
+        // A member's metadata may be too old to tell whether an added partition has had an owner yet.
+        const isRecent = clock.now - addedAt <= config.metadataMaxAge
+        // A new leader cannot know if a round that broke off has ended the hand-over of a member that is gone.
+        const wasCutShort =
+          before?.pod.isHandingOver && !before.pod.hasHandedOver && generation > previous!.generation + 1
+        const wasDeleted = !partition || (before && before.partition !== partition)
+        if (wasDeleted || (!hasLedBefore && (cannotTell || wasCutShort || isRecent))) unknowable++
+        // A member that has missed a round does not know whether others have had its partitions meanwhile.
+        else if (isRecent || cannotTell) unknowableToOwner++
+        this.owners.set(key, { pod, id, knows, partition, addedAt })
+      }
+      this.named.add(name)
+    }
+    const isCounted = countedProtocols.includes(group.protocol!)
+    this.history.push({
+      generation,
+      leader,
+      isCounted,
+      moves,
+      unknowable,
+      unknowableToOwner,
+      received: new Set(),
+      logged: 0,
+    })
+  }
+
+  private podOf(memberId: string) {
+    return this.sim.members.find(({ name }) => name === this.sim.group.clientIds.get(memberId))!
+  }
+
+  private find(generation: number) {
+    return this.history.findLast(each => each.generation === generation)!
+  }
+
+  /** The option `metrics` of a member. */
+  metricsOf(pod: PodFacts): RebalanceMetrics {
+    return {
+      rebalanced: (_consumer, _labels, report) => this.reported(pod, report),
+      handOverTimedOut: (_labels, waitingFor) => {
+        this.sim.log(`${pod.name} counts a timeout of a wait for a ${waitingFor}`)
+        if (waitingFor === 'successor') this.successorTimeouts++
+      },
+      ended() {},
+      callbackFailed() {},
+      stormed() {},
+    }
+  }
+
+  private reported(pod: PodFacts, { generation, assigned, counts }: RebalanceReport) {
+    const { received, isCounted } = this.find(generation)
+    received.add(pod)
+    const keys = keysOf(assigned)
+    if (isCounted || keys.length > 0) this.claims.set(pod, keys)
+    for (const owner of keys.map(key => this.owners.get(key))) if (owner?.pod === pod) owner.knows = true
+    this.counted += counts.moved
+    if (counts.moved > 0) this.sim.quote(`${pod.name} counts ${counts.moved} moves in generation ${generation}`)
+    if (counts.minimumMoves > counts.moved) this.sim.fail('fewer moves than possible', `${pod.name} in ${generation}`)
+  }
+
+  /** Called with the fields of each log line. */
+  logged(pod: PodFacts, { predecessor, partitions, generation, moved, minimumMoves }: LogFields) {
+    if (predecessor && partitions) this.inherit(pod, this.podOf(predecessor))
+    if (moved === undefined) return
+    this.find(generation!).logged += moved
+    if (minimumMoves! > moved) this.sim.fail('fewer moves than possible', `${pod.name} logs ${moved} in ${generation}`)
+  }
+
+  /** A restarted process that takes back the partitions of its predecessor is the same owner, and knows the same. */
+  private inherit(heir: PodFacts, dead: PodFacts) {
+    const keys = this.claims.get(dead) ?? []
+    this.claims.set(heir, keys)
+    this.named.add(heir.name)
+    for (const owner of keys.map(key => this.owners.get(key))) if (owner?.pod === dead) owner.pod = heir
+    for (const { received } of this.history) if (received.has(dead)) received.add(heir)
+  }
+
+  /** Call it when all members have stopped. */
+  check() {
+    const { sim, counted } = this
+    let [least, most] = [0, 0]
+    for (const stored of this.history) {
+      const { generation, leader, isCounted, moves, unknowable, unknowableToOwner, received, logged } = stored
+      const leeway = unknowable + unknowableToOwner
+      most += moves.length + leeway
+      // A leader that is killed or cut off before its SyncGroup returns does not know that its plan has taken effect.
+      if (!isCounted || (!received.has(leader) && logged === 0 && (leader.killed || sim.hadFault))) continue
+      if (Math.abs(logged - moves.length) > unknowable)
+        sim.fail('wrong number of moves in the log', `${logged} instead of ${moves.length} in generation ${generation}`)
+      // A member does not count a partition that has moved on before it heard of it, and a leader that is stopping
+      // does not count for the new members.
+      if (received.has(leader))
+        least += Math.max(0, moves.filter(pod => received.has(pod) || sim.config.movesOnce).length - leeway)
+    }
+    if (counted < least || counted > most)
+      sim.fail('wrong number of moves in the metrics', `${counted} instead of ${least} to ${most}`)
+    const unfinished = sim.members.filter(pod => pod.isHandingOver && !pod.hasHandedOver).length
+    if (this.successorTimeouts > unfinished)
+      sim.fail('too many hand-over timeouts in the metrics', `${this.successorTimeouts} instead of ${unfinished}`)
+  }
+}
