@@ -7,7 +7,7 @@ import type { Subscription } from './subscription'
 
 /** How long a start or a stop waits for files and for the removal of dead members. Both go on in the background. */
 const patienceMs = 500
-/** How long a dead member is kept for a coordinator that admits a new member without issuing an id first. */
+/** How long the removal waits for the new id. A coordinator that issues none makes JoinGroup wait for the dead. */
 const memberIdMs = 1000
 
 /** What a member leaves behind if its process dies. */
@@ -15,6 +15,8 @@ interface Note {
   readonly memberId: string
   readonly last: Subscription['last']
 }
+
+type Dead = Note & { readonly file: DeadNote }
 
 /**
  * A member that starts where another one of its group has died removes that one from the group, and claims its
@@ -56,12 +58,14 @@ export class Predecessors {
   async replace(hasId: Promise<unknown>): Promise<void> {
     if (!this.notes) return
     const found = this.findDead()
-    // If the coordinator cannot be reached, the next attempt to join comes here again.
-    if (await within(hasId.then(no, yes), memberIdMs)) return
-    await within(
-      found.then(dead => this.succeed(dead)),
-      patienceMs,
-    )
+    try {
+      await within(hasId, memberIdMs)
+    } catch {
+      // The coordinator cannot be reached. The next attempt to join comes here again.
+      return
+    }
+    const replacing = found.then(dead => this.removeAndInherit(dead))
+    await within(replacing, patienceMs)
   }
 
   /** Deletes the note of a member that has stopped. Never rejects. */
@@ -74,16 +78,16 @@ export class Predecessors {
     return files.flatMap(file => (isNote(file.content) ? { ...file.content, file } : []))
   }
 
-  private async succeed(dead: readonly Dead[]): Promise<void> {
+  private async removeAndInherit(dead: readonly Dead[]): Promise<void> {
     const { subscription, reporter } = this.group
     if (dead.length === 0) return
     // Any dead member would hold up the round, so all of them go, also those whose successors have yet to start.
     const removals = dead.filter(({ file }) => !file.isLabelled).map(each => this.remove(each))
     const removed = (await Promise.all(removals)).flat()
-    const heir = await this.inherit()
-    if (removed.length === 0 && !heir) return
-    const claimed = subscription.subscribed(heir?.last?.partitions ?? [])
-    reporter.predecessorsDied(predecessorLine(heir?.memberId ?? removed[0]!, removed, claimed), removed.length)
+    const predecessor = await this.inherit()
+    if (removed.length === 0 && !predecessor) return
+    const claimed = subscription.subscribed(predecessor?.last?.partitions ?? [])
+    reporter.predecessorsDied(predecessorLine(predecessor?.memberId ?? removed[0]!, removed, claimed), removed.length)
   }
 
   /**
@@ -118,9 +122,6 @@ export class Predecessors {
   }
 }
 
-type Dead = Note & { readonly file: DeadNote }
-
-const [yes, no] = [() => true, () => false]
 const isId = (value: unknown) => typeof value === 'number' && value === (value | 0) && value >= 0
 
 function isNote(value: unknown): value is Note {

@@ -1,5 +1,5 @@
 /** Runs on the real file system and kernel, with processes and threads that really die. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
 import { connect } from 'node:net'
@@ -35,13 +35,13 @@ function open(subject = 'orders', path = parent): StateDirectory {
   return opened.at(-1)!
 }
 
+const program = () => compile('src/group/testing/note-keeper.ts')
 const dead = async (...where: Parameters<typeof open>) => (await open(...where).findDead()).map(each => each.content)
 const fileOf = (kind: string) => join(folder, fs.readdirSync(folder).find(name => name.endsWith(kind))!)
 
 /** Starts a process that keeps the note `how`, and then does what testing/note-keeper.ts says for that name. */
 async function start(how: string, ...nodeOptions: string[]) {
-  const program = [...nodeOptions, compile('src/group/testing/note-keeper.ts'), parent, how]
-  const child = spawn(process.execPath, program, { stdio: ['pipe', 'pipe', 'ignore'] })
+  const child = spawn(process.execPath, [...nodeOptions, program(), parent, how], { stdio: ['pipe', 'pipe', 'ignore'] })
   children.push(child)
   const exited = once(child, 'exit')
   const [said] = await once(child.stdout, 'data')
@@ -150,6 +150,16 @@ describe('a living process is not taken for dead', () => {
     fs.mkdirSync(join(parent, 'copy'))
     execFileSync('cp', ['-a', folder, join(parent, 'copy')])
     expect(await dead('orders', join(parent, 'copy'))).toEqual([])
+  })
+
+  const mayMount = spawnSync('unshare', ['--mount', 'true']).status === 0
+  const testWithMounts = mayMount ? test : test.skip
+  testWithMounts('through an overlay mount, where its socket refuses (needs the right to mount)', async () => {
+    await start('wait')
+    const script = `mount -t tmpfs none /mnt && mkdir /mnt/empty /mnt/view &&
+      mount -t overlay none -o "xino=off,lowerdir=$0:/mnt/empty" /mnt/view && "$1" "$2" /mnt/view search`
+    const command = ['--mount', 'sh', '-c', script, parent, process.execPath, program()]
+    expect(execFileSync('unshare', command, { encoding: 'utf8' })).toBe('0')
   })
 
   test('when its socket was deleted, which it then replaces', async () => {

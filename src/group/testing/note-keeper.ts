@@ -5,12 +5,10 @@ import { isMainThread, Worker } from 'node:worker_threads'
 import { StateDirectory } from '../state-directory'
 
 const [directory = '', how = '', json] = process.argv.slice(2)
-const say = (text: string) => writeSync(1, text)
+const say = (text: unknown) => writeSync(1, String(text))
 
 async function keepNote(): Promise<void> {
-  await new StateDirectory(directory, 'orders', error => say(String(Object(error).code))).keep(
-    json ? JSON.parse(json) : how,
-  )
+  await new StateDirectory(directory, 'orders', error => say(Object(error).code)).keep(json ? JSON.parse(json) : how)
   say('kept')
   if (how === 'exit') process.exit()
   if (how === 'throw') throw new Error('a bug')
@@ -25,4 +23,7 @@ if (how === 'cluster-worker' && cluster.isPrimary) {
 } else if (how === 'worker-thread' && isMainThread) {
   const worker = new Worker(__filename, { argv: [directory, how] }).on('exit', () => say('ended'))
   process.stdin.on('data', () => worker.terminate())
+} else if (how === 'search') {
+  // Keeps no note, and prints how many dead ones it finds.
+  void new StateDirectory(directory, 'orders', say).findDead().then(dead => say(dead.length))
 } else void keepNote()
