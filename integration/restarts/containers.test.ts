@@ -58,6 +58,12 @@ async function membersOf(topic: string, size: number) {
   })
 }
 
+/** Waits for the first data of a stream, and closes it. */
+async function firstOf(stream: NodeJS.ReadableStream) {
+  for await (const data of stream) return data
+  throw new Error('the stream has ended')
+}
+
 const removeAll = (...containers: Service[]) => Promise.all(containers.map(each => each.remove({ force: true })))
 
 testWithEngine(
@@ -73,9 +79,9 @@ testWithEngine(
     const before = await membersOf(TOPIC, 2)
 
     // `docker kill` would cancel the restart policy, whatever the signal.
-    const exit = leaking.wait()
-    await (await leaking.exec({ Cmd: ['sh', '-c', 'kill -USR2 1'] })).start({ Detach: true })
-    expect((await exit).StatusCode).toBe(137)
+    const events = await (await docker()).getEvents({ filters: { container: [leaking.id], event: ['oom'] } })
+    const signal = await leaking.exec({ Cmd: ['sh', '-c', 'kill -USR2 1'] })
+    await Promise.all([signal.start({}).then(output => output.resume()), firstOf(events)])
     const line = await until('a restart', async () => (await linesOf(leaking, 'predecessor-died'))[0])
     const after = await membersOf(TOPIC, 2)
 
