@@ -20,11 +20,8 @@ services:
       KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: "1"
       KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: "1"
       KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
-      # These three settings make the demo react sooner: a new group's first rebalance does not wait for more members,
-      # and a killed broker can register again after 3 s.
+      # A new group's first rebalance does not wait for more members.
       KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: "0"
-      KAFKA_BROKER_SESSION_TIMEOUT_MS: "3000"
-      KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: "500"
       # At the level INFO, the broker's lines would bury all others.
       KAFKA_LOG4J_LOGGERS: kafka=WARN,org.apache.kafka=WARN,state.change.logger=WARN
       KAFKA_HEAP_OPTS: -Xms64m -Xmx256m
