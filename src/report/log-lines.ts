@@ -90,7 +90,8 @@ export function handOverLine(
   const to = clients([memberId])
   const warmUpMs = longest(({ announcedAt, readyAt, revokedAt }) => (readyAt ?? revokedAt ?? now()) - announcedAt)
   const fields = { event: 'hand-over', generation, from, to, partitions: arrived.length, warmUpMs }
-  const message = `${to} took over ${counted(arrived.length, 'partition')} from ${from} after ${seconds(warmUpMs)} of warm-up`
+  const owner = from === to ? 'another member with that client id' : from
+  const message = `${to} took over ${counted(arrived.length, 'partition')} from ${owner} after ${seconds(warmUpMs)} of warm-up`
   // If the owner has left before it was told to revoke the partitions, this member cannot know when it stopped reading.
   if (arrived.some(({ revokedAt }) => revokedAt === null)) return { ...fields, message }
   const pausedMs = longest(({ revokedAt }) => now() - revokedAt!)
