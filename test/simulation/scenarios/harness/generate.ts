@@ -115,8 +115,8 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
 }
 
 /** By this time the first version's members have settled. */
-const deployAt = ({ initialDelay, warmUpMs, latency }: Config) =>
-  2 * initialDelay + 2 * (warmUpMs ?? 0) + 3000 + 100 * latency[1]
+const deployAt = ({ initialDelay, warmUpMs, latency, callbacks: { assigned = 0, revoked = 0 } }: Config) =>
+  2 * (initialDelay + (warmUpMs ?? 0) + assigned + revoked) + 3000 + 100 * latency[1]
 
 /** Draws a deploy and sets what it needs in `config`. With faults it may pause, roll back, time out or kill pods. */
 function deploySteps(random: Random, config: Config, hasFaults: boolean): Step[] {
