@@ -163,7 +163,8 @@ export class Deployment {
   }
 
   private startProcess(name: string) {
-    const stateDirectory = join(this.directory, name)
+    // The path of a socket is limited to about 100 bytes, so only the pod's random suffix is used.
+    const stateDirectory = join(this.directory, name.slice(-5))
     mkdirSync(stateDirectory, { recursive: true })
     const command = ['env', `HOSTNAME=${name}`, 'KUBERNETES_SERVICE_HOST=127.0.0.1', process.execPath, kafkajsMember()]
     return this.group.addWith(name, { options: { stateDirectory } }, command)
