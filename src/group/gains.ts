@@ -14,11 +14,15 @@ export class Gains {
 
   constructor(
     private readonly subscription: Pick<Subscription, 'topics' | 'last' | 'revoked'>,
-    private readonly cluster: Pick<Cluster, 'partitions'>,
+    private readonly cluster: Pick<Cluster, 'partitions' | 'wasAdded'>,
   ) {}
 
   /** Whether a partition has come into being since this member's last round, so that nobody can have owned it. */
-  readonly isNew = (topic: string, id: number): boolean => id >= (this.sizes.get(topic) ?? Number.POSITIVE_INFINITY)
+  readonly isNew = (topic: string, id: number): boolean => {
+    const size = this.sizes.get(topic) ?? Number.POSITIVE_INFINITY
+    // The metadata of that round may have been old. A partition that has been known for long was planned in it.
+    return id >= size && (size === 0 || id >= this.cluster.partitions(topic).length || this.cluster.wasAdded(topic, id))
+  }
 
   /** Counts the moves in a round's assignment. Call it before the subscription remembers that assignment. */
   count(protocol: string, assigned: readonly PartitionList[]): MoveCounts {

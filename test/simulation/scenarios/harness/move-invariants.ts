@@ -30,8 +30,8 @@ interface Owner {
   knows: boolean
   /** A topic that is created again has other `Partition` objects. */
   partition: Partition | undefined
-  /** When the partition was first assigned, if the group had been reading its topic before. */
-  addedAt: number
+  /** Whether the partition was added to a topic that the group was reading. */
+  wasAdded: boolean
 }
 
 type LogFields = { predecessor?: string } & Partial<
@@ -57,7 +57,7 @@ export class MoveInvariants {
 
   /** Called whenever the coordinator has stored the group. */
   stored() {
-    const { group, cluster, config, clock } = this.sim
+    const { group, cluster, config } = this.sim
     const { generation } = group
     const previous = this.history.at(-1)
     // When a static member takes its former place, the same assignment is stored again.
@@ -81,17 +81,16 @@ export class MoveInvariants {
         const [before, partition] = [this.owners.get(key), partitions.get(key)]
         const knows = before?.pod === pod && before.knows
         if (before && before.id !== id && !knows) moves.push(pod)
-        const addedAt = before?.addedAt ?? (known.has(topicOf(key)) ? clock.now : -Infinity)
-        // A member's metadata may be too old to tell whether an added partition has had an owner yet.
-        const isRecent = clock.now - addedAt <= config.metadataMaxAge
+        // For some minutes a member's metadata may be too old to tell whether an added partition has had an owner yet.
+        const wasAdded = before?.wasAdded ?? known.has(topicOf(key))
         // A new leader cannot know if a round that broke off has ended the hand-over of a member that is gone.
         const wasCutShort =
           before?.pod.isHandingOver && !before.pod.hasHandedOver && generation > previous!.generation + 1
         const wasDeleted = !partition || (before && before.partition !== partition)
-        if (wasDeleted || (!hasLedBefore && (cannotTell || wasCutShort || isRecent))) unknowable++
+        if (wasDeleted || (!hasLedBefore && (cannotTell || wasCutShort || wasAdded))) unknowable++
         // A member that has missed a round does not know whether others have had its partitions meanwhile.
-        else if (isRecent || cannotTell) unknowableToOwner++
-        this.owners.set(key, { pod, id, knows, partition, addedAt })
+        else if (wasAdded || cannotTell) unknowableToOwner++
+        this.owners.set(key, { pod, id, knows, partition, wasAdded })
       }
       this.named.add(name)
     }

@@ -1,0 +1,38 @@
+import { expect, test } from '@jest/globals'
+import type { PartitionMetadata } from '../cluster/requests'
+import { Gains } from './gains'
+
+const t = (...partitions: number[]) => [{ topic: 't', partitions }]
+
+/** A member that got partitions 0 and 1 of four in its first round, and has revoked partition 2. */
+function member(protocol: string) {
+  const known = { size: 4, isGrowthRecent: true }
+  const subscription = {
+    topics: ['t'],
+    last: null as { generation: number; partitions: ReturnType<typeof t> } | null,
+    revoked: t(2),
+  }
+  const cluster = { partitions: () => new Array<PartitionMetadata>(known.size), wasAdded: () => known.isGrowthRecent }
+  const gains = new Gains(subscription, cluster)
+  expect(gains.count(protocol, t(0, 1)).moved).toBe(0)
+  subscription.last = { generation: 1, partitions: t(0, 1) }
+  return { known, count: (...ids: number[]) => gains.count(protocol, t(...ids)) }
+}
+
+test('a member counts what it gains, but not a revoked partition that returns', () => {
+  expect(member('cooperative-sticky').count(1, 2, 3)).toEqual({ moved: 1, minimumMoves: 1 })
+})
+
+test('under range, a partition that only replaces another was no necessary move', () => {
+  expect(member('range').count(1, 3)).toEqual({ moved: 1, minimumMoves: 0 })
+})
+
+test.each([
+  ['is not in its metadata yet', { size: 4, isGrowthRecent: false }, 0],
+  ['was added just now', { size: 6, isGrowthRecent: true }, 0],
+  ['was added long ago, in a round in which its metadata were old', { size: 6, isGrowthRecent: false }, 1],
+])('a member tells a move from a first assignment if the partition %s', (_, now, moved) => {
+  const { known, count } = member('cooperative-sticky')
+  Object.assign(known, now)
+  expect(count(0, 1, 5).moved).toBe(moved)
+})
