@@ -48,7 +48,7 @@ export class Consumer {
     const sessionMs = () => this.runs.latest?.membership.sessionMs ?? 0
     const cluster = new Cluster(connectionsOf(kafkajs, sessionMs), metadataMaxAgeOf(kafkajs))
     this.group = createGroup(cluster, reporter)
-    this.health = new Health(reporter)
+    this.health = new Health(this.group.partitions, reporter)
     this.runs = new Runs(logger, (error, willRestart) => this.health.crashed(error, willRestart))
     this.stockMember = new StockMember(this.group, () => this.warnOfFallback())
     void clientIdOf(kafkajs).then(clientId => {

@@ -17,9 +17,9 @@ function start(obstacleOf: () => Obstacle | null) {
   partitions.assign([{ topic: 'orders', partitions: [3] }], 1)
   const config = { groupId: 'g', sessionTimeout: 10_000, rebalanceTimeout: 10_000 }
   const options = memberOptions({}, { ...config, heartbeatInterval: 3000 })
-  const membership = new Membership({ partitions, reporter } as Group, config, options)
+  const membership = new Membership({ reporter } as Group, config, options)
   membership.enter('consuming')
-  const health = new Health(reporter)
+  const health = new Health(partitions, reporter)
   health.watch({ membership, records: { handledAt: 0 }, progress: { obstacleOf, longestSilenceMs: 0 } })
   health.started()
   return { health, membership, partitions, messages: () => lines.map(({ message }) => message) }

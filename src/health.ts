@@ -1,7 +1,7 @@
 import { kindOf } from './cluster/failures'
 import { describeError } from './errors'
 import type { MemberState, Membership } from './group/membership'
-import type { Partition } from './group/partitions'
+import type { Partition, Partitions } from './group/partitions'
 import type { Reporter } from './group/reporter'
 import type { Obstacle, Progress } from './records/progress'
 import type { RunState } from './records/state'
@@ -75,7 +75,10 @@ export class Health {
   /** When each reason for a stall was last logged. The key omits the text after a colon, a varying error message. */
   private readonly warnedAt = new Map<string, number>()
 
-  constructor(private readonly reporter: Reporter) {}
+  constructor(
+    private readonly partitions: Pick<Partitions, 'assigned' | 'held'>,
+    private readonly reporter: Reporter,
+  ) {}
 
   watch(run: Watched): void {
     this.run = run
@@ -104,7 +107,7 @@ export class Health {
       state: membership.state,
       since: dateOf(membership.since),
       handOver: membership.handOver,
-      partitions: membership.group.partitions.assigned.length,
+      partitions: this.partitions.assigned.length,
       lastHandledAt: dateOf(records.handledAt),
       standstillMs,
       ready: membership.isActive && membership.lastRound !== null,
@@ -143,7 +146,7 @@ export class Health {
     membership.longestBlockMs = Math.max(membership.longestBlockMs, blockedMs)
     const before = this.standstills
     this.standstills = new Map()
-    for (const partition of membership.group.partitions.held) {
+    for (const partition of this.partitions.held) {
       const obstacle = progress.obstacleOf(partition)
       if (!obstacle) continue
       const last = before.get(partition)

@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
 import { type AssignmentExtension, noAssignmentExtension } from '../protocol'
 import { HandOver } from './hand-over'
-import type { Membership } from './membership'
+import type { Group, Membership } from './membership'
 import type { Round } from './reporter'
 import { withFakeTimers } from './testing/fake-timers'
 
@@ -12,8 +12,8 @@ function start() {
   const rejoin = jest.fn()
   const reporter = { log() {}, stateChanged() {}, handOverTimedOut() {} }
   const options = { handOverTimeoutMs: 1000, version: '2', onWarmUp: () => new Promise(() => {}) }
-  const membership = { options, rejoin, group: { reporter, subscription: {}, coordinator: { instanceId: null } } }
-  const handOver = new HandOver(membership as unknown as Membership, () => false)
+  const group = { reporter, subscription: {}, coordinator: { instanceId: null } } as unknown as Group
+  const handOver = new HandOver({ options, rejoin } as unknown as Membership, group, () => false)
   const round = (told: Partial<AssignmentExtension>) =>
     handOver.roundEnded({ generation: 1 } as Round, { ...noAssignmentExtension, ...told }, [])
   return { handOver, round, rejoin }

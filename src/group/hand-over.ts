@@ -1,7 +1,7 @@
 import { type AssignmentExtension, claimsOf, decodeSubscription } from '../protocol'
 import { counted, type PartitionsByTopic, partitionsByTopic } from '../report/topics'
 import { timers, within } from '../timing'
-import type { Membership } from './membership'
+import type { Group, Membership } from './membership'
 import { listOf, type Partition } from './partitions'
 import type { Reporter, Round } from './reporter'
 import { cooperativeName, type HandOverFields } from './subscription'
@@ -78,10 +78,11 @@ export class HandOver {
 
   constructor(
     private readonly membership: Membership,
+    private readonly group: Pick<Group, 'coordinator' | 'partitions' | 'subscription' | 'reporter'>,
     private readonly keepsFailing: () => boolean,
   ) {
-    this.isNew = !membership.group.subscription.last?.partitions.length
-    this.reporter = membership.group.reporter
+    this.isNew = !group.subscription.last?.partitions.length
+    this.reporter = group.reporter
     this.warmUps = new WarmUps(membership.options, this.reporter, () => {
       membership.rejoin('this member is ready for its next partitions')
       this.publishState()
@@ -90,13 +91,13 @@ export class HandOver {
 
   /** Returns what this member tells the leader in the JoinGroup about to be sent; null if hand-overs are off. */
   announce(): HandOverFields | null {
-    const { options, group } = this.membership
+    const { options } = this.membership
     if (options.handOverTimeoutMs === 0) return null
     if (this.departure) this.departure.isAnnounced = true
     return {
       // No new member should wait for one that cannot handle its records, as when a broken version is rolled back.
       version: this.keepsFailing() ? null : options.version,
-      waiting: this.isNew && group.coordinator.instanceId === null,
+      waiting: this.isNew && this.group.coordinator.instanceId === null,
       leaving: this.departure !== undefined,
       waitingSince: this.waitingSince,
       warmsUp: options.onWarmUp !== undefined,
@@ -170,8 +171,8 @@ export class HandOver {
   }
 
   private async awaitSuccessors(timeoutMs: number): Promise<HandOverResult> {
-    const { group, lastRound } = this.membership
-    const { held } = group.partitions
+    const { lastRound } = this.membership
+    const { held } = this.group.partitions
     const obstacle = timeoutMs === 0 ? 'disabled' : this.obstacle
     const departure: Departure = { remaining: held, handedOver: [], isAnnounced: false, end() {} }
     if (obstacle) return resultOf(held.length === 0 ? 'complete' : obstacle, departure)
@@ -199,7 +200,8 @@ export class HandOver {
 
   /** Why this member cannot hand its partitions over, if that is known without asking. */
   private get obstacle(): HandOverResult['outcome'] | undefined {
-    const { group, options, lastRound, isActive } = this.membership
+    const { group } = this
+    const { options, lastRound, isActive } = this.membership
     if (this.isStopped || !isActive) return 'stopped'
     if (options.handOverTimeoutMs === 0) return 'disabled'
     if (group.coordinator.instanceId !== null) return 'static-member'
@@ -212,7 +214,7 @@ export class HandOver {
   /** Starts a round, unless the leader's own subscription shows that it knows nothing of hand-overs. */
   private async tellLeader(departure: Departure): Promise<void> {
     const { membership } = this
-    const describe = () => within(membership.group.coordinator.describeGroup(), describeMs).catch(() => undefined)
+    const describe = () => within(this.group.coordinator.describeGroup(), describeMs).catch(() => undefined)
     const description = await (membership.isLeader ? undefined : describe())
     const leader = description?.members.find(({ memberId }) => memberId === membership.lastRound?.leaderId)
     const isOtherClient =
@@ -224,7 +226,7 @@ export class HandOver {
   }
 
   private keepLeaving(departure: Departure): void {
-    const { held } = this.membership.group.partitions
+    const { held } = this.group.partitions
     const names = new Set(held.map(({ name }) => name))
     departure.handedOver = [...departure.handedOver, ...departure.remaining].filter(({ name }) => !names.has(name))
     departure.remaining = held

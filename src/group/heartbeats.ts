@@ -1,4 +1,4 @@
-import { Backoff, isMembershipLost, isRebalancing, isTransient, isUnknownMember } from '../cluster/failures'
+import { Backoff, isMembershipLost, isRebalancing, isUnknownMember } from '../cluster/failures'
 import { now } from '../timing'
 import type { Coordinator } from './coordinator'
 import type { Membership } from './membership'
@@ -10,8 +10,12 @@ export interface HeartbeatListener {
   due(): void
   /** Called when the coordinator has acknowledged a heartbeat, even with the response REBALANCE_IN_PROGRESS. */
   acknowledged(): void
-  /** Called with an error that another heartbeat would not fix: a rebalance, a lost membership, or a fatal error. */
-  refused(error: unknown): void
+  /** Called when the coordinator has begun a rebalance. */
+  rebalancing(): void
+  /** Called when the coordinator has removed the member, or has begun a generation without it. */
+  lost(error: unknown): void
+  /** Called with an error that allows no further retry. */
+  failed(error: unknown): void
 }
 
 /** Sends heartbeats in the background, also while handlers run and during rebalances, and reports what they reveal. */
@@ -33,18 +37,12 @@ export class Heartbeats {
       listener.due()
       const { lastContact, generation } = coordinator
       const isMember = membership.isAlive && generation >= 0
-      const retryMs = isMember ? await this.send().catch(error => void listener.refused(error)) : undefined
+      const retryMs = isMember ? await this.send().catch(error => this.refused(error)) : undefined
       if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? this.intervalMs)
       // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another
       // heartbeat at once. This loop would miss the request if `due` were not set already.
       if (coordinator.lastContact > lastContact) membership.changed.notify()
     }
-  }
-
-  /** Whether `error` is one for which the heartbeats have already used up the retries that it allows. */
-  hasGivenUpOn(error: unknown): boolean {
-    // A closing socket rejects all its requests with one error, which the heartbeats may have seen and be retrying.
-    return error === this.backoff.error && !isTransient(error)
   }
 
   /** Sends one heartbeat. Returns a back-off in ms if it should be retried. Throws the errors that are not retried. */
@@ -69,6 +67,12 @@ export class Heartbeats {
     backoff.succeeded()
     listener.acknowledged()
     return undefined
+  }
+
+  private refused(error: unknown): undefined {
+    if (isRebalancing(error)) this.listener.rebalancing()
+    else if (isMembershipLost(error)) this.listener.lost(error)
+    else this.listener.failed(error)
   }
 
   /**

@@ -31,9 +31,12 @@ const betweenRoundsMs = 25
 
 const groupIsRebalancing = 'the group is rebalancing'
 
-/** These two interrupt the loop, like an error from the coordinator. */
+/** These three interrupt the loop, like an error from the coordinator. */
 const stopped = Symbol('the consumer is stopped')
 const stuck = Symbol('a handler makes no progress')
+class Fatal {
+  constructor(readonly error: unknown) {}
+}
 
 /**
  * Keeps a consumer in its group during one `consumer.run()`. `live()` makes every change of the membership. Heartbeats,
@@ -64,7 +67,7 @@ export class Member {
     this.waits = new Waits(membership.changed)
     this.topicWatch = new TopicWatch(group, reason => membership.rejoin(reason))
     this.ownership = new Ownership(membership, group, consumer, listener)
-    this.handOver = new HandOver(membership, () => consumer.keepsFailing())
+    this.handOver = new HandOver(membership, group, () => consumer.keepsFailing())
     this.predecessors = new Predecessors(membership.options.stateDirectory, group)
     this.probe = new ProtocolProbe(membership, group)
     this.rounds = new Rounds(membership, group, this.handOver, this.topicWatch)
@@ -75,7 +78,9 @@ export class Member {
         this.handOver.checkHandlers()
         if (membership.state === 'consuming') void this.topicWatch.checkForDeleted()
       },
-      refused: error => (isRebalancing(error) ? membership.rejoin(groupIsRebalancing) : this.waits.interrupt(error)),
+      rebalancing: () => membership.rejoin(groupIsRebalancing),
+      lost: error => this.waits.interrupt(error),
+      failed: error => this.waits.interrupt(new Fatal(error)),
     })
   }
 
@@ -223,7 +228,7 @@ export class Member {
       coordinator.memberId = ''
       this.lose('the new coordinator does not know this member')
       membership.rejoin('the new coordinator does not know this member')
-    } else if (this.heartbeats.hasGivenUpOn(problem)) this.fail(problem)
+    } else if (problem instanceof Fatal) this.fail(problem.error)
     else this.retryOrFail(problem)
   }
 

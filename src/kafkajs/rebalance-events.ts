@@ -1,5 +1,5 @@
 import type { Membership } from '../group/membership'
-import type { Partition } from '../group/partitions'
+import type { Partition, Partitions } from '../group/partitions'
 import type { Rewinds } from '../records/rewinds'
 import type { RunState } from '../records/state'
 import { timers, within } from '../timing'
@@ -27,6 +27,7 @@ export class RebalanceEvents {
   constructor(
     private readonly events: Events,
     private readonly membership: Membership,
+    private readonly partitions: Pick<Partitions, 'held'>,
     private readonly records: RunState,
     private readonly rewinds: Rewinds,
   ) {}
@@ -106,8 +107,6 @@ export class RebalanceEvents {
 
   /** The assigned partitions, and the revoked ones whose handler still runs. */
   private get inUse(): Partition[] {
-    return this.membership.group.partitions.held.filter(
-      each => each.phase !== 'draining' || this.records.turns.has(each.name),
-    )
+    return this.partitions.held.filter(each => each.phase !== 'draining' || this.records.turns.has(each.name))
   }
 }
