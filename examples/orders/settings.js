@@ -37,5 +37,5 @@ const config = {
 }
 
 exports.kafka = new Kafka(config)
-/** For requests that are expected to fail now and then, because kafkajs logs an error for each. */
-exports.silentKafka = new Kafka({ ...config, logLevel: logLevel.NOTHING })
+/** A client for the parts around the example. It outlasts a slow broker, and does not log each failed attempt. */
+exports.silentKafka = new Kafka({ ...config, logLevel: logLevel.NOTHING, retry: { ...config.retry, retries: 100 } })

@@ -1,11 +1,15 @@
 'use strict'
 // Runs consumer.js, and beside it a consumer with kafkajs' default assigner in a group of its own. Every start, stop
 // and crash of the process thus hits both groups alike, and moves.js can compare them.
-const { silentKafka, stockGroupId, timeouts, topic } = require('./settings')
+const { logger, silentKafka, stockGroupId, timeouts, topic } = require('./settings')
 
 require('./consumer')
 
 const stock = silentKafka.consumer({ groupId: stockGroupId, ...timeouts })
+stock.on(stock.events.CRASH, ({ payload: { error, restart } }) => {
+  logger.error(`The consumer with kafkajs' default assigner has crashed: ${error.message}`)
+  if (!restart) process.exit(1)
+})
 
 async function main() {
   await stock.connect()
