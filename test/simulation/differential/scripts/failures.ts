@@ -2,7 +2,7 @@
 import type { Service, ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { asStock, below, outcome, quick, range, sasl, sleep } from '../helpers'
-import type { Script, Scripts } from '../script'
+import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
 type Disturb = (sim: Testbed, service: Service) => unknown
@@ -106,6 +106,23 @@ export default {
   ...refuses('a permission for the topic', 'fetch', errors.topicAuthorizationFailed, /Topic authorization failed/),
   ...refuses('a permission for the group', 'group', errors.groupAuthorizationFailed, /Group authorization failed/),
   ...refuses('a password', 'authentication', errors.saslAuthenticationFailed, /Invalid username or password/),
+
+  'a password that is refused for 3 s as a rebalance begins causes no CRASH': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 6, latency: 20 })
+    const first = await sim.start({}, withPassword)
+    for (const _ of range(5)) {
+      await sleep(5000)
+      first.atNext('JoinGroup', async () => {
+        sim.cluster.refusals.authentication = errors.saslAuthenticationFailed
+        for (const { link } of first.requests) link.reset(true)
+        await sleep(3000)
+        sim.cluster.refusals.authentication = 0
+      })
+      await sim.start({}, quick)
+    }
+    await sleep(5000)
+    sim.expect({ crashes: 0, members: 6 })
+  }),
 
   'a consumer recovers when a connection closes in its sign-in': recovers(1000, withPassword, async (sim, service) => {
     for (const nth of range(3, 1)) {
