@@ -88,6 +88,7 @@ export class Member {
   async start(): Promise<void> {
     const { membership } = this
     const { changed } = membership
+    this.group.coordinator.open(membership.options.instanceId())
     this.life = this.live()
     await changed.until(() => !membership.isActive || membership.lastRound !== null)
     await changed.until(() => !membership.isActive || !this.expectsPartitions, now() + secondRoundMs)
@@ -106,7 +107,6 @@ export class Member {
   private async live(): Promise<void> {
     const { membership } = this
     const { coordinator } = this.group
-    coordinator.open(membership.options.instanceId())
     membership.enter('joining')
     const heartbeats = this.heartbeats.run()
     while (!this.isStopped) {
@@ -148,13 +148,14 @@ export class Member {
    */
   private async releaseBeforeJoin(): Promise<void> {
     const { membership, waits, ownership, rounds } = this
-    // After a round that broke off, the coordinator may accept no commit until this member has joined again.
+    // After a round that broke off, the coordinator may accept no commit until this member has joined again. Releases
+    // and handlers may be waiting for one, so the member then joins with what it holds, as it did in that round.
     const mayJoin = () => !ownership.isReleasing || rounds.isUnfinished
     await waits.until(mayJoin, ownership.releasedAt + membership.options.drainTimeoutMs)
     if (await waits.forRequest(() => this.probe.mayKeepPartitions())) return
     this.group.partitions.revokeAll()
     membership.revokedAllAt = now()
-    await waits.until(() => !ownership.isDraining)
+    await waits.until(() => !ownership.isDraining || rounds.isUnfinished)
     ownership.releaseIdle()
     await waits.until(mayJoin)
   }
@@ -274,11 +275,12 @@ export class Member {
     else ownership.lose()
     void this.finishRound()
     while (partitions.held.length > 0) await this.waits.forChange().catch(problem => this.recover(problem))
-    await callbacks.finished()
     membership.enter('out')
     membership.heartbeatDue.notify()
     const remains = await leaveGroup(membership, this.group, wasRebalancing)
     if (membership.lastRound) reporter.left(held, remains)
+    // Only the stop waits for a callback that still runs. It concerns no partition that this member holds.
+    await callbacks.finished()
   }
 
   /**

@@ -2,7 +2,7 @@
 import type { AssignorOptions } from '../../../../src'
 import type { EachMessage, Service } from '../../driver/service'
 import type { Link } from '../../runtime/network'
-import { at, below, fail, range, sleep, topic } from '../helpers'
+import { after, at, below, fail, quick, range, sleep, topic } from '../helpers'
 import { type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -132,6 +132,42 @@ export default {
   'a member that stops commits although its JoinGroup response is lost': losesWhileDraining('JoinGroup response', true),
   'a leader that stops commits although its SyncGroup is lost': losesWhileDraining('SyncGroup request', true),
 
+  'a handler that awaits a commit does not stall a broken round that a stock member joins': withoutStock(
+    async testbed => {
+      const sim = testbed({ partitions: 6 })
+      const start = (service: Service) => {
+        const eachMessage: EachMessage = payload => service.consumer.commitOffsets([after(payload)])
+        return service.start({ eachMessage, autoCommit: false })
+      }
+      const first = await start(sim.service())
+      const end = sim.stream(100)
+      await sleep(2000)
+      let wasLost = false
+      atJoinResponse(sim, first, 1, link => {
+        wasLost = true
+        sim.assigner = 'stock'
+        void sim.start({}, quick)
+        setTimeout(() => link.reset(true), 500)
+      })
+      void start(sim.service())
+      await sleep(70_000)
+      end()
+      await sleep(2000)
+      sim.check('wasLost', wasLost, true)
+      sim.check('waitMs', sim.longestWait(), below(5000))
+      sim.expect({ duplicates: 0, unhandled: 0, members: 3 })
+    },
+  ),
+
+  'a groupInstanceId function that returns no id ends in a CRASH that names it': withoutStock(async testbed => {
+    const sim = testbed()
+    await sim.start({}, { assignor: { groupInstanceId: () => '' } })
+    await sleep(5000)
+    const crashes = sim.emitted('CRASH').map(({ error, restart }) => [/^groupInstanceId/.test(error.message), restart])
+    sim.check('crashes', crashes, [[true, false]])
+    sim.expect({ members: 0, openSockets: 0 })
+  }),
+
   'a poison record does not delay a hand-over between other members': withoutStock(async testbed => {
     const sim = testbed({ partitions: 6 })
     let poisoned = -1
@@ -170,6 +206,34 @@ export default {
       sim.services.map(({ assigned }) => assigned.length),
       [2, 2, 2],
     )
+  }),
+
+  'a member that stops in onPartitionsLost does not hold up its group': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2 })
+    await sim.start()
+    const second = sim.service({ assignor: { onPartitionsLost: () => sleep(100).then(second.consumer.disconnect) } })
+    await second.start()
+    sim.network.cuts.set(second.name, sim.now + 35_000)
+    await sleep(35_000)
+    const end = sim.stream(100)
+    await sleep(30_000)
+    end()
+    await sleep(1000)
+    sim.check('waitMs', sim.longestWait(), below(3000))
+    sim.expect({ members: 1, unhandled: 0 })
+  }),
+
+  'a slow onPartitionsAssigned does not keep the partitions of a member that stops': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const first = await sim.start()
+    const calls: string[] = []
+    const second = sim.service({ assignor: { onPartitionsAssigned: noting(calls, 12_000).onPartitionsAssigned } })
+    void second.start()
+    await sim.until(() => calls.length > 0)
+    void second.consumer.disconnect().then(() => calls.push('disconnected'))
+    sim.check('moveMs', await sim.until(() => first.assigned.length === 2), below(2000))
+    await sleep(15_000)
+    sim.check('calls', calls, ['assigned', 'assigned ends', 'disconnected'])
   }),
 
   'a partition that comes back during its onPartitionsRevoked is assigned after it': withoutStock(async testbed => {
