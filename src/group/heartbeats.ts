@@ -1,4 +1,4 @@
-import { Backoff, isMembershipLost, isRebalancing, isUnknownMember } from '../cluster/failures'
+import { Backoff, isFenced, isMembershipLost, isRebalancing, isUnknownMember } from '../cluster/failures'
 import { now } from '../timing'
 import type { Coordinator } from './coordinator'
 import type { Membership } from './membership'
@@ -12,7 +12,7 @@ export interface HeartbeatListener {
   acknowledged(): void
   /** Called when the coordinator has begun a rebalance. */
   rebalancing(): void
-  /** Called when the coordinator has removed the member, or has begun a generation without it. */
+  /** Called when the coordinator has removed or fenced the member, or has begun a generation without it. */
   lost(error: unknown): void
   /** Called with an error that allows no further retry. */
   failed(error: unknown): void
@@ -71,7 +71,7 @@ export class Heartbeats {
 
   private refused(error: unknown): undefined {
     if (isRebalancing(error)) this.listener.rebalancing()
-    else if (isMembershipLost(error)) this.listener.lost(error)
+    else if (isMembershipLost(error) || isFenced(error)) this.listener.lost(error)
     else this.listener.failed(error)
   }
 

@@ -159,6 +159,27 @@ export default {
     },
   ),
 
+  'a static member that restarts during a failover is not fenced by its own heartbeat': withoutStock(async testbed => {
+    const sim = testbed({ records: 1 })
+    const options = { assignor: { groupInstanceId: 'a', heartbeatIntervalMs: 50 } }
+    await sim.start()
+    const old = await sim.start({}, options)
+    await sleep(1000)
+    // The group begins a round, so the coordinator stores the restarted member's id only with the next assignment.
+    await old.consumer.disconnect()
+    void sim.start()
+    await sleep(500)
+    const restarted = sim.service(options)
+    atJoinResponse(sim, restarted, sim.group.generation, (_, send) => {
+      sim.group.failOver(3000)
+      send()
+    })
+    void restarted.start()
+    await sleep(20_000)
+    sim.check('wasFenced', restarted.hasLogged(/fenced|same group.instance.id/i), true)
+    sim.expect({ crashes: 0, members: 3 })
+  }),
+
   'a groupInstanceId function that returns no id ends in a CRASH that names it': withoutStock(async testbed => {
     const sim = testbed()
     await sim.start({}, { assignor: { groupInstanceId: () => '' } })
