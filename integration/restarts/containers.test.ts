@@ -1,5 +1,6 @@
 /** Restarts in real containers, with the default `stateDirectory`. A test that waits for a session timeout fails. */
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { expect, test } from '@jest/globals'
 import { buildSync } from 'esbuild'
 import { GenericContainer } from 'testcontainers'
@@ -64,6 +65,16 @@ async function firstOf(stream: NodeJS.ReadableStream) {
   throw new Error('the stream has ended')
 }
 
+/** Waits until a note in `directory` has the partitions of `member`, who writes it some time after SyncGroup. */
+async function noted(service: Service, directory: string, member: { assignment: object }) {
+  const Cmd = ['sh', '-c', `for note in ${directory}/*/*.note; do read -r text < $note; echo "$text"; done`]
+  const partitions = JSON.stringify(Object.values(member.assignment)[0])
+  await until('a note with the partitions', async () => {
+    const output = await (await service.exec({ Cmd, AttachStdout: true })).start({})
+    return (await text(output)).includes(`"partitions":${partitions}`)
+  })
+}
+
 const removeAll = (...containers: Service[]) => Promise.all(containers.map(each => each.remove({ force: true })))
 
 testWithEngine(
@@ -78,6 +89,7 @@ testWithEngine(
     ])
     const before = await membersOf(TOPIC, 2)
 
+    await noted(leaking, '/tmp', before.leaking!)
     // `docker kill` would cancel the restart policy, whatever the signal.
     const events = await (await docker()).getEvents({ filters: { container: [leaking.id], event: ['oom'] } })
     const signal = await leaking.exec({ Cmd: ['sh', '-c', 'kill -USR2 1'] })
@@ -106,6 +118,7 @@ testWithEngine(
     const [first, sidecar] = await Promise.all([startInPod('app'), startInPod('sidecar')])
     const before = await membersOf(TOPIC, 2)
 
+    await noted(first, '/dev/shm', before.app!)
     await sidecar.kill({ signal: 'SIGSTOP' })
     await removeAll(first)
     const second = await startInPod('app')

@@ -1,5 +1,6 @@
 /** Members that share a host. Their sessions outlast every wait, so a test that waits for a session timeout fails. */
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import type { MemberProcess } from '../../test/support/member-process'
 import { startGroup } from '../../test/support/shared-kafka'
@@ -9,13 +10,26 @@ import { temporaryDirectory } from '../../test/support/watchdog'
 const consumer = { sessionTimeout: 600_000, rebalanceTimeout: 600_000 }
 const deaths = ({ logs }: MemberProcess) => logs.filter(({ fields }) => fields.event === 'predecessor-died')
 
+/** Kills a member once a note has `text`, by default its partitions. Notes are written in the background. */
+async function kill(
+  member: MemberProcess,
+  directory: string,
+  text = JSON.stringify(Object.values(member.assignment)[0]),
+) {
+  const notes = () =>
+    readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter(name => name.endsWith('.note'))
+  const isWritten = (note: string) => note.includes(`"memberId":"${member.name}-`) && note.includes(text)
+  await until(`a note with ${text}`, () => notes().some(name => isWritten(readFileSync(join(directory, name), 'utf8'))))
+  await member.kill()
+}
+
 test('two killed members come back one after the other, each to the partitions of one, and stop without a trace', async () => {
   const stateDirectory = temporaryDirectory('host')
   const group = await startGroup({ topics: { 'restart-host': 6 }, consumer, options: { stateDirectory } })
   const [a, b, living] = await group.add('a', 'b', 'living')
   await group.settled()
   const { memberId } = living!
-  await Promise.all([a!.kill(), b!.kill()])
+  await Promise.all([kill(a!, stateDirectory), kill(b!, stateDirectory)])
 
   const c = await group.addWith('c')
   await group.settled()
@@ -38,14 +52,14 @@ test('a member that is killed while its first JoinGroup waits is removed too', a
   const [frozen, first] = await group.add('frozen', 'first')
   await group.settled()
   frozen!.pause()
-  await first!.kill()
+  await kill(first!, stateDirectory)
   const second = await group.addWith('second')
   await until('that the first is removed', () => deaths(second).length > 0)
   await until('that the second has joined', async () => {
     const { groups } = await group.admin.describeGroups([group.groupId])
     return groups[0]!.members.some(({ clientId }) => clientId === 'second')
   })
-  await second.kill()
+  await kill(second, stateDirectory, '"last":{')
 
   const third = await group.addWith('third')
   await until('that the second is removed', () => deaths(third).length > 0)
