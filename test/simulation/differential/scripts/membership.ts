@@ -176,7 +176,7 @@ export default {
     })
     void restarted.start()
     await sleep(20_000)
-    sim.check('wasFenced', restarted.hasLogged(/fenced|same group.instance.id/i), true)
+    sim.check('memberIds', [...sim.group.clientIds.values()].filter(name => name === restarted.name).length, 2)
     sim.expect({ crashes: 0, members: 3 })
   }),
 
