@@ -18,7 +18,7 @@ export interface Runner extends Options<'eachBatchAutoResolve' | 'autoCommit' | 
   commitOffsets(offsets: Offsets): Promise<void>
   /** Logs the error, disconnects the consumer, emits CRASH, and schedules a restart if the error is retriable. */
   onCrash(error: unknown): Promise<void>
-  retrier(attempt: () => Promise<void>): Promise<void>
+  retrier(attempt: (bail: unknown, retryCount: number, retryTime: number) => Promise<void>): Promise<void>
   eachMessage: ((payload: object) => unknown) | null
   eachBatch: ((payload: object) => unknown) | null
   logger: KafkaJSLogger

@@ -1,16 +1,14 @@
 import { isMembershipLost, isRebalancing, kindOf, retriableError } from '../cluster/failures'
 import { describeError } from '../errors'
 import { now } from '../timing'
+import type { Attempt } from './service'
 import type { PartitionState, RunState } from './state'
 
 /** The consecutive errors of one partition's handler. kafkajs' retrier counts them and sets the delays. */
 class Streak {
   /** Reports this retry's outcome to the retrier. Null during a back-off, when the handler must not be called. */
   attempt: { resolve(): void; reject(error: unknown): void } | null = null
-  /**
-   * The earliest time, by `now()`, of that attempt. From the third attempt on it is `maxWaitTimeInMs` after the
-   * back-off. In stock kafkajs a retry can wait that long for other brokers, and retries must not run out sooner here.
-   */
+  /** The earliest time, by `now()`, of that attempt. */
   dueAt = 0
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
   isForgiven = false
@@ -25,6 +23,8 @@ export class Retries {
   private readonly streaks = new Map<PartitionState, Streak>()
   /** When the latest back-off after a failed request ends. */
   private retryAt = 0
+  /** By `retryCount`, the longest back-off that the retrier has drawn since no handler was failing. */
+  private longestBackoffsMs: number[] = []
 
   constructor(private readonly run: RunState) {}
 
@@ -71,16 +71,30 @@ export class Retries {
    */
   private beginStreak(state: PartitionState, error: unknown): void {
     const streak = new Streak(error)
+    if (this.streaks.size === 0) this.longestBackoffsMs = []
     this.streaks.set(state, streak)
-    let attempts = 0
-    const attempt = () =>
+    const { longestBackoffsMs } = this
+    const backoffsMs: number[] = []
+    const attempt: Attempt = (retryCount, backoffMs) =>
       new Promise<void>((resolve, reject) => {
-        if (attempts++ === 0) return reject(error)
+        backoffsMs[retryCount] = backoffMs
+        longestBackoffsMs[retryCount] = Math.max(backoffMs, longestBackoffsMs[retryCount] ?? 0)
+        if (retryCount === 0) return reject(error)
         streak.attempt = { resolve, reject }
-        if (attempts > 2) streak.dueAt = now() + this.run.service.fetch.maxWaitTime
+        // Stock kafkajs draws one random back-off for all partitions. The shortest of many would end the retries sooner.
+        const shortfallMs = longestBackoffsMs[retryCount - 1]! - backoffsMs[retryCount - 1]!
+        if (retryCount > 1) streak.dueAt = now() + Math.ceil(shortfallMs) + this.fetchWaitMs(retryCount)
         this.run.wake(state)
       })
     this.run.service.retry(attempt).catch(this.run.crash)
+  }
+
+  /**
+   * In stock kafkajs each retry can wait `maxWaitTimeInMs` for other brokers, and retries must not run out sooner here.
+   * The first retry is spared that wait, as most errors pass at once, and the second makes up for it.
+   */
+  private fetchWaitMs(retryCount: number): number {
+    return (retryCount === 2 ? 2 : 1) * this.run.service.fetch.maxWaitTime
   }
 
   /** Called when the partition's handler has succeeded, or the member has given the partition up. */

@@ -26,7 +26,7 @@ export interface Service {
    * Calls `attempt` until it resolves, with the delays of the consumer's `retry` option. If the retries are used up or
    * the error is not retriable, rejects with the error that stock kafkajs would report in its CRASH event.
    */
-  retry(attempt: () => Promise<void>): Promise<void>
+  retry(attempt: Attempt): Promise<void>
   /** Decodes fetched records, and decompresses them with the compression codecs that are registered in kafkajs. */
   decode(topic: string, fetchOffset: bigint, fetched: FetchedPartition): Promise<Batch>
   /** Concatenates consecutive batches of one partition. */
@@ -66,3 +66,6 @@ export interface BatchSummary {
   readonly nextOffset: bigint
   readonly highWatermark: bigint
 }
+
+/** One try of `Service.retry`. `retryCount` is 0 for the first, and `backoffMs` will follow if this one rejects. */
+export type Attempt = (retryCount: number, backoffMs: number) => Promise<void>

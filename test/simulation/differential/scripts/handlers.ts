@@ -1,7 +1,7 @@
 // Tests of what handlers and listeners rely on: retries, crashes, the async context, and the events of fetches.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { RetryOptions } from 'kafkajs'
-import type { EachBatch, EachMessage } from '../../driver/service'
+import type { EachBatch, EachMessage, ServiceOptions } from '../../driver/service'
 import { asStock, at, atLeast, below, fail, quick, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
@@ -61,16 +61,16 @@ function outlastsOutage(partitions: number): Script {
 }
 
 /** Builds a test of how long the default retries last while every handler fails. */
-function keepsRetrying(brokers: number, partitions: number): Script {
+function keepsRetrying(brokers: number, partitions: number, options?: ServiceOptions): Script {
   return async testbed => {
     const sim = testbed({ brokers, partitions })
     const calledAt: number[] = []
-    await sim.start({ eachMessage: () => calledAt.push(sim.now) && fail('no database') })
-    await sleep(4900)
+    await sim.start({ eachMessage: () => calledAt.push(sim.now) && fail('no database') }, options)
+    // Stock kafkajs lasts longest if the first error comes just after the long polls of the other brokers have begun.
+    await sleep(100)
     sim.fill(1)
     await sim.until(() => sim.crashes > 0)
-    // The back-offs are random, by up to 20%.
-    sim.check('lastAttemptMs', calledAt.at(-1)! - calledAt[0]!, atLeast(0.9))
+    sim.check('lastAttemptMs', calledAt.at(-1)! - calledAt[0]!, atLeast(0.99))
   }
 }
 
@@ -90,8 +90,8 @@ export default {
   'beside idle brokers, the default retries outlast a database outage of 18 s': outlastsOutage(1),
   'beside light traffic, the default retries outlast a database outage of 18 s': outlastsOutage(3),
 
-  'retries last as long as in stock beside idle brokers': keepsRetrying(3, 1),
-  'retries last as long as in stock if many partitions fail': keepsRetrying(1, 50),
+  'retries last as long as in stock beside idle brokers': keepsRetrying(3, 1, { retry: { factor: 0 } }),
+  'retries last as long as in stock if many partitions fail': keepsRetrying(1, 50, { maxWaitTimeInMs: 100 }),
 
   'a handler that rejects with undefined loses no record': async testbed => {
     const sim = testbed({ records: 3, stockFails: true })
