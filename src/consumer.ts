@@ -133,7 +133,8 @@ export class Consumer {
       started: () => this.health.started(),
       crashed: error => this.runs.crashed(runner, error),
     })
-    this.health.watch({ membership: run.membership, records: run.records, progress: run.loop.progress })
+    const { progress, commits } = run.loop
+    this.health.watch({ membership: run.membership, records: run.records, progress, commits })
     return run
   }
 

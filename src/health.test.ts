@@ -20,7 +20,8 @@ function start(obstacleOf: () => Obstacle | null) {
   const membership = new Membership({ reporter } as Group, config, options)
   membership.enter('consuming')
   const health = new Health(partitions, reporter)
-  health.watch({ membership, records: { handledAt: 0 }, progress: { obstacleOf, longestSilenceMs: 0 } })
+  const progress = { obstacleOf, longestSilenceMs: 0 }
+  health.watch({ membership, records: { handledAt: 0 }, progress, commits: { failure: undefined } })
   health.started()
   return { health, membership, partitions, messages: () => lines.map(({ message }) => message) }
 }

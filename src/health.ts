@@ -3,6 +3,7 @@ import { describeError } from './errors'
 import type { MemberState, Membership } from './group/membership'
 import type { Partition, Partitions } from './group/partitions'
 import type { Reporter } from './group/reporter'
+import type { Commits } from './records/commits'
 import type { Obstacle, Progress } from './records/progress'
 import type { RunState } from './records/state'
 import type { HandOverState } from './report/rebalance-report'
@@ -54,6 +55,7 @@ export const notStarted: ConsumerStatus = {
 interface Watched {
   readonly membership: Membership
   readonly records: Pick<RunState, 'handledAt'>
+  readonly commits: Pick<Commits, 'failure'>
   readonly progress: Pick<Progress, 'obstacleOf' | 'longestSilenceMs'>
 }
 
@@ -112,7 +114,7 @@ export class Health {
       standstillMs,
       ready: membership.isActive && membership.lastRound !== null,
       healthy: problem === null,
-      reason: problem ?? stall ?? membership.state,
+      reason: problem ?? stall ?? lastingFailureOf(this.run) ?? membership.state,
     }
   }
 
@@ -178,6 +180,16 @@ export class Health {
   private get longestFirst(): Standstill[] {
     return [...this.standstills.values()].sort((a, b) => a.since - b.since)
   }
+}
+
+/** Describes a join or a commit that has been retried for longer than the session timeout; null if there is none. */
+function lastingFailureOf({ membership, commits: { failure } }: Watched): string | null {
+  const { state, since, joinError, config } = membership
+  if (state === 'joining' && joinError && now() - since > config.sessionTimeout)
+    return `the consumer has tried to join its group for ${seconds(now() - since)}: ${describeError(joinError)}`
+  if (failure && now() - failure.since > config.sessionTimeout)
+    return `commits have failed for ${seconds(now() - failure.since)}: ${describeError(failure.error)}`
+  return null
 }
 
 const describe = ({ partition, reason, since }: Standstill) =>

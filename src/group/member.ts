@@ -28,6 +28,8 @@ const secondRoundMs = 2000
  * coordinator would reject the SyncGroup of slower members that have not finished the previous round yet.
  */
 const betweenRoundsMs = 25
+/** Up to this many `refusals` are part of normal rebalances, and the member joins again at once. */
+const usualRefusals = 3
 
 const groupIsRebalancing = 'the group is rebalancing'
 
@@ -54,6 +56,8 @@ export class Member {
   private readonly backoff = new Backoff()
   /** The end of the back-off after a failed round, by `now()`. */
   private retryAt = 0
+  /** How many attempts have ended in a rebalance or a lost membership since a heartbeat between rounds got through. */
+  private refusals = 0
   private wasFenced = false
   private isStopped = false
   private life: Promise<void> | undefined
@@ -76,7 +80,9 @@ export class Member {
       acknowledged: () => {
         listener.heartbeat()
         this.handOver.checkHandlers()
-        if (membership.state === 'consuming') void this.topicWatch.checkForDeleted()
+        if (membership.state !== 'consuming') return
+        this.refusals = 0
+        void this.topicWatch.checkForDeleted()
       },
       rebalancing: () => membership.rejoin(groupIsRebalancing),
       lost: error => this.waits.interrupt(error),
@@ -181,6 +187,7 @@ export class Member {
       return rounds.joinAndSync()
     })
     this.backoff.succeeded()
+    membership.joinError = null
     const { round, gained, assignedTopics } = rounds.apply(synced)
     membership.enter('consuming')
     membership.heartbeatDue.notify()
@@ -213,15 +220,16 @@ export class Member {
     const { membership } = this
     const { coordinator } = this.group
     if (problem === stopped || membership.failure) return
+    if (problem !== stuck) membership.joinError = problem
     if (problem === stuck) {
       membership.enter('stuck')
       this.lose('no progress within maxPollIntervalMs')
-    } else if (isRebalancing(problem)) membership.rejoin(groupIsRebalancing)
+    } else if (isRebalancing(problem)) this.rejoinAfterRefusal(groupIsRebalancing)
     else if (isMembershipLost(problem)) {
       const reason = `the coordinator responded with ${typeOf(problem)}`
       if (isUnknownMember(problem)) coordinator.memberId = ''
       this.lose(reason)
-      membership.rejoin(reason)
+      this.rejoinAfterRefusal(reason)
     } else if (isFenced(problem) && !membership.lastRound && !this.wasFenced) {
       // FENCED_INSTANCE_ID normally means that another process has this instance id. But at start-up, a coordinator
       // that just took over may still map it to the old process. A join without a member id replaces that entry.
@@ -231,6 +239,13 @@ export class Member {
       membership.rejoin('the new coordinator does not know this member')
     } else if (problem instanceof Fatal) this.fail(problem.error)
     else this.retryOrFail(problem)
+  }
+
+  /** Others may be waiting for the next join. So a back-off counts from the start of the last attempt, not its end. */
+  private rejoinAfterRefusal(reason: string): void {
+    const excess = ++this.refusals - usualRefusals
+    this.retryAt = Math.max(now(), this.retryAt + (excess > 0 ? backoffMs(excess) : 0))
+    this.membership.rejoin(reason)
   }
 
   private retryOrFail(error: unknown): void {

@@ -32,8 +32,8 @@ export function epochEndsOf({ versions }: KafkaJSBroker, pool: ConnectionPool): 
 async function decode(bytes: Buffer): Promise<OffsetsResponse> {
   const { skip, int16, int32, int64, string, array } = fieldsOf(bytes)
   const readPartition = () => {
-    const [errorCode, partition, _epoch, end] = [int16(), int32(), int32(), int64()]
-    return { partition, offset: errorCode === 0 ? String(end) : '-1' }
+    const [errorCode, partition, epoch, end] = [int16(), int32(), int32(), int64()]
+    return { partition, offset: errorCode === 0 && epoch !== unknownEpoch ? String(end) : '-1' }
   }
   // The response begins with the throttle time.
   skip(4)

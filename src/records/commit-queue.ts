@@ -20,7 +20,14 @@ export interface Commit {
 /** Receives null once the coordinator has stored the commit or a newer one that replaced it, or else the error. */
 type Callback = (error: unknown) => void
 
+/** The last error of a commit that is being retried, and when its first attempt failed, by `now()`. */
+export interface CommitFailure {
+  readonly error: unknown
+  readonly since: number
+}
+
 interface Pending extends Commit {
+  failure?: CommitFailure
   readonly callbacks: Callback[]
   backoff: Backoff
   isBackingOff: boolean
@@ -49,6 +56,11 @@ export class CommitQueue {
 
   get isIdle(): boolean {
     return this.inFlight.size === 0
+  }
+
+  get oldestFailure(): CommitFailure | undefined {
+    const failures = [...this.queued.values(), ...this.inFlight.values()].flatMap(({ failure }) => failure ?? [])
+    return failures.sort((a, b) => a.since - b.since)[0]
   }
 
   /** The partition's newest commit that is queued or in flight; undefined if it has none. */
@@ -139,20 +151,22 @@ export class CommitQueue {
           { error: describeError(error) },
           `Commits keep failing (${describeError(error)}); retrying`,
         )
-      this.retry(pending, isRebalancing(error) ? duringRebalanceMs : pending.backoff.failed(error))
+      this.retry(pending, error, isRebalancing(error) ? duringRebalanceMs : pending.backoff.failed(error))
     } catch {
       this.settle(pending, error)
     }
   }
 
-  private retry(pending: Pending, delayMs: number): void {
+  private retry(pending: Pending, error: unknown, delayMs: number): void {
     const newer = this.queued.get(pending.name)
     if (newer && newer.state !== pending.state) {
       this.settle(pending, this.run.service.rebalanceError())
       return
     }
     const callbacks = [...new Set([...pending.callbacks, ...(newer?.callbacks ?? [])])]
-    this.queued.set(pending.name, { ...(newer ?? pending), callbacks, backoff: pending.backoff, isBackingOff: true })
+    const { name, backoff } = pending
+    const failure = { error, since: pending.failure?.since ?? now() }
+    this.queued.set(name, { ...(newer ?? pending), callbacks, backoff, failure, isBackingOff: true })
     // All partitions share one retry timer, so that their commits are retried together in one OffsetCommit request.
     this.retryTimer ??= timers.setTimeout(() => this.retryNow(), delayMs)
   }

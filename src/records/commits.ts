@@ -1,7 +1,7 @@
 import { isFenced, kindOf, typeOf } from '../cluster/failures'
 import { byTopic, nameOf, type Offsets, type PartitionOffset } from '../cluster/requests'
 import { now } from '../timing'
-import { CommitQueue, offsetOf } from './commit-queue'
+import { type CommitFailure, CommitQueue, offsetOf } from './commit-queue'
 import type { PartitionState, RunState } from './state'
 
 /** The longest a partition's handler waits for an auto commit. Then the commit continues in the background. */
@@ -49,6 +49,10 @@ export class Commits {
     this.dirty.delete(state)
   }
 
+  get failure(): CommitFailure | undefined {
+    return this.queue.oldestFailure
+  }
+
   isPending({ name }: PartitionState): boolean {
     return this.queue.latest(name) !== undefined
   }
@@ -64,12 +68,15 @@ export class Commits {
   /**
    * Replaces a committed offset that the log has lost, even without `autoCommit`, as stock kafkajs does. Once the log
    * has grown again, that offset would look valid, and the next reader would skip the new records before it.
+   *
+   * @param wentBack whether the position was cut off too. The commit has then covered all records that are left before
+   *   it, which `hasUncommitted` does not know if a transaction made the commit
    */
-  withdrawIf(state: PartitionState, isCutOff: (offset: bigint) => boolean): void {
+  withdrawIf(state: PartitionState, isCutOff: (offset: bigint) => boolean, wentBack: boolean): void {
     const committed = this.sentOffset(state)
     if ((state.committed < 0n && !this.isPending(state)) || !isCutOff(committed)) return
     const { topic, name, position, uncommittedFrom } = state
-    const offset = state.hasUncommitted ? uncommittedFrom : position
+    const offset = state.hasUncommitted && !wentBack ? uncommittedFrom : position
     state.uncommittedFrom = offset
     const entry = { partition: String(state.partition.id), offset: String(offset) }
     this.queue.add({ topic, name, entry, state }, this.autoCommitEnded)

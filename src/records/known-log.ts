@@ -55,7 +55,12 @@ export class KnownLog {
 
   /** Whether `offset` is beyond the log's end, or follows fetched records that the log has lost since. */
   isCutOff(offset: bigint, { highWatermark, epochEnd }: LogBounds): boolean {
-    return offset > highWatermark || (epochEnd >= 0n && epochEnd < offset && offset <= this.fetchedTo)
+    return offset > highWatermark || this.hasLost(offset, epochEnd)
+  }
+
+  /** Whether the log has lost fetched records before `offset`. */
+  hasLost(offset: bigint, epochEnd: LogBounds['epochEnd']): boolean {
+    return epochEnd >= 0n && epochEnd < offset && offset <= this.fetchedTo
   }
 
   /** Where a reader at `position` has to go on. */

@@ -16,6 +16,10 @@ const overdueMs = 1000
  * end of the log, so no service relies on the rewind, and one that never commits would repeat all that it has read.
  */
 const firstCommitMs = 60_000
+/** Brokers that answer ListOffsets, but not the OffsetForLeaderEpoch after it, are asked only so often in a row. */
+const maxUnanswered = 2
+/** Stands for an end of the log that is not known, and so cuts no offset off. */
+const unbounded = 2n ** 63n
 
 /**
  * Finds where to read each partition: at first at its committed offset, or else at the start or the end of its log, and
@@ -27,6 +31,8 @@ export class Positions {
    * the partition gets another leader meanwhile, `update()` sends a new request without waiting for the old one.
    */
   private readonly inFlight = new Map<PartitionState, number | 'coordinator'>()
+  /** How many OffsetForLeaderEpoch requests in a row have got no response. Concurrent ones count once. */
+  private unanswered = 0
 
   constructor(
     private readonly run: RunState,
@@ -124,34 +130,53 @@ export class Positions {
       const response = cluster.send(leader, broker => broker.listOffsets({ isolationLevel, topics }))
       return byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh(needing)))
     }
-    const [starts, ends, highWatermarks, epochEnds] = await Promise.all([
+    const [starts, ends, highWatermarks] = await Promise.all([
       list(['earliest', 'zero', 'bounds', 'range'], earliest, service.fetch.isolationLevel),
       list(['latest', 'zero', 'bounds', 'range'], latest, service.fetch.isolationLevel),
       list(['bounds', 'range'], latest, 0),
-      this.fetchEpochEnds(leader, states.filter(isChecked)),
     ])
+    const epochEnds = await this.fetchEpochEnds(leader, states.filter(isChecked))
+    const boundsOf = (state: PartitionState): LogBounds => {
+      const { name, position, lookup, log } = state
+      const start = offsetOf(starts, state)
+      const epochEnd = BigInt(epochEnds.get(name)?.offset ?? -1)
+      // A new leader's high watermark lags until its followers have fetched, and Kafka withholds it meanwhile
+      // (KIP-207). So it counts against the position only if a Fetch or the epochs have shown that to be lost.
+      const isLost = lookup === 'range' || log.hasLost(position, epochEnd)
+      const isWithheld = [ends, highWatermarks].some(results => errorOf(results.get(name)))
+      if (!isLost && (isWithheld || offsetOf(highWatermarks, state) < position))
+        return { start, end: unbounded, highWatermark: unbounded, epochEnd }
+      return { start, end: offsetOf(ends, state), highWatermark: offsetOf(highWatermarks, state), epochEnd }
+    }
     return (state: PartitionState) => {
       if (state.lookup === 'zero') state.lookup = offsetOf(starts, state) === 0n ? 'earliest' : 'latest'
-      if (isChecked(state))
-        this.check(state, {
-          start: offsetOf(starts, state),
-          end: offsetOf(ends, state),
-          highWatermark: offsetOf(highWatermarks, state),
-          epochEnd: BigInt(epochEnds.get(state.name)?.offset ?? -1),
-        })
+      if (isChecked(state)) this.check(state, boundsOf(state))
       else this.begin(state, offsetOf(state.lookup === 'earliest' ? starts : ends, state))
       state.lookup = null
     }
   }
 
-  /** Asks where each partition's last fetched epoch ends. A broker that refuses to say is read all the same. */
+  /**
+   * Asks where each partition's last fetched epoch ends. A broker that refuses to say is read all the same. So is a
+   * proxy that offers the request, as its broker does, but hangs up at it or ignores it.
+   */
   private async fetchEpochEnds(leader: Address, states: readonly PartitionState[]) {
+    const { cluster } = this.run
+    const { unanswered } = this
     const none = new Map<string, never>()
     const asked = states.filter(({ log }) => log.epoch >= 0)
-    if (asked.length === 0) return none
+    if (asked.length === 0 || unanswered >= maxUnanswered) return none
     const topics = byTopic(asked, ({ partition, log }) => ({ partition: partition.id, epoch: log.epoch }))
-    const response = this.run.cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics }))
-    return response.then(byName, error => (kindOf(error) === 'unreachable' ? Promise.reject(error) : none))
+    try {
+      const response = cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics }))
+      const results = byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh(asked)))
+      this.unanswered = 0
+      return results
+    } catch (error) {
+      if (kindOf(error) !== 'unreachable') return none
+      this.unanswered = unanswered + 1
+      throw error
+    }
   }
 
   private begin(state: PartitionState, offset: bigint): void {
@@ -183,7 +208,7 @@ export class Positions {
       if (state.lookup === 'range')
         this.retries.requestFailed(state, retriableError(`Offset ${buffer.fetchOffset} is out of range`))
     }
-    this.commits.withdrawIf(state, committed => log.isCutOff(committed, bounds))
+    this.commits.withdrawIf(state, committed => log.isCutOff(committed, bounds), resumeAt < position)
   }
 }
 

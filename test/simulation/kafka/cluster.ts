@@ -47,7 +47,7 @@ export class Cluster {
   /** By transactional id: the offsets that an open transaction has sent. They take effect when it commits. */
   readonly transactions = new Map<string, TopicOffsets[]>()
   /** Tests set an error code here so brokers reject that kind of request. `group` means all coordinator requests. */
-  refusals = { fetch: 0, commit: 0, group: 0, authentication: 0 }
+  refusals = { fetch: 0, commit: 0, join: 0, heartbeat: 0, group: 0, authentication: 0 }
   /** Until this virtual time the coordinator delays its Heartbeat responses. This simulates a slow coordinator. */
   heartbeatsWaitUntil = 0
   /** A SASL session's lifetime in ms, within which a client must authenticate again (KIP-368). 0 means unlimited. */
@@ -62,6 +62,10 @@ export class Cluster {
   ignoresMaxWait = false
   /** Whether brokers offer OffsetForLeaderEpoch, as Kafka does since 2.3. */
   knowsEpochs = true
+  /** Replaces fields of each partition in the responses to OffsetForLeaderEpoch. */
+  distortEpochEnd?: { error?: number; epoch?: number; end?: number }
+  /** The same for a ListOffsets that asks for the log's end, of which a new leader may be unsure (KIP-207). */
+  distortLatest?: { error?: number; offset?: number } | undefined
   onTruncate?: (partition: Partition) => void
   /** Whether each response to a Fetch is logged, and not only its errors. */
   logsFetches = false

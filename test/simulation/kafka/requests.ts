@@ -58,7 +58,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     const topics = mapPartitions(request.topics, (topic, { partition, timestamp }) => {
       const error = cluster.leaderError(broker, topic, partition)
       const offset = error ? -1 : cluster.partition(topic, partition)![timestamp === -1 ? latest : 'start']
-      return { partition, error, timestamp: -1, offset }
+      return { partition, error, timestamp: -1, offset, ...(timestamp === -1 && cluster.distortLatest) }
     })
     respond({ topics })
   },
@@ -68,7 +68,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
       const error = cluster.leaderError(broker, topic, partition)
       const end = error ? -1 : cluster.partition(topic, partition)!.endOfEpoch(epoch)
       log(`${topic}-${partition}: epoch ${epoch} ends at ${end}`, error)
-      return { error, partition, epoch, end }
+      return { error, partition, epoch, end, ...cluster.distortEpochEnd }
     })
     respond({ topics })
   },
@@ -92,6 +92,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     const isUnknown = memberId && instanceId && !group.all.some(m => m.instanceId === instanceId)
     const error = coordinatorError(cluster, broker)
     if (error) joined(joinError(error, memberId))
+    else if (cluster.refusals.join) joined(joinError(cluster.refusals.join, memberId || 'never-admitted'))
     else if (request.sessionTimeout < cluster.minSessionTimeout)
       joined(joinError(errors.invalidSessionTimeout, memberId))
     else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
@@ -114,7 +115,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
   },
 
   Heartbeat(request, { broker, cluster, link, log, respond }) {
-    const error = cluster.groupError(broker) || cluster.group.heartbeat(request)
+    const error = cluster.groupError(broker) || cluster.refusals.heartbeat || cluster.group.heartbeat(request)
     if (error) log(`generation ${request.generation}`, error)
     if (cluster.clock.now >= cluster.heartbeatsWaitUntil) respond({ error })
     else cluster.clock.at(cluster.heartbeatsWaitUntil, null, link.id, () => respond({ error }))

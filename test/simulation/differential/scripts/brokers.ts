@@ -2,7 +2,7 @@
 import type { Cluster } from '../../kafka/cluster'
 import { errors } from '../../kafka/protocol'
 import { atLeast, below, quick, range, sleep } from '../helpers'
-import type { Script, Scripts } from '../script'
+import { type Script, type Scripts, withoutStock } from '../script'
 
 const invalidRequest = 42
 
@@ -103,6 +103,23 @@ function repeating(): Cluster['distortFetch'] {
   return p => ({ ...p, records: (last = p.records.length > 0 ? { records: p.records } : last).records })
 }
 
+/** Builds a test in which the coordinator refuses all requests of one kind for 9 s, which `status()` has to show. */
+function refuses(kind: 'join' | 'commit', error: keyof typeof errors, reason: RegExp) {
+  return withoutStock(async testbed => {
+    const sim = testbed({ records: 3, latency: 5 })
+    sim.cluster.refusals[kind] = errors[error]
+    const service = sim.service(quick)
+    void service.start({})
+    await sleep(9000)
+    sim.check('joinGroups', service.sent('JoinGroup').length, below(60))
+    sim.check('hasReason', reason.test(service.status!.reason), true)
+    sim.cluster.refusals[kind] = 0
+    await sleep(3000)
+    sim.check('reason', service.status!.reason, 'consuming')
+    sim.expect({ offsets: range(3), committed: [3], crashes: 0 })
+  })
+}
+
 const eightSecondsOrNone = () => (Math.random() < 0.5 ? 8000 : 0)
 
 export default {
@@ -119,6 +136,19 @@ export default {
 
   'a broker that takes 7 s for every response is still consumed': respondsLate(() => 7000),
   'a broker that takes 8 s for half of its responses is still consumed': respondsLate(eightSecondsOrNone),
+
+  'a refused join backs off: UNKNOWN_MEMBER_ID': refuses('join', 'unknownMemberId', /join.*not aware/),
+  'a refused join backs off: REBALANCE_IN_PROGRESS': refuses('join', 'rebalanceInProgress', /join.*rebalancing/),
+  'a refused join backs off: MEMBER_ID_REQUIRED': refuses('join', 'memberIdRequired', /join.*member id/),
+  'a refused join backs off: COORDINATOR_LOAD_IN_PROGRESS': refuses('join', 'loadInProgress', /join.*loading/),
+  'a member whose heartbeats are all refused does not join in a busy loop': withoutStock(async testbed => {
+    const sim = testbed()
+    const service = await sim.start({}, quick)
+    sim.cluster.refusals.heartbeat = errors.illegalGeneration
+    await sleep(9000)
+    sim.check('joinGroups', service.sent('JoinGroup').length, below(60))
+  }),
+  'a refused commit shows in the status': refuses('commit', 'rebalanceInProgress', /commits.*rebalancing/),
 
   'a broker that does not wait for records is not fetched from in a busy loop': respondsOddly(undefined),
   'records are read from a broker that names itself as the replica': respondsOddly((p, { id }) => ({

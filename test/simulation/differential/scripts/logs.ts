@@ -1,6 +1,8 @@
 // Tests of a log that changes under its reader: unclean elections, and commits that lie beyond the log's end.
 import type { EachMessagePayload } from 'kafkajs'
 import type { RunOptions } from '../../driver/service'
+import { errors } from '../../kafka/protocol'
+import type { Client, Loss } from '../../runtime/network'
 import { after, at, below, quick, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
@@ -55,6 +57,33 @@ function losesTail(election: Election): Script {
     sim.expect({ committed: [50], crashes: 0 })
   }
 }
+
+/**
+ * Builds a test of three clean changes of leader, at brokers that `prepare` makes unhelpful. No record may be repeated.
+ * After the first change, in which the consumer may have to find that out, none may wait for long.
+ */
+function changesLeader(prepare: (sim: Testbed, client: Client) => void): Script {
+  return async testbed => {
+    const sim = testbed({ brokers: 2, records: 10 })
+    const { process } = await sim.start({}, quick)
+    prepare(sim, process)
+    const end = sim.stream(200)
+    let firstEndedAt = 0
+    for (const _ of range(3)) {
+      await sleep(1000)
+      sim.cluster.moveLeader(sim.partition(), 3 - sim.partition().leader)
+      await sleep(firstEndedAt ? 3000 : 9000)
+      firstEndedAt ||= sim.sent
+    }
+    end()
+    await sleep(1000)
+    sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
+    const waitMs = sim.longestWait(({ offset }) => offset >= firstEndedAt)
+    sim.check('waitMs', waitMs, below(1000))
+  }
+}
+const losesEpochRequests = (loss: Loss) =>
+  changesLeader((_, client) => (client.lossOf = api => (api === 'OffsetForLeaderEpoch' ? loss : undefined)))
 
 /** Starts a service without autoCommit that commits each record. */
 async function startCommitting(sim: Testbed) {
@@ -114,6 +143,21 @@ export default {
     sim.check('waitMs', sim.longestWait(), below(600))
   },
 
+  'a broker that hangs up at OffsetForLeaderEpoch is read': losesEpochRequests({ what: 'request' }),
+  'a broker that ignores OffsetForLeaderEpoch is read': losesEpochRequests({ what: 'request', silently: true }),
+  'a broker that denies OffsetForLeaderEpoch is read': changesLeader(({ cluster }) => {
+    cluster.distortEpochEnd = { error: errors.topicAuthorizationFailed, end: 0 }
+  }),
+  'a broker that knows no epoch in OffsetForLeaderEpoch repeats no record': changesLeader(({ cluster }) => {
+    cluster.distortEpochEnd = { epoch: -1, end: 0 }
+  }),
+  'a new leader that withholds its high watermark is read': changesLeader(({ cluster }) => {
+    cluster.distortLatest = { error: errors.leaderNotAvailable, offset: -1 }
+  }),
+  'a new leader whose high watermark lags repeats no record': changesLeader(({ cluster }) => {
+    cluster.distortLatest = { offset: 5 }
+  }),
+
   'a former leader that lags as a follower does not reset the position': async testbed => {
     const sim = testbed({ brokers: 2, stockFails: true })
     const service = await sim.start({}, quick)
@@ -153,6 +197,23 @@ export default {
   },
   'a commit beyond the end of the log skips no record after a move or a rewind': buffersBeyondCommit(false),
   'a commit beyond the end of the log skips no record after a seek and a rebalance': buffersBeyondCommit(true),
+
+  'a commit of a transaction goes back to the truncation, and no further': async testbed => {
+    const sim = testbed({ brokers: 2, breaks, stockFails: true })
+    sim.fill(10, { batches: 2 })
+    const service = sim.service({ ...quick, metadataMaxAge: 2000 })
+    await service.start({
+      autoCommit: false,
+      eachMessage: each => service.transact({ topics: [{ topic, partitions: [after(each)] }] }),
+    })
+    await sleep(1000)
+    service.consumer.pause([{ topic }])
+    await sleep(1000)
+    sim.cluster.truncate(sim.partition(), 10, 3 - sim.partition().leader)
+    sim.send(0, 40)
+    await sleep(5000)
+    sim.expect({ committed: [10] })
+  },
 
   'the commit of a paused partition follows a truncation': async testbed => {
     const sim = testbed({ brokers: 2, stockFails: true })
