@@ -17,7 +17,10 @@ async function apply(mutants: Switchable[], fails: (ids: string[]) => boolean) {
     runs.push(ids)
     return { reached, failure: fails(ids) ? 'fails' : undefined }
   }
-  const isSound = await new Judge(mutants, ({ id }) => killed.push(id)).apply({ name: '', run })
+  let isSound = true
+  const judge = new Judge(mutants, { killed: ({ id }) => killed.push(id), ignored: () => (isSound = false) })
+  const test = { name: '', run }
+  while (judge.dueFor(test).length > 0) await judge.apply(test)
   return { killed: killed.sort(), runs, isSound }
 }
 

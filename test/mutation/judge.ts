@@ -6,49 +6,67 @@ import { overlap, type Switchable } from './mutants'
 import type { Test } from './tests'
 
 /** The CPU time for a test whose own is not known yet. */
-const limitSeconds = 30
+const limitSeconds = 10
+
+export interface Verdicts {
+  killed(mutant: Switchable, test: Test, failure: string): void
+  /** Called with a test that fails without any mutant. */
+  ignored(test: Test): void
+}
 
 export class Judge {
   readonly living: Set<Switchable>
   readonly reached = new Set<string>()
+  /** For each test that has run: the mutants that it reaches, but has not been run against. */
+  private readonly untested = new Map<Test, Switchable[]>()
 
   constructor(
     mutants: Switchable[],
-    private readonly onKill: (mutant: Switchable, test: Test, failure: string) => void,
+    private readonly verdicts: Verdicts,
   ) {
     this.living = new Set(mutants)
   }
 
-  /** Runs `test` against the living mutants. Returns false if it fails even without them. */
-  async apply(test: Test): Promise<boolean> {
-    for (let waiting = [...this.living]; waiting.length > 0; ) {
-      // Of two mutants of the same code only one can be active, so the other waits for a further run.
-      const group: Switchable[] = []
-      for (const mutant of waiting.toSorted(byInnermost)) if (!group.some(m => overlap(m, mutant))) group.push(mutant)
-      let { failure, reached } = await test.run(idsOf(group), { limitSeconds })
-      if (failure) {
-        const original = await test.run([], { limitSeconds: 10 * limitSeconds })
-        if (original.failure) return false
-        reached = original.reached
-        const suspects = group.filter(({ id }) => reached.has(id))
-        await this.trace(test, suspects, 3 + 5 * (original.seconds ?? 0))
-      }
-      for (const id of reached) this.reached.add(id)
-      waiting = waiting.filter(mutant => !group.includes(mutant) && reached.has(mutant.id))
+  /** The living mutants that `test` has yet to be run against. */
+  dueFor(test: Test): Switchable[] {
+    return (this.untested.get(test) ?? [...this.living]).filter(mutant => this.living.has(mutant))
+  }
+
+  /** Runs `test` against its due mutants. Of two in the same code only one can be active, so the other stays due. */
+  async apply(test: Test): Promise<void> {
+    const due = this.dueFor(test)
+    const group: Switchable[] = []
+    for (const mutant of due.toSorted(byInnermost)) if (!group.some(m => overlap(m, mutant))) group.push(mutant)
+    if (group.length === 0) return
+    this.untested.set(test, [])
+    let { failure, reached } = await test.run(idsOf(group), { limitSeconds })
+    if (failure) {
+      const original = await test.run([], { limitSeconds: 30 * limitSeconds })
+      if (original.failure) return this.verdicts.ignored(test)
+      reached = original.reached
+      const suspects = due.filter(mutant => group.includes(mutant) && reached.has(mutant.id))
+      await this.trace(test, suspects, 3 + 3 * (original.seconds ?? 0))
     }
-    return true
+    for (const id of reached) this.reached.add(id)
+    const postponed = due.filter(mutant => !group.includes(mutant) && reached.has(mutant.id))
+    this.untested.set(test, postponed)
   }
 
   /** Kills those of the `suspects` with which `test` fails, by bisection. */
   private async trace(test: Test, suspects: Switchable[], limitSeconds: number): Promise<void> {
-    if (suspects.length === 1) {
-      const { failure } = await test.run(idsOf(suspects), { limitSeconds, isolated: true })
-      if (failure && this.living.delete(suspects[0]!)) this.onKill(suspects[0]!, test, failure)
-      return
-    }
     const middle = suspects.length >> 1
-    for (const half of middle > 0 ? [suspects.slice(0, middle), suspects.slice(middle)] : [])
-      if ((await test.run(idsOf(half), { limitSeconds })).failure) await this.trace(test, half, limitSeconds)
+    for (const all of [suspects.slice(0, middle), suspects.slice(middle)]) {
+      const half = all.filter(mutant => this.living.has(mutant))
+      if (half.length === 0 || !(await test.run(idsOf(half), { limitSeconds })).failure) continue
+      if (half.length > 1) await this.trace(test, half, limitSeconds)
+      else await this.confirm(test, half[0]!, limitSeconds)
+    }
+  }
+
+  /** An earlier run may have damaged the state of its process, so a kill needs a failure in a new one. */
+  private async confirm(test: Test, mutant: Switchable, limitSeconds: number): Promise<void> {
+    const { failure } = await test.run([mutant.id], { limitSeconds, isolated: true })
+    if (failure && this.living.delete(mutant)) this.verdicts.killed(mutant, test, failure)
   }
 }
 

@@ -6,7 +6,7 @@ import { root } from '../support/root'
 import { runMain } from '../support/run-main'
 import { temporaryDirectory } from '../support/watchdog'
 import { Judge } from './judge'
-import { allMutants, build, copyProject, type Mutant, nameOf, sample } from './mutants'
+import { allMutants, build, copyProject, type Mutant, nameOf, type Switchable, sample } from './mutants'
 import { Tests } from './tests'
 
 const options = {
@@ -16,6 +16,7 @@ const options = {
   only: { type: 'string', default: '' },
   again: { type: 'string' },
   tests: { type: 'string', default: '' },
+  jobs: { type: 'string', default: '2' },
   'at-least': { type: 'string', default: '0' },
 } as const
 
@@ -24,6 +25,29 @@ const show = ({ file, location, change }: Mutant) => `${file}:${location.start.l
 /** By file and change: why no test can tell that mutant from the original. */
 const equivalents: Record<string, Record<string, string>> = readJson(join(root, 'test/mutation/equivalent.json'))
 const isEquivalent = ({ file, change }: Mutant) => equivalents[file]?.[change] !== undefined
+
+async function runTests(folder: string, mutants: Switchable[], names: RegExp, jobs: number): Promise<Judge> {
+  const tests = new Tests(folder)
+  const all = (await tests.list(mutants.map(({ file }) => file))).filter(({ name }) => names.test(name))
+  // Switching a mutant of `atLoad` takes a new process. Side by side, they are in few of the halves of a bisection.
+  const sorted = mutants.toSorted((a, b) => Number(tests.atLoad.has(a.id)) - Number(tests.atLoad.has(b.id)))
+  const judge = new Judge(sorted, {
+    killed: (mutant, { name }, failure) => console.log(`killed       ${show(mutant)}\n${' '.repeat(15)}by ${name}: ${failure}`),
+    ignored: ({ name }) => console.log(`ignored, as it fails without mutants: ${name}`),
+  })
+  for (let due = all; due.length > 0; due = due.filter(test => judge.dueFor(test).length > 0)) {
+    const queue = due.entries()
+    const work = async () => {
+      for (const [i, test] of queue) {
+        if (i % 100 === 0) console.log(`test ${i + 1} of ${due.length}, ${judge.living.size} mutants live`)
+        await judge.apply(test)
+      }
+    }
+    await Promise.all(Array.from({ length: jobs }, work))
+  }
+  tests.close()
+  return judge
+}
 
 runMain(async args => {
   const { values } = parseArgs({ args, options })
@@ -46,14 +70,7 @@ runMain(async args => {
   if (changing.length === 0) return 0
 
   const mutants = await build(folder, changing)
-  const judge = new Judge(mutants, (mutant, test, failure) =>
-    console.log(`killed       ${show(mutant)}\n${' '.repeat(15)}by ${test.name}: ${failure}`),
-  )
-  const tests = new Tests(folder)
-  for (const test of tests.list(mutants.map(({ file }) => file)).filter(({ name }) => name.match(values.tests)))
-    if (!(await judge.apply(test))) console.log(`ignored, as it fails without mutants: ${test.name}`)
-  tests.close()
-
+  const judge = await runTests(folder, mutants, new RegExp(values.tests), Number(values.jobs))
   const survivors = [...judge.living]
   for (const each of survivors)
     console.log(`${judge.reached.has(each.id) ? 'SURVIVED    ' : 'NOT REACHED '} ${show(each)}`)

@@ -1,6 +1,6 @@
 // The tests that mutants are run against: the simulation's suite, and the unit tests that import a mutated file.
-import { type ChildProcess, fork, spawnSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { type ChildProcess, execFile, fork } from 'node:child_process'
+import { readFileSync, rmSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { suite } from '../simulation/runner/suite'
 import type { Task } from '../simulation/runner/tasks'
@@ -22,83 +22,93 @@ export interface Test {
   run(ids: string[], options: { limitSeconds: number; isolated?: boolean }): Promise<Outcome>
 }
 
+interface Worker {
+  process: ChildProcess
+  reachedFile: string
+  /** Those mutants of `atLoad` that were active when it loaded the package. */
+  loadedWith: string
+}
+
 const jest = ['node_modules/jest/bin/jest.js', '--selectProjects=unit', '--runInBand', '--forceExit']
+const maxIdleWorkers = 8
 
 export class Tests {
-  private readonly reachedFile: string
   /** The mutants that take effect while the package loads, such as those of constants. Every simulation reaches them. */
-  private readonly atLoad: Set<string>
-  private worker: { process: ChildProcess; loadedWith: string } | undefined
+  atLoad = new Set<string>()
+  /** The last one used comes first. */
+  private idle: Worker[] = []
+  private processes = 0
 
   /** @param folder the instrumented package */
-  constructor(private readonly folder: string) {
-    this.reachedFile = join(folder, 'reached.txt')
-    this.node(['.'], [])
-    this.atLoad = this.takeReached()
-  }
+  constructor(private readonly folder: string) {}
 
-  /** The cheapest kinds of tests come first, because most mutants die early, and each death takes several runs. */
-  list(mutatedFiles: string[]): Test[] {
-    const cost = (task: Task) => ('steps' in task ? (task.reaches ? 2 : 3) : task.script ? 1 : 0)
-    const simulations = [...suite()].sort((a, b) => cost(a) - cost(b)).map(task => this.simulation(task))
-    const related = this.node([...jest, '--listTests', '--findRelatedTests', ...mutatedFiles], []).stdout
-    const files = related.split('\n').filter(line => line.startsWith(join(this.folder, 'src')))
+  /** Small tests of one feature come first, because most mutants die early, and each death takes several runs. */
+  async list(mutatedFiles: string[]): Promise<Test[]> {
+    this.atLoad = (await this.node(['.'], [])).reached
+    const rank = (task: Task) => ('steps' in task ? (task.reaches ? 1 : 2) : task.script ? 0 : 3)
+    const simulations = [...suite()].sort((a, b) => rank(a) - rank(b)).map(task => this.simulation(task))
+    const { stdout } = await this.node([...jest, '--listTests', '--findRelatedTests', ...mutatedFiles], [])
+    const files = stdout.split('\n').filter(line => line.startsWith(join(this.folder, 'src')))
     return [...simulations, ...files.sort().map(file => this.unitTests(relative(this.folder, file)))]
   }
 
-  close(): void {
-    this.worker?.process.kill('SIGKILL')
-    this.worker = undefined
+  /** Ends all idle workers but the `kept` that were used last. */
+  close(kept = 0): void {
+    for (const worker of this.idle.splice(kept)) worker.process.kill('SIGKILL')
   }
 
   private unitTests(file: string): Test {
-    const run = async (ids: string[]) => {
-      const { status } = this.node([...jest, '--runTestsByPath', file], ids)
-      return { failure: status === 0 ? undefined : 'fails', reached: this.takeReached() }
-    }
-    return { name: file, run }
+    return { name: file, run: ids => this.node([...jest, '--runTestsByPath', file], ids) }
   }
 
   private simulation(task: Task): Test {
     const run: Test['run'] = async (ids, { limitSeconds, isolated }) => {
-      const loadedWith = ids.filter(id => this.atLoad.has(id)).join()
-      if (isolated || this.worker?.loadedWith !== loadedWith) this.close()
-      this.worker ??= { process: this.startWorker(ids), loadedWith }
-      const worker = this.worker.process
+      const loadedWith = [...this.atLoad].filter(id => ids.includes(id)).join()
+      const worker = this.idle.find(each => !isolated && each.loadedWith === loadedWith) ?? this.start(ids, loadedWith)
+      this.idle = this.idle.filter(each => each !== worker)
       const outcome = await new Promise<Omit<Outcome, 'reached'>>(resolve => {
-        worker.once('message', resolve).once('exit', (_, signal) => {
-          this.worker = undefined
-          resolve({ failure: signal ? 'does not end' : 'crashes' })
-        })
-        worker.send({ task, ids, limitSeconds } satisfies Request)
+        worker.process.once('message', resolve)
+        worker.process.once('exit', (_, signal) => resolve({ failure: signal ? 'does not end' : 'crashes' }))
+        worker.process.send({ task, ids, limitSeconds } satisfies Request)
       })
-      worker.removeAllListeners('exit')
-      return { ...outcome, reached: new Set([...this.atLoad, ...this.takeReached()]) }
+      worker.process.removeAllListeners('exit')
+      if (isolated) worker.process.kill('SIGKILL')
+      else if (outcome.seconds !== undefined) this.idle.unshift(worker)
+      this.close(maxIdleWorkers)
+      return { ...outcome, reached: new Set([...this.atLoad, ...take(worker.reachedFile)]) }
     }
     return { name: 'script' in task ? task.script : `${task.name}, seed ${task.seed}`, run }
   }
 
-  private startWorker(ids: string[]): ChildProcess {
-    const execArgv = ['--max-semi-space-size=64', '--max-old-space-size=1024', '--single-threaded']
-    return fork(compile('test/mutation/worker.ts'), [this.folder], {
-      execArgv,
-      env: this.env(ids),
+  private start(ids: string[], loadedWith: string): Worker {
+    const env = this.env(ids)
+    const process = fork(compile('test/mutation/worker.ts'), [this.folder], {
+      execArgv: ['--max-semi-space-size=64', '--max-old-space-size=1024', '--single-threaded'],
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+      env,
     })
+    return { process, reachedFile: env.REACHED_MUTANTS_FILE, loadedWith }
   }
 
-  private node(args: string[], ids: string[]) {
-    const limit = { timeout: 120_000, killSignal: 'SIGKILL' } as const
-    return spawnSync(process.execPath, args, { cwd: this.folder, env: this.env(ids), encoding: 'utf8', ...limit })
+  private node(args: string[], ids: string[]): Promise<Outcome & { stdout: string }> {
+    const env = this.env(ids)
+    const options = { cwd: this.folder, env, timeout: 120_000, killSignal: 'SIGKILL' } as const
+    return new Promise(resolve =>
+      execFile(process.execPath, args, options, (error, stdout) =>
+        resolve({ failure: error ? 'fails' : undefined, stdout, reached: new Set(take(env.REACHED_MUTANTS_FILE)) }),
+      ),
+    )
   }
 
   private env(ids: string[]) {
-    return { ...process.env, ACTIVE_MUTANTS: ids.join(), REACHED_MUTANTS_FILE: this.reachedFile }
+    const REACHED_MUTANTS_FILE = join(this.folder, `reached-${this.processes++}.txt`)
+    return { ...process.env, ACTIVE_MUTANTS: ids.join(), REACHED_MUTANTS_FILE }
   }
+}
 
-  private takeReached(): Set<string> {
-    const ids = readFileSync(this.reachedFile, { encoding: 'utf8', flag: 'a+' }).split('\n')
-    writeFileSync(this.reachedFile, '')
-    return new Set(ids)
-  }
+/** Reads the lines of a file, which may be missing, and removes it. */
+function take(file: string): string[] {
+  const lines = readFileSync(file, { encoding: 'utf8', flag: 'a+' }).split('\n')
+  rmSync(file)
+  return lines
 }
