@@ -3,6 +3,8 @@ import type { Cluster } from '../cluster/cluster'
 import type { Broker } from '../cluster/requests'
 import { Coordinator } from './coordinator'
 
+const { createErrorFromCode } = require('kafkajs/src/protocol/error')
+
 test('after the first join only heartbeats renew the session: a JoinGroup or SyncGroup response may be read late', async () => {
   let now = 1_800_000_000_000
   jest.spyOn(Date, 'now').mockImplementation(() => now)
@@ -34,4 +36,15 @@ test('a JoinGroup response that arrives while the member leaves does not bring i
   left()
   await leaving
   expect(coordinator.memberId).toBe('')
+})
+
+test('a transient error is retried with a growing back-off, and any other is thrown', async () => {
+  const coordinator = new Coordinator({} as Cluster, 'g')
+  coordinator.open(null)
+  const sleep = jest.spyOn(coordinator, 'sleep').mockResolvedValue()
+  jest.spyOn(Math, 'random').mockReturnValue(0.5)
+  const codes = [14, 15, 16, 30]
+  coordinator.send = () => Promise.reject(createErrorFromCode(codes.shift()))
+  await expect(coordinator.sendWithRetries(async () => {})).rejects.toMatchObject({ code: 30 })
+  expect(sleep.mock.calls).toEqual([[50], [100], [200]])
 })

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { topicErrors } from '../cluster/requests'
 import { decodeAssignment, encodeSubscription } from '../protocol'
 import { Leader } from './leader'
 import { toBuffer } from './subscription'
@@ -12,9 +13,9 @@ jest.mock('../planner/sticky', () => ({
   },
 }))
 
-function createLeader() {
+function createLeader(failed = new Map<string, number>()) {
   const { reporter, lines } = new ReportedGroup('sticky')
-  const topics = { read: async () => ({ found: new Map([['orders', [[], [], [], []]]]), failed: new Map() }) }
+  const topics = { read: async () => ({ found: new Map(failed.size > 0 ? [] : [['orders', [[], [], [], []]]]), failed }) }
   const never = { wasAdded: () => false, isNew: () => false }
   return { leader: new Leader(topics, { groupId: 'g', generation: 2 }, reporter, never, never), lines }
 }
@@ -43,4 +44,19 @@ test.each([
   const first = await leader.plan('range', before)
   first!.accepted()
   expect((await leader.plan('range', after))!.report).toMatchObject({ moved: 0, kept: 4, minimumMoves: 0 })
+})
+
+test('a leader plans with the last metadata of a topic without a leader, and warns once of one that is gone', async () => {
+  const failed = new Map<string, number>()
+  const { leader, lines } = createLeader(failed)
+  const assigned = async () => {
+    const { assignments } = (await leader.plan('range', [member('a')]))!
+    return decodeAssignment(assignments[0]!.memberAssignment).partitions
+  }
+  await assigned()
+  failed.set('orders', topicErrors.leaderNotAvailable)
+  expect([await assigned(), lines]).toEqual([orders(0, 1, 2, 3), []])
+  failed.set('orders', topicErrors.unknown)
+  expect([await assigned(), await assigned()]).toEqual([[], []])
+  expect(lines).toMatchObject([{ fields: { event: 'topics-missing', topics: expect.stringMatching(/^orders \(.+\)$/) } }])
 })

@@ -1,0 +1,118 @@
+import { expect, jest, test } from '@jest/globals'
+import { topicErrors } from '../cluster/requests'
+import { encodeAssignment, encodeSubscription } from '../protocol'
+import type { Group } from './membership'
+import { Partitions } from './partitions'
+import { withFakeTimers } from './testing/fake-timers'
+import { TopicWatch } from './topic-watch'
+import { type TopicRacks, withoutRacks } from './topics'
+
+withFakeTimers()
+
+const maxAgeMs = 10_000
+const pass = (ms: number) => jest.advanceTimersByTimeAsync(ms)
+
+/** Makes a `TopicWatch` of a cluster whose topics the test changes in `found`. A response takes 10 ms. */
+function start(counts: Record<string, number>) {
+  const found = new Map(Object.entries(counts).map(([topic, count]) => [topic, withoutRacks(count)]))
+  const reasons: string[] = []
+  const read = jest.fn(async (topics: Iterable<string>) => {
+    await new Promise(resolve => setTimeout(resolve, 10))
+    const missing = [...topics].filter(topic => !found.has(topic))
+    return { found: new Map(found), failed: new Map<string, number>(missing.map(each => [each, topicErrors.unknown])) }
+  })
+  const members: { memberMetadata: Uint8Array; memberAssignment: Uint8Array }[] = []
+  const cached = new Map(found)
+  const cluster = { maxAgeMs, partitions: (topic: string) => cached.get(topic) ?? [] }
+  const partitions = new Partitions()
+  const group = { cluster, partitions, topics: { read }, coordinator: { describeGroup: async () => ({ members }) } }
+  const watch = new TopicWatch(group as unknown as Group, reason => reasons.push(reason))
+  return { watch, found, cached, read, reasons, members, partitions }
+}
+
+test.each<[string, TopicRacks | null, TopicRacks | null, string | undefined]>([
+  ['grows', [[]], [[], []], 'topic t went from 1 to 2 partitions'],
+  ['is deleted', [[]], null, 'topic t was deleted'],
+  ['appears', null, [[]], 'topic t has appeared'],
+  ['stays missing', null, null, undefined],
+  ['moves to another rack', [['a'], ['a', 'b']], [['a'], ['a', 'c']], 'replicas of topic t moved to other racks'],
+  ['loses a rack', [['a', 'b']], [['a']], 'replicas of topic t moved to other racks'],
+  ['lists its racks in another order', [['a', 'b']], [['b', 'a']], undefined],
+  ['gets a replica in an unknown rack', [['a', 'b']], [['a', null]], undefined],
+  ['was planned without racks', [[]], [['a']], undefined],
+])('a leader whose topic %s', async (_, planned, current, reason) => {
+  const { watch, found, reasons } = start({})
+  if (current) found.set('t', current)
+  void watch.watch(['t'], new Map([['t', planned]]))
+  await pass(3 * maxAgeMs)
+  expect(reasons).toEqual(reason ? [reason] : [])
+})
+
+test('a missing topic is looked for after one second, and then at doubling intervals', async () => {
+  const { watch, read } = start({})
+  void watch.watch(['t'], new Map([['t', null]]))
+  for (const [i, ms] of [1000, 2000, 4000, 8000, maxAgeMs].entries()) {
+    await pass(ms - 1)
+    expect(read).toHaveBeenCalledTimes(i)
+    await pass(11)
+  }
+})
+
+test('a follower compares with its own first check, and leaves the leader one interval to act', async () => {
+  const { watch, found, reasons } = start({ t: 2 })
+  void watch.watch(['t'])
+  await pass(3.5 * maxAgeMs)
+  found.set('t', withoutRacks(3))
+  await pass(maxAgeMs)
+  expect(reasons).toEqual([])
+  await pass(maxAgeMs)
+  expect(reasons).toEqual(['topic t went from 2 to 3 partitions'])
+})
+
+test('a failed check is repeated, and one that a round overtakes starts no further round', async () => {
+  const { watch, read, reasons } = start({ t: 2 })
+  read.mockRejectedValueOnce(new Error('unreachable'))
+  void watch.watch(['t'], new Map([['t', withoutRacks(1)]]))
+  await pass(2 * maxAgeMs + 5)
+  watch.stop()
+  await pass(2 * maxAgeMs)
+  expect([read.mock.calls.length, reasons]).toEqual([2, []])
+})
+
+test.each([
+  [3, []],
+  [4, ['topic t went from 3 to 4 partitions']],
+])('a restarted static member counts 3 partitions that subscribers have, and finds %d', async (count, expected) => {
+  const { watch, members, reasons } = start({ t: count, u: 1 })
+  const add = (subscribed: string, assigned: Record<string, number[]>) =>
+    members.push({
+      memberMetadata: encodeSubscription({ topics: [subscribed] }),
+      memberAssignment: encodeAssignment({
+        partitions: Object.entries(assigned).map(([topic, partitions]) => ({ topic, partitions })),
+      }),
+    })
+  add('t', { t: [0, 1] })
+  add('t', { t: [2] })
+  add('u', { u: [0], t: [3] })
+  void watch.afterRestart(['t'])
+  await pass(2100)
+  expect(reasons).toEqual(expected)
+})
+
+test('a member gives up a topic that has left its metadata only if the coordinator does not know it either', async () => {
+  const { watch, found, cached, read, reasons, partitions } = start({ t: 1 })
+  const check = () => Promise.all([watch.checkForDeleted(), watch.checkForDeleted(), pass(10)])
+  const assignment = ['t', 'newer-than-the-metadata'].map(topic => ({ topic, partitions: [0] }))
+  for (const partition of partitions.assign(assignment, 1)) partitions.activate(partition)
+  await check()
+  expect(read).not.toHaveBeenCalled()
+  cached.clear()
+  await check()
+  expect(reasons).toEqual([])
+  found.clear()
+  await check()
+  expect(reasons).toEqual(['topic t was deleted'])
+  partitions.revokeAll()
+  await check()
+  expect(read).toHaveBeenCalledTimes(2)
+})

@@ -1,0 +1,37 @@
+import { expect, jest, test } from '@jest/globals'
+import type { Broker } from '../cluster/requests'
+import type { Coordinator } from './coordinator'
+import { Topics } from './topics'
+
+function start(brokers: { nodeId: number; rack: string | null }[], topicMetadata: object[]) {
+  const metadata = jest.fn(async (_topics: string[]) => ({ brokers, topicMetadata }))
+  const sendWithRetries = (request: (broker: Broker) => unknown) => request({ metadata } as unknown as Broker)
+  return { topics: new Topics({ sendWithRetries } as Coordinator), metadata }
+}
+
+test('each topic without partitions has an error code, and an illegal name is never sent', async () => {
+  const { topics, metadata } = start(
+    [],
+    [
+      { topic: 'denied', topicErrorCode: 29, partitionMetadata: [] },
+      { topic: 'new', topicErrorCode: 0, partitionMetadata: [] },
+    ],
+  )
+  await topics.read(['a b'])
+  const { failed } = await topics.read(['a b', 'denied', 'new', 'omitted', 'new'])
+  expect(Object.fromEntries(failed)).toEqual({ 'a b': 17, denied: 29, new: 5, omitted: 3 })
+  expect(metadata.mock.calls).toEqual([[['denied', 'new', 'omitted']]])
+})
+
+test('a replica keeps its rack while its broker is down', async () => {
+  const brokers = ['a', 'a', '', 'b'].map((rack, nodeId) => ({ nodeId, rack }))
+  const partitionMetadata = [
+    { partitionId: 1, replicas: [0, 1, 3] },
+    { partitionId: 0, replicas: [2, 9] },
+  ]
+  const { topics } = start(brokers, [{ topic: 't', topicErrorCode: 0, partitionMetadata }])
+  await topics.read(['t'])
+  brokers.pop()
+  const { found, failed } = await topics.read(['t'])
+  expect([found.get('t'), failed.size]).toEqual([[[null], ['a', 'b']], 0])
+})
