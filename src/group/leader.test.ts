@@ -15,9 +15,12 @@ jest.mock('../planner/sticky', () => ({
 
 function createLeader(failed = new Map<string, number>()) {
   const { reporter, lines } = new ReportedGroup('sticky')
-  const topics = { read: async () => ({ found: new Map(failed.size > 0 ? [] : [['orders', [[], [], [], []]]]), failed }) }
+  const read = async (names: Iterable<string>) => {
+    const available = [...names].filter(topic => !failed.has(topic))
+    return { found: new Map(available.map(topic => [topic, [[], [], [], []]])), failed }
+  }
   const never = { wasAdded: () => false, isNew: () => false }
-  return { leader: new Leader(topics, { groupId: 'g', generation: 2 }, reporter, never, never), lines }
+  return { leader: new Leader({ read }, { groupId: 'g', generation: 2 }, reporter, never, never), lines }
 }
 
 const orders = (...partitions: number[]) => [{ topic: 'orders', partitions }]
@@ -58,5 +61,16 @@ test('a leader plans with the last metadata of a topic without a leader, and war
   expect([await assigned(), lines]).toEqual([orders(0, 1, 2, 3), []])
   failed.set('orders', topicErrors.unknown)
   expect([await assigned(), await assigned()]).toEqual([[], []])
-  expect(lines).toMatchObject([{ fields: { event: 'topics-missing', topics: expect.stringMatching(/^orders \(.+\)$/) } }])
+  expect(lines).toMatchObject([
+    { fields: { event: 'topics-missing', topics: expect.stringMatching(/^orders \(.+\)$/) } },
+  ])
+})
+
+test('only a sticky leader warns that it separates topics, as only it has the option coPartitioned', async () => {
+  const { leader, lines } = createLeader()
+  const topics = ['orders', 'payments']
+  const owner = (id: string, ...partitions: number[]) =>
+    member(id, { topics, ownedPartitions: topics.map(topic => ({ topic, partitions })), generationId: 1 })
+  await leader.plan('roundrobin', [owner('a', 0, 1), owner('b', 2), owner('c', 3)])
+  expect(lines).toEqual([])
 })

@@ -32,7 +32,8 @@ async function runTests(folder: string, mutants: Switchable[], names: RegExp, jo
   // Switching a mutant of `atLoad` takes a new process. Side by side, they are in few of the halves of a bisection.
   const sorted = mutants.toSorted((a, b) => Number(tests.atLoad.has(a.id)) - Number(tests.atLoad.has(b.id)))
   const judge = new Judge(sorted, {
-    killed: (mutant, { name }, failure) => console.log(`killed       ${show(mutant)}\n${' '.repeat(15)}by ${name}: ${failure}`),
+    killed: (mutant, { name }, failure) =>
+      console.log(`killed       ${show(mutant)}\n${' '.repeat(15)}by ${name}: ${failure}`),
     ignored: ({ name }) => console.log(`ignored, as it fails without mutants: ${name}`),
   })
   for (let due = all; due.length > 0; due = due.filter(test => judge.dueFor(test).length > 0)) {

@@ -229,4 +229,31 @@ export default {
     const commits = sim.emitted('COMMIT_OFFSETS').map(({ topics }) => topics[0]?.partitions[0]?.offset)
     sim.check('commits', commits, ['3', '6', '7'])
   },
+
+  'without a backlog, the next batch waits until the commit of the last one is stored': async testbed => {
+    const sim = testbed({ records: 1, latency: 50 })
+    const committed: number[] = []
+    const eachBatch: EachBatch = async () => {
+      if (committed.push(...sim.committed) === 1) sim.send()
+      await sleep(1000)
+    }
+    await sim.start({ eachBatch })
+    await sleep(5000)
+    sim.check('committed', committed, [-1, 1])
+  },
+
+  'with a backlog, the next batch does not wait for the response to a commit': async testbed => {
+    const sim = testbed({ latency: 50 })
+    sim.fill(1, { batches: 10, size: 1000 })
+    const gaps: number[] = []
+    let endedAt: number | undefined
+    const eachBatch: EachBatch = async () => {
+      if (endedAt) gaps.push(sim.now - endedAt)
+      await sleep(1000)
+      endedAt = sim.now
+    }
+    await sim.start({ eachBatch }, { maxBytesPerPartition: 1200 })
+    await sleep(5000)
+    sim.check('longestGapMs', Math.max(...gaps), below(50))
+  },
 } satisfies Scripts

@@ -186,4 +186,42 @@ export default {
     sim.check('contexts', [...seen], ['run'])
     sim.expect({ offsets: asStock })
   },
+
+  'a handler that rejects without a reason crashes the consumer with a TypeError': async testbed => {
+    const sim = testbed({ records: 1 })
+    await sim.start(
+      { eachMessage: () => Promise.reject() },
+      { retry: { retries: 0, restartOnFailure: async () => false } },
+    )
+    await sleep(10_000)
+    const [crash] = sim.emitted('CRASH')
+    sim.check('namesTheValue', /undefined/.test(String(crash?.error.message)), true)
+  },
+
+  'the error of a handler whose partition was lost is not logged as its failure': async testbed => {
+    const sim = testbed({ records: 1 })
+    const eachMessage = () => sim.now < 1000 && sleep(20_000).then(() => fail('the connection was closed'))
+    const service = await sim.start({ eachMessage }, quick)
+    await sleep(500)
+    sim.network.cuts.set(service.name, 10_000)
+    await sleep(30_000)
+    sim.check('errors', Number(service.hasLogged(/Error when calling/)), below(1))
+    sim.expect({ committed: [1] })
+  },
+
+  'quick handler calls do not each wait for a turn of the event loop': async testbed => {
+    const sim = testbed({ records: 2000 })
+    let turns = 0
+    let isNewTurn = true
+    const eachMessage = () => {
+      if (!isNewTurn) return
+      turns++
+      isNewTurn = false
+      setImmediate(() => (isNewTurn = true))
+    }
+    await sim.start({ eachMessage })
+    await sleep(1000)
+    sim.check('turns', turns, below(10))
+    sim.expect({ handled: 2000 })
+  },
 } satisfies Scripts

@@ -182,4 +182,39 @@ export default {
     await start()
     sim.check('ms', (await start()) + (await start()), atMost(1, 500))
   },
+
+  'a commit of offset 0 is rewound to even after minutes': async testbed => {
+    const sim = testbed({ partitions: 2, records: 10 })
+    for (const partition of [0, 1]) sim.commit(partition, 0)
+    const start = () => sim.start({ autoCommit: false }, { fromBeginning: false })
+    await start()
+    await sleep(120_000)
+    await start()
+    await sleep(10_000)
+    sim.expect({ handled: 40 })
+  },
+
+  'the handlers of a member that only gains partitions wait for the seeks of an async listener': async testbed => {
+    const sim = testbed({ partitions: 2, difference: 'rebalance' })
+    let isSeeking = false
+    let early = 0
+    const first = sim.service(quick)
+    await first.start({ eachMessage: () => isSeeking && early++ })
+    const second = await sim.start({}, quick)
+    await sleep(3000)
+    const seekToEnd = () => {
+      for (const id of first.assigned) first.consumer.seek(at(sim.partition(id).end, id))
+      isSeeking = false
+    }
+    seekToEnd()
+    await sleep(1000)
+    first.on('GROUP_JOIN', () => {
+      isSeeking = true
+      sim.fill(1)
+      setTimeout(seekToEnd, 200)
+    })
+    await second.consumer.disconnect()
+    await sleep(3000)
+    sim.check('early', early, 0)
+  },
 } satisfies Scripts

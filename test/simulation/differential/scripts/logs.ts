@@ -1,4 +1,5 @@
 // Tests of a log that changes under its reader: unclean elections, and commits that lie beyond the log's end.
+
 import type { EachMessagePayload } from 'kafkajs'
 import type { RunOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
@@ -226,5 +227,31 @@ export default {
     sim.send(0, 40)
     await sleep(5000)
     sim.expect({ committed: [10] })
+  },
+
+  'OFFSET_OUT_OF_RANGE for an offset that is in the log is retried with a back-off': async testbed => {
+    const sim = testbed({ records: 5 })
+    sim.commit(0, 2)
+    sim.cluster.refusals.fetch = errors.offsetOutOfRange
+    const service = await sim.start({}, quick)
+    await sleep(3000)
+    sim.check('fetches', service.sent('Fetch').length, below(20))
+    sim.cluster.refusals.fetch = 0
+    await sleep(3000)
+    sim.expect({ handled: (ours: number) => ours === 3 })
+  },
+
+  'a new leader that does not know its offsets yet moves no position': async testbed => {
+    const sim = testbed({ brokers: 2, records: 5 })
+    await sim.start({}, { ...quick, metadataMaxAge: 1000 })
+    await sleep(1000)
+    sim.cluster.distortLatest = { offset: -1 }
+    sim.cluster.moveLeader(sim.partition(), 3 - sim.partition().leader)
+    await sleep(3000)
+    sim.check('commits', sim.emitted('COMMIT_OFFSETS').length, 1)
+    sim.cluster.distortLatest = {}
+    sim.send()
+    await sleep(5000)
+    sim.expect({ offsets: range(6), committed: [6] })
   },
 } satisfies Scripts

@@ -190,4 +190,13 @@ export default {
     sim.check('shares', [...shares], [2])
     sim.expect({ duplicates: 0, unhandled: 0, crashes: 0 })
   },
+
+  'a member starts no round while the handler of its revoked partition is still running': async testbed => {
+    const sim = testbed({ partitions: 2, records: 1 })
+    const run = { eachMessage: () => sleep(5000), partitionsConsumedConcurrently: 2 }
+    await sim.start(run, { ...quick, sessionTimeout: 30_000 })
+    await sim.start(run, quick)
+    await sleep(10_000)
+    sim.check('generation', sim.group.generation, below(4))
+  },
 } satisfies Scripts
