@@ -305,6 +305,8 @@ export class Member {
   private async awaitLateHeartbeat(): Promise<void> {
     const { membership } = this
     const { coordinator, partitions } = this.group
+    // A jump of the wall clock looks like an expired session too, until the next heartbeat.
+    if (!membership.hasSession && partitions.held.length > 0) await membership.catchUpHeartbeat()
     const usualSessionLeftMs = membership.config.sessionTimeout - coordinator.silenceMs
     const isSettled = () => membership.hasSession || partitions.held.length === 0 || !membership.isAlive
     const deadline = now() + Math.min(commitTimeoutMs, usualSessionLeftMs)

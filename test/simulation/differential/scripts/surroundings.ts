@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import type { logCreator } from 'kafkajs'
 import type { RunOptions, ServiceOptions } from '../../driver/service'
 import { asStock, atMost, below, type Expected, quick, sleep, sum } from '../helpers'
-import type { Script, Scripts } from '../script'
+import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
 /** Reads a backlog and a later record, and disconnects. Nothing of that may go worse than with stock kafkajs. */
@@ -120,6 +120,19 @@ const scripts: Scripts = {
     sim.check('waitMs', Math.max(...delays), below(100))
     sim.expect({ unhandled: 0 })
   },
+
+  'a stop right after a jump of the wall clock loses no partition': withoutStock(async testbed => {
+    const sim = testbed()
+    const calls: string[] = []
+    const assignor = { onPartitionsRevoked: () => calls.push('revoked'), onPartitionsLost: () => calls.push('lost') }
+    const service = sim.service({ assignor })
+    service.process.run(() => service.start())
+    await sleep(7300)
+    service.process.clockOffsetMs = hourMs
+    service.process.run(() => service.consumer.disconnect())
+    await sleep(5000)
+    sim.check('calls', calls, ['revoked'])
+  }),
 
   'a member whose wall clock is set back still notices that its session is over': async testbed => {
     const sim = testbed({ brokers: 2 })
