@@ -131,9 +131,10 @@ function* payloads({ spec, stock, ours }: Runs): Iterable<Finding> {
   }
   const mine = shapes(ours)
   // A service that stops within one heartbeat interval (plus a margin of 1.5 s) may never emit HEARTBEAT. So that event
-  // is required from the package only if one of its services ran for longer.
+  // is required from the package only if one of its services ran for longer before its stop began.
+  const stopMs = ours.phases.get('stop')?.ms ?? 0
   const ranLongEnough = ({ events }: Service) =>
-    (events.find(({ type }) => type === 'STOP') ?? events.at(-1)!).at - events[0]!.at >
+    (events.find(({ type }) => type === 'STOP') ?? events.at(-1)!).at - stopMs - events[0]!.at >
     (spec.consumer.heartbeatInterval ?? 3000) + 1500
   const hasSameWork = mistakes(stock).length === 0
   const isDue = (type: Event['type']) =>
@@ -201,13 +202,15 @@ function* batchEvents({ spec, ours }: Runs): Iterable<Finding> {
 /** Matches kafkajs log messages that operators search for. If the stock run logs one, the package's run must too. */
 const searched = /^(Starting|Stopped|Consumer has joined|Error when calling|Pausing|Resuming|Crash|The group is rebal)/
 
-function* logLines({ stock, ours }: Runs): Iterable<Finding> {
+function* logLines({ spec, stock, ours }: Runs): Iterable<Finding> {
   const lines = ({ sim }: Observed) => sim.services.flatMap(service => service.lines)
   const texts = (list: Service['lines']) => new Set(list.map(({ label, message }) => `${label} ${message}`))
   const [theirs, mine] = [texts(lines(stock)), texts(lines(ours))]
   if (mistakes(stock).length > 0) return
+  // A cooperative rebalance pauses nothing, so it is logged at debug level.
+  const warnsOfRebalance = spec.assigner !== 'cooperative' && hasRebalanced(ours)
   for (const text of texts(lines(stock).filter(({ message }) => searched.test(message))))
-    if (!mine.has(text) && (!text.includes('is rebalancing') || hasRebalanced(ours)))
+    if (!mine.has(text) && (!text.includes('is rebalancing') || warnsOfRebalance))
       yield { kind: 'log line is missing', text }
   for (const text of mine) if (text.startsWith('ERROR') && !theirs.has(text)) yield { kind: 'error is logged', text }
 }

@@ -40,7 +40,7 @@ export function* judge(name: string, stock: Testbed, ours: Testbed): Iterable<Fi
     }
     hasStockMissed ||= !holds(theirs)
     if (!holds(mine) || !(holds(theirs) || isPredicate || stockMayMiss))
-      yield { kind: name, text: `${figure}: stock ${show(theirs)}, ours ${show(mine)}` }
+      yield { kind: name, text: `${figure}: ${stock === ours ? '' : `stock ${show(theirs)}, `}ours ${show(mine)}` }
   }
   if (stockMayMiss && !hasStockMissed)
     yield { kind: name, text: `stock kafkajs is said to differ, but meets every expectation: ${show(stock.figures)}` }
