@@ -11,6 +11,7 @@ const compose = ['docker compose', 'docker-compose'].find(isInstalled)
 const testWithCompose = compose && process.env.KAFKA_BROKER === 'container' ? test : test.skip
 
 const page = 'examples/README.md'
+const image = 'localhost/kafkajs-sticky-assignor-orders'
 
 /** Runs `commands` until one fails, and returns the output of all. Throws with that output if one fails or hangs. */
 async function paste(commands: string[], env: NodeJS.ProcessEnv): Promise<string> {
@@ -33,15 +34,15 @@ testWithCompose('the walkthrough shows the moves that it promises (needs an engi
     PROMETHEUS_PORT: String(await freePort()),
     GRAFANA_PORT: String(await freePort()),
     // The test is about what these services do to the others, so any image that is at hand serves.
-    PROMETHEUS_IMAGE: process.env.NODE_IMAGE,
-    GRAFANA_IMAGE: process.env.NODE_IMAGE,
+    PROMETHEUS_IMAGE: image,
+    GRAFANA_IMAGE: image,
   }
   const steps = codeBlocks(page, 'sh')
   const down = steps.pop()!
   const output = await paste(
     [
       // An image of an earlier run would be used as it is.
-      'docker rmi -f localhost/kafkajs-sticky-assignor-orders >/dev/null 2>&1 || true',
+      `docker rmi -f ${image} >/dev/null 2>&1 || true`,
       ...steps,
       'running=$(docker compose ps -q consumer)',
       'docker compose up -d grafana',
