@@ -47,7 +47,8 @@ export class Tests {
     this.atLoad = (await this.node(['.'], [])).reached
     const rank = (task: Task) => ('steps' in task ? (task.reaches ? 1 : 2) : task.script ? 0 : 3)
     const simulations = [...suite()].sort((a, b) => rank(a) - rank(b)).map(task => this.simulation(task))
-    const { stdout } = await this.node([...jest, '--listTests', '--findRelatedTests', ...mutatedFiles], [])
+    const { stdout, failure } = await this.node([...jest, '--listTests', '--findRelatedTests', ...mutatedFiles], [])
+    if (failure) throw new Error(`jest cannot list the unit tests in ${this.folder}`)
     const files = stdout.split('\n').filter(line => line.startsWith(join(this.folder, 'src')))
     return [...simulations, ...files.sort().map(file => this.unitTests(relative(this.folder, file)))]
   }
