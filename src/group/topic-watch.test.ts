@@ -25,9 +25,10 @@ function start(counts: Record<string, number>) {
   const cached = new Map(found)
   const cluster = { maxAgeMs, partitions: (topic: string) => cached.get(topic) ?? [] }
   const partitions = new Partitions()
-  const group = { cluster, partitions, topics: { read }, coordinator: { describeGroup: async () => ({ members }) } }
+  const describeGroup = jest.fn(async () => ({ members }))
+  const group = { cluster, partitions, topics: { read }, coordinator: { describeGroup } }
   const watch = new TopicWatch(group as unknown as Group, reason => reasons.push(reason))
-  return { watch, found, cached, read, reasons, members, partitions }
+  return { watch, found, cached, read, reasons, members, partitions, describeGroup }
 }
 
 test.each<[string, TopicRacks | null, TopicRacks | null, string | undefined]>([
@@ -97,6 +98,17 @@ test.each([
   void watch.afterRestart(['t'])
   await pass(2100)
   expect(reasons).toEqual(expected)
+})
+
+test('a round that begins while a restarted static member counts ends its watch', async () => {
+  const { watch, read, describeGroup } = start({ t: 1 })
+  describeGroup.mockImplementationOnce(async () => {
+    watch.stop()
+    return { members: [] }
+  })
+  void watch.afterRestart(['t'])
+  await pass(2 * maxAgeMs)
+  expect([describeGroup.mock.calls.length, read.mock.calls.length]).toEqual([1, 0])
 })
 
 test('a member gives up a topic that has left its metadata only if the coordinator does not know it either', async () => {

@@ -74,6 +74,25 @@ function keepsRetrying(brokers: number, partitions: number, options?: ServiceOpt
   }
 }
 
+/** Builds a test of a handler that calls `count` for each of 2000 records. That must take few turns of the event loop. */
+function sharesTurns(run: (count: () => void) => RunOptions): Script {
+  return async testbed => {
+    const sim = testbed({ records: 2000 })
+    let turns = 0
+    let isNewTurn = true
+    const count = () => {
+      if (!isNewTurn) return
+      turns++
+      isNewTurn = false
+      setImmediate(() => (isNewTurn = true))
+    }
+    await sim.start(run(count))
+    await sleep(1000)
+    sim.check('turns', turns, below(10))
+    sim.expect({ committed: [2000] })
+  }
+}
+
 export default {
   'a nightly job reads one record to the end': readsToEnd(1, sim => sim.send()),
   'a nightly job reads a backlog to the end': readsToEnd(100, sim => sim.fill(10, { batches: 5 })),
@@ -209,19 +228,10 @@ export default {
     sim.expect({ committed: [1] })
   },
 
-  'quick handler calls do not each wait for a turn of the event loop': async testbed => {
-    const sim = testbed({ records: 2000 })
-    let turns = 0
-    let isNewTurn = true
-    const eachMessage = () => {
-      if (!isNewTurn) return
-      turns++
-      isNewTurn = false
-      setImmediate(() => (isNewTurn = true))
-    }
-    await sim.start({ eachMessage })
-    await sleep(1000)
-    sim.check('turns', turns, below(10))
-    sim.expect({ handled: 2000 })
-  },
+  'quick calls of eachMessage do not each wait for a turn of the event loop': sharesTurns(eachMessage => ({ eachMessage })),
+  'quick calls of heartbeat() do not each wait for a turn of the event loop': sharesTurns(count => ({
+    eachBatch: async ({ batch, heartbeat }) => {
+      for (const _ of batch.messages) await heartbeat().then(count)
+    },
+  })),
 } satisfies Scripts

@@ -173,7 +173,9 @@ export class Pod extends PodFacts {
     // kafkajs' own code logs ordinary rebalances as errors.
     if (label === 'ERROR' && !sim.hadFault && !this.spec.isBroken && !this.stopping && !this.usesStockLoop)
       sim.fail('error logged without a fault', line)
-    if (sim.config.movesOnce && label === 'WARN') sim.fail('warning in a deploy', line)
+    // Co-partitioned topics of different sizes deserve their warning, in a deploy as at any other time.
+    if (sim.config.movesOnce && label === 'WARN' && more.event !== 'co-partitioning-uneven')
+      sim.fail('warning in a deploy', line)
     sim.moves.logged(this, more)
     if (more.event !== 'partitions-lost') return
     // The member has noticed its eviction. From now on it must not start records of partitions that others own.
