@@ -3,7 +3,7 @@ import { type ChildProcess, execFile, fork } from 'node:child_process'
 import { readFileSync, rmSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { suite } from '../simulation/runner/suite'
-import type { Task } from '../simulation/runner/tasks'
+import { randomService, seeds, type Task } from '../simulation/runner/tasks'
 import { compile } from '../support/compile'
 import type { Request } from './worker'
 
@@ -42,15 +42,22 @@ export class Tests {
   /** @param folder the instrumented package */
   constructor(private readonly folder: string) {}
 
-  /** Small tests of one feature come first, because most mutants die early, and each death takes several runs. */
+  /**
+   * Each death takes several runs, so cheap tests come first: a few random services for the mutants that break
+   * everything, then tests of one feature. The scripts are reversed, as their list begins with those of scale and speed.
+   */
   async list(mutatedFiles: string[]): Promise<Test[]> {
     this.atLoad = (await this.node(['.'], [])).reached
-    const rank = (task: Task) => ('steps' in task ? (task.reaches ? 1 : 2) : task.script ? 0 : 3)
-    const simulations = [...suite()].sort((a, b) => rank(a) - rank(b)).map(task => this.simulation(task))
     const { stdout, failure } = await this.node([...jest, '--listTests', '--findRelatedTests', ...mutatedFiles], [])
     if (failure) throw new Error(`jest cannot list the unit tests in ${this.folder}`)
     const files = stdout.split('\n').filter(line => line.startsWith(join(this.folder, 'src')))
-    return [...simulations, ...files.sort().map(file => this.unitTests(relative(this.folder, file)))]
+    const simulations = (tasks: Iterable<Task>) => [...tasks].map(task => this.simulation(task))
+    return [
+      ...simulations(seeds(1, 4).map(randomService)),
+      ...simulations(suite(1, 0, 'fixed')).reverse(),
+      ...files.sort().map(file => this.unitTests(relative(this.folder, file))),
+      ...simulations(suite(1, undefined, 'random')),
+    ]
   }
 
   /** Ends all idle workers but the `kept` that were used last. */
