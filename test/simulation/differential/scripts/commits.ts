@@ -231,10 +231,11 @@ export default {
   },
 
   'without a backlog, the next batch waits until the commit of the last one is stored': async testbed => {
-    const sim = testbed({ records: 1, latency: 50 })
+    const sim = testbed({ partitions: 2, latency: 50 })
+    sim.send()
     const committed: number[] = []
     const eachBatch: EachBatch = async () => {
-      if (committed.push(...sim.committed) === 1) sim.send()
+      if (committed.push(sim.committed[0]!) === 1) sim.send()
       await sleep(1000)
     }
     await sim.start({ eachBatch })

@@ -1,9 +1,9 @@
 // Tests of what handlers and listeners rely on: retries, crashes, the async context, and the events of fetches.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { RetryOptions } from 'kafkajs'
-import type { EachBatch, EachMessage, ServiceOptions } from '../../driver/service'
+import type { EachBatch, EachMessage, RunOptions, ServiceOptions } from '../../driver/service'
 import { asStock, at, atLeast, below, fail, quick, sleep, topic } from '../helpers'
-import type { Script, Scripts } from '../script'
+import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
 /**
@@ -228,10 +228,19 @@ export default {
     sim.expect({ committed: [1] })
   },
 
-  'quick calls of eachMessage do not each wait for a turn of the event loop': sharesTurns(eachMessage => ({ eachMessage })),
+  'quick calls of eachMessage do not each wait for a turn of the event loop': sharesTurns(eachMessage => ({
+    eachMessage,
+  })),
   'quick calls of heartbeat() do not each wait for a turn of the event loop': sharesTurns(count => ({
     eachBatch: async ({ batch, heartbeat }) => {
       for (const _ of batch.messages) await heartbeat().then(count)
     },
   })),
+
+  'status() names the error of a handler that keeps failing': withoutStock(async testbed => {
+    const sim = testbed({ records: 1 })
+    const service = await sim.start({ eachMessage: () => fail('a poison record') }, { retry: { retries: 100 } })
+    const isNamed = () => /its handler fails: .*a poison record/.test(service.status?.reason ?? '')
+    sim.check('ms', await sim.until(isNamed, 400_000), below(400_000))
+  }),
 } satisfies Scripts

@@ -241,17 +241,17 @@ export default {
     sim.expect({ handled: (ours: number) => ours === 3 })
   },
 
-  'a new leader that does not know its offsets yet moves no position': async testbed => {
-    const sim = testbed({ brokers: 2, records: 5 })
-    await sim.start({}, { ...quick, metadataMaxAge: 1000 })
+  'OFFSET_OUT_OF_RANGE from a leader that does not know its offsets yet moves no position': async testbed => {
+    const sim = testbed({ records: 5, stockFails: true })
+    await sim.start({}, quick)
     await sleep(1000)
     sim.cluster.distortLatest = { offset: -1 }
-    sim.cluster.moveLeader(sim.partition(), 3 - sim.partition().leader)
-    await sleep(3000)
-    sim.check('commits', sim.emitted('COMMIT_OFFSETS').length, 1)
-    sim.cluster.distortLatest = {}
+    sim.cluster.refusals.fetch = errors.offsetOutOfRange
+    await sleep(2000)
+    sim.cluster.distortLatest = undefined
+    sim.cluster.refusals.fetch = 0
     sim.send()
-    await sleep(5000)
+    await sleep(3000)
     sim.expect({ offsets: range(6), committed: [6] })
   },
 } satisfies Scripts
