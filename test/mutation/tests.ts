@@ -72,12 +72,14 @@ export class Tests {
   private simulation(task: Task): Test {
     const run: Test['run'] = async (ids, { limitSeconds, isolated }) => {
       const loadedWith = [...this.atLoad].filter(id => ids.includes(id)).join()
+      // A mutant may crash a worker even after its test has ended.
+      this.idle = this.idle.filter(({ process }) => process.connected)
       const worker = this.idle.find(each => !isolated && each.loadedWith === loadedWith) ?? this.start(ids, loadedWith)
       this.idle = this.idle.filter(each => each !== worker)
       const outcome = await new Promise<Omit<Outcome, 'reached'>>(resolve => {
         worker.process.once('message', resolve)
         worker.process.once('exit', (_, signal) => resolve({ failure: signal ? 'does not end' : 'crashes' }))
-        worker.process.send({ task, ids, limitSeconds } satisfies Request)
+        worker.process.send({ task, ids, limitSeconds } satisfies Request, () => {})
       })
       worker.process.removeAllListeners('exit')
       if (isolated) worker.process.kill('SIGKILL')
