@@ -132,10 +132,8 @@ function* payloads({ spec, stock, ours }: Runs): Iterable<Finding> {
   const mine = shapes(ours)
   // A service that stops within one heartbeat interval (plus a margin of 1.5 s) may never emit HEARTBEAT. So that event
   // is required from the package only if one of its services ran for longer before its stop began.
-  const stopMs = ours.phases.get('stop')?.ms ?? 0
   const ranLongEnough = ({ events }: Service) =>
-    (events.find(({ type }) => type === 'STOP') ?? events.at(-1)!).at - stopMs - events[0]!.at >
-    (spec.consumer.heartbeatInterval ?? 3000) + 1500
+    (ours.stoppedAt ?? events.at(-1)!.at) - events[0]!.at > (spec.consumer.heartbeatInterval ?? 3000) + 1500
   const hasSameWork = mistakes(stock).length === 0
   const isDue = (type: Event['type']) =>
     mine.has(type) ||

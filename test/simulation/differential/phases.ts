@@ -20,6 +20,8 @@ export interface Observed {
   violations: Violation[]
   /** What is wrong with the calls of the partition callbacks. */
   findings: Finding[]
+  /** When `disconnect()` was called. */
+  stoppedAt?: number
   /** The partitions of each service before the stop. */
   assignments?: (readonly string[])[]
   /** The committed offsets before and after `disconnect()`. Missing if the service got stuck in its backlog. */
@@ -103,9 +105,10 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   await sleep(500)
   const before = sim.committed
   const assignments = sim.services.map(partitionsAt)
+  const stoppedAt = sim.now
   phases.set('stop', await time(() => Promise.all(sim.services.map(({ consumer }) => consumer.disconnect()))))
   for (const { name } of sim.services) callbacks.ended(name)
-  return { ...observed(), assignments, commits: { before, after: sim.committed } }
+  return { ...observed(), stoppedAt, assignments, commits: { before, after: sim.committed } }
 }
 
 /** Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. */

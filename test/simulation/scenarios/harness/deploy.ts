@@ -72,7 +72,8 @@ export class Deploys {
     for (const [key, owner] of owners) {
       const known = this.partitions.get(key) ?? { owner, unownedAt: null, moves: 0 }
       const pauseMs = clock.now - (known.unownedAt ?? clock.now)
-      if (this.hasBegun && pauseMs > maxPauseMs)
+      // The partition waits for its own onPartitionsRevoked, and for one that was called for others just before.
+      if (this.hasBegun && pauseMs > Math.max(maxPauseMs, 2 * (config.callbacks.revoked ?? 0) + 1000))
         this.sim.fail('hand-over pauses', `${key} for ${Math.round(pauseMs)} ms`)
       const hasMoved = this.hasBegun && owner !== known.owner
       const member = hasMoved ? this.sim.members.find(({ name }) => name === group.clientIds.get(owner)) : undefined

@@ -18,7 +18,7 @@ export class Pod extends PodFacts {
   readonly handlers: Handlers
   private readonly service: Service
   private readonly consumer: Consumer
-  private runCalled = false
+  runCalled = false
 
   constructor(
     private readonly sim: World & { moves: MoveInvariants },
