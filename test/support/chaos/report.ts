@@ -39,12 +39,13 @@ export function problems({ violations, service }: GroupResult, limitMs = Infinit
   return [...late, ...warnings, ...violations.map(({ rule, detail }) => `${rules[rule]}: ${detail}`)]
 }
 
-/** Returns the run's figures as a Markdown table, with one column for each consumer group. */
+/** Returns the run's figures as a Markdown table, with one column for each group, and why processes were restarted. */
 export function figureTable(timeline: Timeline, groups: GroupResult[]): string {
   const columns = groups.map(group => figures(timeline, group))
   const heads = ['', 'this package', "kafkajs' default"].slice(0, columns.length + 1)
   const rows = Object.keys(columns[0]!).map(name => [name, ...columns.map(column => String(column[name]))])
-  return markdownTable([heads, ...rows], { align: ['l', 'r', 'r'] })
+  const restarts = groups.flatMap(({ service }, i) => service.restarts.map(why => `- ${heads[i + 1]}: the pod ${why}`))
+  return [markdownTable([heads, ...rows], { align: ['l', 'r', 'r'] }), '', ...restarts].join('\n').trim()
 }
 
 function figures({ longFreezes }: Timeline, { service, violations }: GroupResult): Record<string, string | number> {
@@ -65,7 +66,7 @@ function figures({ longFreezes }: Timeline, { service, violations }: GroupResult
     'records acknowledged': recordsOf().length,
     'records handled more than once': recordsOf().filter(({ isRepeated }) => isRepeated).length,
     'CRASH events': members.flatMap(({ crashes }) => crashes).length,
-    'processes that gave up and were restarted': service.restarts,
+    'processes that gave up and were restarted': service.restarts.length,
     'wait of a record: median, p99, longest': [0.5, 0.99, 1].map(share => wait(share)).join(', '),
     [`longest wait in each broker freeze of ${longFreezeMs / 1000} s`]:
       longFreezes.map(({ from, to }) => wait(1, from, to)).join(', ') || '–',

@@ -39,8 +39,8 @@ export interface Recovery {
 
 export class Service {
   readonly proxies = new Map<PodName, BrokerProxy[]>()
-  /** Counts the restarts that no fault had planned: the process had exited, or its consumer had crashed for good. */
-  restarts = 0
+  /** The reason of each restart that no fault had planned: a failed start, a crash for good, or an exit. */
+  readonly restarts: string[] = []
   readonly recoveries: Recovery[] = []
 
   constructor(
@@ -82,7 +82,9 @@ export class Service {
     for (const name of podNames) {
       const member = this.group.member(name)
       if (!member.dead && member.processState !== 'exited') continue
-      this.restarts++
+      const [failure, crash] = [member.failures[0], member.crashes.at(-1)]
+      const reason = failure ? `could not start: ${failure.error}` : member.dead ? `crashed: ${crash!.error}` : 'exited'
+      this.restarts.push(`${name} ${reason}`)
       await member.kill()
       await this.startPod(name)
     }
