@@ -166,8 +166,8 @@ const steps = {
    */
   lose: onMember((sim, member, { request, skip = 0, ...loss }: { request: string; skip?: number } & Loss) => {
     member.process.lossOf = api => {
-      // Until `run()`, the connections are kafkajs' own, and it never replaces one that has died silently.
-      if (loss.silently && !member.runCalled) return undefined
+      // kafkajs never replaces a connection of its own that has died silently, and until `run()` there are no others.
+      if (loss.silently && (member.usesStockLoop || !member.runCalled)) return undefined
       if (api !== request || skip-- > 0) return undefined
       delete member.process.lossOf
       member.log(`loses ${loss.what} of ${api} ${loss.silently ? 'silently' : 'with its connection'}`)

@@ -189,7 +189,6 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
     const { clock, config } = this
     let ms = silently ? 6000 : 1000
     if (silently && ['JoinGroup', 'SyncGroup'].includes(api)) ms = Math.max(ms, config.sessionTimeout / 2)
-    if (silently && member.usesStockLoop) ms = Math.max(30_000, config.rebalanceTimeout + 5000)
     this.faultAt = Math.max(this.faultAt, clock.now + ms)
     // A commit gets 6 s, and heartbeats wait behind it. So a session of under 8 s may expire: see docs/operations.md.
     if (member.usesStockLoop || config.sessionTimeout < 8000) this.silence(member, ms)
