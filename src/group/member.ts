@@ -1,5 +1,4 @@
 import {
-  Backoff,
   backoffMs,
   isFenced,
   isMembershipLost,
@@ -12,6 +11,7 @@ import { now } from '../timing'
 import { logFailedJoin } from './failed-joins'
 import { HandOver } from './hand-over'
 import { Heartbeats } from './heartbeats'
+import { JoinBackoff } from './join-backoff'
 import { leaveGroup, sendLeaveGroup } from './leave'
 import type { Group, MemberListener, Membership, PartitionConsumer } from './membership'
 import { commitTimeoutMs, Ownership, secondRound } from './ownership'
@@ -28,8 +28,6 @@ const secondRoundMs = 2000
  * coordinator would reject the SyncGroup of slower members that have not finished the previous round yet.
  */
 const betweenRoundsMs = 25
-/** Up to this many `refusals` are part of normal rebalances, and the member joins again at once. */
-const usualRefusals = 3
 
 const groupIsRebalancing = 'the group is rebalancing'
 
@@ -53,11 +51,7 @@ export class Member {
   private readonly probe: ProtocolProbe
   private readonly rounds: Rounds
   private readonly topicWatch: TopicWatch
-  private readonly backoff = new Backoff()
-  /** The end of the back-off after a failed round, by `now()`. */
-  private retryAt = 0
-  /** How many attempts have ended in a rebalance or a lost membership since a heartbeat between rounds got through. */
-  private refusals = 0
+  private readonly backoff = new JoinBackoff()
   private wasFenced = false
   private isStopped = false
   private life: Promise<void> | undefined
@@ -81,7 +75,7 @@ export class Member {
         listener.heartbeat()
         this.handOver.checkHandlers()
         if (membership.state !== 'consuming') return
-        this.refusals = 0
+        this.backoff.confirmed()
         void this.topicWatch.checkForDeleted()
       },
       rebalancing: () => membership.rejoin(groupIsRebalancing),
@@ -139,7 +133,7 @@ export class Member {
     const { membership, waits, probe } = this
     // After a fatal error nothing is left to do, but to wait for the stop that follows it.
     if (membership.failure) await waits.forInterruption()
-    await waits.forInterruption(this.retryAt)
+    await waits.forInterruption(this.backoff.retryAt)
     while (true) {
       this.ownership.releaseIdle()
       if (membership.rejoinReason) return
@@ -186,7 +180,7 @@ export class Member {
       listener.joining(membership.rejoinReason!)
       return rounds.joinAndSync()
     })
-    this.backoff.succeeded()
+    this.backoff.joined()
     membership.joinError = null
     const { round, gained, assignedTopics } = rounds.apply(synced)
     membership.enter('consuming')
@@ -241,19 +235,15 @@ export class Member {
     else this.retryOrFail(problem)
   }
 
-  /** Others may be waiting for the next join. So a back-off counts from the start of the last attempt, not its end. */
   private rejoinAfterRefusal(reason: string): void {
-    const excess = ++this.refusals - usualRefusals
-    this.retryAt = Math.max(now(), this.retryAt + (excess > 0 ? backoffMs(excess) : 0))
+    this.backoff.refused()
     this.membership.rejoin(reason)
   }
 
   private retryOrFail(error: unknown): void {
-    const { membership, backoff } = this
     try {
-      this.retryAt = now() + backoff.failed(error)
-      void logFailedJoin(this.group, error, backoff.failures)
-      membership.rejoin(groupIsRebalancing)
+      void logFailedJoin(this.group, error, this.backoff.failed(error))
+      this.membership.rejoin(groupIsRebalancing)
     } catch {
       this.fail(error)
     }
