@@ -74,3 +74,19 @@ test('only a sticky leader warns that it separates topics, as only it has the op
   await leader.plan('roundrobin', [owner('a', 0, 1), owner('b', 2), owner('c', 3)])
   expect(lines).toEqual([])
 })
+
+test('under sticky, the previous plan does not stand in for what a member has not claimed', async () => {
+  const { leader } = createLeader()
+  const members = [member('a'), member('b')]
+  const first = await leader.plan('sticky', members)
+  first!.accepted()
+  expect((await leader.plan('sticky', members))!.report?.kept).toBe(0)
+})
+
+test('a member with a malformed subscription is named in one warning', async () => {
+  const { leader, lines } = createLeader()
+  const members = [member('a'), { ...member('b'), memberMetadata: Buffer.from([0, 0, 0]) }]
+  await leader.plan('range', members)
+  await leader.plan('range', members)
+  expect(lines).toMatchObject([{ fields: { event: 'member-unreadable', memberId: 'b', reason: expect.any(String) } }])
+})

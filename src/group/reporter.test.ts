@@ -188,3 +188,12 @@ test('a rolling deploy of 20 members triggers no storm warning', () => {
   expect(group.lines.filter(({ level }) => level === 'warn')).toEqual([])
   expect(group.reports.length).toBeGreaterThan(50)
 })
+
+test('a member counts its timeouts for a predecessor and a warm-up, and leaves that for a successor to its witness', () => {
+  const counted: string[] = []
+  const required = { rebalanced() {}, ended() {}, callbackFailed() {}, stormed() {} }
+  const handOverTimedOut = (_labels: unknown, wait: string) => counted.push(wait)
+  const { reporter } = new ReportedGroup('sticky', { metrics: { ...required, handOverTimedOut } })
+  for (const wait of ['predecessor', 'successor', 'warm-up'] as const) reporter.handOverTimedOut(wait, 1000, '')
+  expect(counted).toEqual(['predecessor', 'warm-up'])
+})

@@ -21,7 +21,8 @@ test.each([
   const { reporter, lines } = new ReportedGroup('sticky')
   const cluster = { partitions: (topic: string) => new Array(topic === 'u' ? 2 : 3).fill({}) }
   expect(reportSplitUnit(lists, assigned.split(' ').map(readClaim), { cluster, reporter })).toBe(expected)
-  expect(lines.map(({ level }) => level)).toEqual(expected ? ['error'] : [])
+  const fields = { event: 'co-partitioning-broken', topic: 't', partition: 1, missing: 'u' }
+  expect(lines).toMatchObject(expected ? [{ level: 'error', fields }] : [])
 })
 
 /** The warnings of a leader that makes these plans, the first of them with claims from another strategy. */

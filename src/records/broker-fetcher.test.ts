@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import type { Address, Broker, FetchedPartition } from '../cluster/requests'
 import { Partition } from '../group/partitions'
 import { withFakeTimers } from '../group/testing/fake-timers'
@@ -10,16 +10,30 @@ import { PartitionState, type RunState } from './state'
 
 withFakeTimers()
 
-/** Makes a fetcher and two partitions without a backlog. Its broker never responds; `sent` has each Fetch's partitions. */
-function start() {
+type Fetch = { topics: { partitions: { partition: number }[] }[]; maxWaitTime: number }
+
+/** Makes a fetcher and two partitions without a backlog. `sent` has each Fetch's partitions, and `waits` its wait. */
+function start({ minBytes = 1, maxBytes = 1000, idleWorkers = 1 } = {}) {
   const sent: number[][] = []
-  const fetch = ({ topics }: { topics: { partitions: { partition: number }[] }[] }) =>
-    new Promise(() => sent.push(topics[0]!.partitions.map(({ partition }) => partition)))
+  const waits: number[] = []
+  const fetch = ({ topics, maxWaitTime }: Fetch) => {
+    sent.push(topics[0]!.partitions.map(({ partition }) => partition))
+    waits.push(maxWaitTime)
+    return new Promise(resolve => setTimeout(resolve, maxWaitTime, { responses: [] }))
+  }
   const connect = () => ({ send: (request: (broker: Broker) => unknown) => request({ fetch } as unknown as Broker) })
-  const limits = { minBytes: 1, maxBytes: 1000, maxWaitTime: 5000 }
-  const service = { fetch: limits, maxBytesPerPartition: 100, isPaused: () => false } as unknown as Service
+  const limits = { fetch: { minBytes, maxBytes, maxWaitTime: 5000 }, maxBytesPerPartition: 100, concurrency: 1 }
+  const service = { ...limits, isPaused: () => false } as unknown as Service
   const isDueOrWake = (at: number) => at <= now()
-  const run = { service, cluster: { connect }, turns: new Map(), idleWorkers: 1, isWanted: () => true, isDueOrWake }
+  const run = {
+    service,
+    cluster: { connect },
+    turns: new Map(),
+    idleWorkers,
+    isWanted: () => true,
+    isDueOrWake,
+    wake() {},
+  }
   const retries = { isBackingOff: () => false } as unknown as Retries
   const fetcher = new BrokerFetcher({ nodeId: 1 } as Address, run as unknown as RunState, retries)
   const [first, second] = [0, 1].map(id => {
@@ -29,7 +43,7 @@ function start() {
     state.buffer.hasBacklog = false
     return state
   })
-  return { fetcher, sent, first: first!, second: second! }
+  return { fetcher, sent, waits, first: first!, second: second! }
 }
 
 test('a partition is starved only while it has neither records nor a Fetch', () => {
@@ -45,4 +59,22 @@ test('a partition that the waiting Fetch lacks is fetched at once on the second 
   fetcher.update([first])
   fetcher.update([first, second])
   expect(sent).toEqual([[0], [1]])
+})
+
+test('with minBytes, a partition that misses a Fetch waits no longer than maxWaitTimeInMs in all', async () => {
+  const { fetcher, waits, first, second } = start({ minBytes: 500 })
+  fetcher.update([first])
+  await jest.advanceTimersByTimeAsync(2000)
+  fetcher.update([first, second])
+  await jest.advanceTimersByTimeAsync(3000)
+  fetcher.update([first, second])
+  expect(waits).toEqual([5000, 2000])
+})
+
+test('the records that a Fetch in flight will bring count towards maxBytes', () => {
+  const { fetcher, sent, first, second } = start({ maxBytes: 100, idleWorkers: 0 })
+  first.buffer.hasBacklog = second.buffer.hasBacklog = true
+  fetcher.update([first])
+  fetcher.update([first, second])
+  expect(sent).toEqual([[0]])
 })

@@ -210,8 +210,7 @@ export class BrokerFetcher {
       const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
       const results = byName(await whileOverdue(response, timing, () => cluster.refresh(states)))
       const hasRecords = [...offsets].some(([{ name }, offset]) => advances(results.get(name), offset))
-      if (hasRecords) this.shortWaitMs = shortWait.minMs
-      else if (maxWaitTime <= this.shortWaitMs) this.shortWaitMs = Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
+      this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
       this.retryAt = 0
       const hasNews = hasRecords || [...results.values()].some(({ error }) => error)
       this.pace(hasNews || size.minBytes <= 0 ? 0 : sentAt + maxWaitTime - now())

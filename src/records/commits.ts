@@ -237,7 +237,7 @@ export class Commits {
   }
 
   private addPosition(state: PartitionState): void {
-    if (state.position < 0n || state.partition.phase === 'gone') return
+    if (state.position < 0n) return
     this.queue.add({ topic: state.topic, name: state.name, entry: entryOf(state), state }, this.autoCommitEnded)
   }
 

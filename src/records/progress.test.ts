@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { Partition } from '../group/partitions'
+import { now } from '../timing'
 import { Progress } from './progress'
 import type { Retries } from './retries'
 import type { Service } from './service'
@@ -52,4 +53,14 @@ test.each<[string | undefined, ((setting: Setting) => unknown)[]]>([
   for (const change of changes) change(setting)
   const obstacle = setting.progress.obstacleOf(setting.state.partition)
   expect(obstacle?.reason).toEqual(reason && expect.stringContaining(reason))
+})
+
+test('busy workers hang only if no handler has made progress for that long', () => {
+  const { run, progress } = start()
+  Object.assign(run, { idleWorkers: 0, handledAt: now() - 60_000, cluster: { brokers: new Map() } })
+  expect(progress.hangsFor(30_000)).toBe(false)
+  run.turns.set('t-0', { pendingCommits: 0, progressAt: now() - 60_000 })
+  expect(progress.hangsFor(30_000)).toBe(true)
+  run.turns.set('t-1', { pendingCommits: 0, progressAt: now() })
+  expect(progress.hangsFor(30_000)).toBe(false)
 })

@@ -257,4 +257,11 @@ export default {
     await sleep(5000)
     sim.check('longestGapMs', Math.max(...gaps), below(50))
   },
+
+  'partitions that take turns in long batches are all handled and committed meanwhile': async testbed => {
+    const sim = testbed({ partitions: 2, records: 300, difference: 'turns' })
+    await sim.start({ eachMessage: () => sleep(50) })
+    await sleep(5000)
+    sim.check('leastCommitted', Math.min(...sim.committed), (ours: number) => ours > 20)
+  },
 } satisfies Scripts

@@ -2,7 +2,7 @@
 import type { EachBatch, EachMessage } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { asStock, at, atMost, below, outcome, quick, range, sleep } from '../helpers'
-import type { Scripts } from '../script'
+import { type Scripts, withoutStock } from '../script'
 
 export default {
   'a handler can still commit during a stop': async testbed => {
@@ -154,5 +154,26 @@ export default {
     await service.consumer.disconnect()
     await sleep(10_000)
     sim.expect({ openSockets: 0 })
+  },
+
+  'a member that stops while its first JoinGroup waits does not wait for a heartbeat': withoutStock(async testbed => {
+    const sim = testbed()
+    const first = await sim.start()
+    sim.network.cuts.set(first.name, sim.now + 5000)
+    const second = sim.service()
+    void second.start()
+    await sleep(1000)
+    sim.check('ms', await sim.time(second.consumer.stop()), below(100))
+  }),
+
+  'a consumer that runs again sends no heartbeat before it has joined': async testbed => {
+    const sim = testbed()
+    const service = await sim.start()
+    await service.consumer.stop()
+    sim.group.failOver(3000)
+    const before = service.sent('Heartbeat').length
+    void service.run()
+    await sleep(2500)
+    sim.check('heartbeats', service.sent('Heartbeat').length - before, 0)
   },
 } satisfies Scripts
