@@ -72,11 +72,13 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   phases.set('backlog', await measure())
   if (workload.unread.length > 0) return observed()
   await rebalanced
-  // Wait until the handler has resumed its paused partitions, so that no pause counts towards the next phase.
-  await sim.until(() => workload.paused.size === 0 && !callbacks.isRunning)
-  // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the partition's
-  // end offset. Give it 500 ms for that lookup before the live traffic starts.
-  await sleep(500)
+  do {
+    // Wait until the handler has resumed its paused partitions, so that no pause counts towards the next phase.
+    await sim.until(() => workload.paused.size === 0 && !callbacks.isRunning)
+    // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the
+    // partition's end offset, which follows `onPartitionsAssigned`. Give it 500 ms for that before the traffic starts.
+    await sleep(500)
+  } while (callbacks.isRunning)
 
   const sendTraffic = async (partition: PartitionSpec) => {
     for (const batch of partition.traffic) await sleep(batch.afterMs).then(() => send(partition, batch))
