@@ -112,6 +112,13 @@ export class Commits {
     this.commitResolved(() => true, isUrgent)
   }
 
+  /** The auto commit that `isDue` asks for. As in stock kafkajs, the next interval begins when the wait for it ends. */
+  async autoCommitAndWait(state: PartitionState): Promise<void> {
+    this.autoCommit(true)
+    await this.waitBriefly(state, 'accepted')
+    this.lastCommitAt = now()
+  }
+
   /**
    * The auto commit at a stop, at a seek, and before partitions are released. It skips partitions whose `eachBatch` is
    * still running, because that handler may have resolved records that it has not finished processing. Stock kafkajs
@@ -205,6 +212,7 @@ export class Commits {
     const commits = topics.flatMap(({ topic, partitions }) => partitions.map(entry => this.addExplicit(topic, entry)))
     this.queue.send()
     await Promise.all(commits)
+    this.lastCommitAt = now()
   }
 
   private async addExplicit(topic: string, entry: PartitionOffset): Promise<void> {

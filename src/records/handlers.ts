@@ -144,8 +144,7 @@ export class HandlerTurn implements Turn {
   }
 
   private async autoCommit(): Promise<void> {
-    this.commits.autoCommit(true)
-    await this.commits.waitBriefly(this.state, 'accepted')
+    await this.commits.autoCommitAndWait(this.state)
     this.checkedAt = -1
   }
 

@@ -1,7 +1,7 @@
 // Tests of offset commits: automatic ones, manual ones, and those in a producer's transaction.
 import type { EachBatch, EachMessage, Service } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
-import { after, asStock, at, atLeast, below, forever, oneByOne, outcome, quick, sleep, topic } from '../helpers'
+import { after, asStock, at, atLeast, atMost, below, forever, oneByOne, outcome, quick, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -97,6 +97,12 @@ function logsRefusals(error: number, then: (service: Service, sim: Testbed) => P
 }
 
 export default {
+  'a short autoCommitInterval slows a consumer down no more than with stock': async testbed => {
+    const sim = testbed({ records: 100, latency: 10 })
+    await sim.start({ eachMessage: () => sleep(30), autoCommitInterval: 50 })
+    sim.check('ms', await sim.until(() => sim.unhandled === 0), atMost(1.05))
+  },
+
   'a handler from before an eviction does not lower the offset': commitsLate({ isRevoked: false }),
   'a handler from before an eviction does not lower the offset during a revocation': commitsLate({ isRevoked: true }),
 
