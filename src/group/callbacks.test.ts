@@ -1,6 +1,11 @@
 import { expect, jest, test } from '@jest/globals'
+import type { RebalanceReport } from '../report/rebalance-report'
 import { Callbacks } from './callbacks'
+import { after, fakeGroup, never, t } from './testing/fake-group'
+import { timed, withFakeTimers } from './testing/fake-timers'
 import { ReportedGroup } from './testing/reported-group'
+
+withFakeTimers()
 
 test('a callback that times out and then throws is counted once', async () => {
   const callbackFailed = jest.fn()
@@ -10,11 +15,38 @@ test('a callback that times out and then throws is counted once', async () => {
   const callbacks = new Callbacks(reporter)
   callbacks.configure({ onPartitionsRevoked: late })
   const partitions = [{ topic: 'orders', partitions: [0] }]
-  await callbacks.partitions('onPartitionsRevoked', 5, () => ({ memberId: 'a', generation: 1, partitions }))
-  await new Promise(resolve => setTimeout(resolve, 60))
+  await timed(callbacks.partitions('onPartitionsRevoked', 5, () => ({ memberId: 'a', generation: 1, partitions })))
+  await jest.advanceTimersByTimeAsync(60)
   expect(lines.map(({ message }) => message)).toEqual([
     'onPartitionsRevoked did not finish within 5 ms; the group continues',
     'onPartitionsRevoked threw Error: late',
   ])
   expect(callbackFailed).toHaveBeenCalledTimes(1)
+})
+
+test('partition callbacks run one after the other, and their time is reported once', async () => {
+  const onPartitionsLost = jest.fn((_event: unknown) => after<void>(40))
+  const { callbacks, lines } = fakeGroup({
+    onPartitionsAssigned: () => after(10),
+    onPartitionsRevoked: () => after(20),
+    onPartitionsLost,
+  })
+  const change = { memberId: 'a', generation: 1 }
+  for (const name of ['onPartitionsRevoked', 'onPartitionsAssigned', 'onPartitionsLost'] as const)
+    for (const partitions of [[], t(0)]) void callbacks.partitions(name, 1000, () => ({ ...change, partitions }))
+  expect([await timed(callbacks.finished()), lines]).toEqual([[undefined, 70], []])
+  expect(onPartitionsLost.mock.calls).toEqual([[{ ...change, groupId: 'orders-service', partitions: { t: [0] } }]])
+  expect(callbacks.takeSpentMs()).toEqual({ revoke: 60, assign: 10 })
+  expect(callbacks.takeSpentMs()).toEqual({ revoke: 0, assign: 0 })
+})
+
+test.each([
+  [{}, []],
+  [{ onRebalance: never }, ['onRebalance did not finish within 30000 ms; the group continues']],
+])('onRebalance is optional, and is logged if it hangs (%#)', async (options, messages) => {
+  const { callbacks, lines } = fakeGroup(options)
+  callbacks.rebalanced({} as RebalanceReport)
+  await jest.advanceTimersByTimeAsync(30_000)
+  const fields = { event: 'callback-failed', callback: 'onRebalance' }
+  expect(lines).toMatchObject(messages.map(message => ({ level: 'error', fields, message })))
 })

@@ -27,3 +27,10 @@ test('a leader lists in order what has changed since its last plan', () => {
     topicsVanished: ['shrunk', 'y'],
   })
 })
+
+test('only a new leader asks whether the former one has left, and topic names are not run together', () => {
+  const group = (...topics: string[]) =>
+    plannedGroup({ strategy: 'sticky', members: ['a', 'b'].map(memberId => ({ memberId, topics })), topics: {} })
+  expect([undefined, 'b', 'c'].map(leader => changesSince(null, group(), leader).left)).toEqual([[], [], ['c']])
+  expect(changesSince(group('t', 'u'), group('tu'), 'c')).toMatchObject({ left: [], resubscribed: ['a', 'b'] })
+})

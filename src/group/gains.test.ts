@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
 import type { PartitionMetadata } from '../cluster/requests'
+import { stockName } from '../report/rebalance-report'
 import { Gains } from './gains'
 
 const t = (...partitions: number[]) => [{ topic: 't', partitions }]
@@ -16,7 +17,7 @@ function member(protocol: string) {
   const gains = new Gains(subscription, cluster)
   expect(gains.count(protocol, t(0, 1)).moved).toBe(0)
   subscription.last = { generation: 1, partitions: t(0, 1) }
-  return { known, count: (...ids: number[]) => gains.count(protocol, t(...ids)) }
+  return { known, gains, count: (...ids: number[]) => gains.count(protocol, t(...ids)) }
 }
 
 test('a member counts what it gains, but not a revoked partition that returns', () => {
@@ -35,4 +36,27 @@ test.each([
   const { known, count } = member('cooperative-sticky')
   Object.assign(known, now)
   expect(count(0, 1, 5).moved).toBe(moved)
+})
+
+test.each([
+  ['sticky', [1, 3], 1, 1],
+  ['range', [0, 1, 3], 1, 1],
+  ['range', [0, 1, 2], 0, 0],
+  ['range', [3], 1, 0],
+  [stockName, [0, 1, 3], 0, 0],
+])('under %s, the assignment %j has %d moves, of which %d were necessary', (protocol, ids, moved, minimumMoves) => {
+  expect(member(protocol).count(...ids)).toEqual({ moved, minimumMoves })
+})
+
+test('a partition is new only until a round has passed with it, in the metadata or in the assignment', () => {
+  const { gains, known, count } = member('sticky')
+  expect([gains.isNew('t', 3), gains.isNew('t', 4), gains.isNew('unsubscribed', 0)]).toEqual([false, true, false])
+  count(0, 1, 5)
+  expect([gains.isNew('t', 5), gains.isNew('t', 6)]).toEqual([false, true])
+  Object.assign(known, { size: 0, isGrowthRecent: false })
+  count()
+  known.size = 4
+  expect(gains.isNew('t', 0)).toBe(true)
+  count()
+  expect(gains.isNew('t', 4)).toBe(true)
 })

@@ -1,10 +1,13 @@
 import { expect, jest, test } from '@jest/globals'
-import { type AssignmentExtension, noAssignmentExtension } from '../protocol'
+import type { AssignorOptions } from '../options'
+import { type AssignmentExtension, encodeCooperativeUserData, extendUserData, noAssignmentExtension } from '../protocol'
 import { HandOver, type HandOverResult } from './hand-over'
 import type { Group, Membership } from './membership'
 import { Partitions } from './partitions'
 import type { Round } from './reporter'
-import { withFakeTimers } from './testing/fake-timers'
+import { noHandOver } from './subscription'
+import { after, described, fakeMember, groupMember, kafkaError, never, t } from './testing/fake-group'
+import { timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
 
@@ -37,16 +40,16 @@ test('a new member that is told to wait again after its time is up asks for its 
 
 test('a new member reports that it waits, then that it warms up, and offers to wait no more once it has its place', () => {
   const { handOver, round, membership } = start()
-  const after = (told: Partial<AssignmentExtension>) => {
+  const stateAfter = (told: Partial<AssignmentExtension>) => {
     round(told)
     return [membership.handOver, handOver.announce()?.waiting]
   }
-  expect(after({ waiting: true })).toEqual(['waiting', true])
-  expect(after({ incoming: [{ topic: 't', partitions: [0], from: 'a', isRevoked: false }] })).toEqual([
+  expect(stateAfter({ waiting: true })).toEqual(['waiting', true])
+  expect(stateAfter({ incoming: [{ topic: 't', partitions: [0], from: 'a', isRevoked: false }] })).toEqual([
     'warming-up',
     true,
   ])
-  expect(after({})).toEqual([null, false])
+  expect(stateAfter({})).toEqual([null, false])
 })
 
 test.each<[HandOverResult['outcome'], (member: ReturnType<typeof start>) => unknown]>([
@@ -64,4 +67,184 @@ test.each<[HandOverResult['outcome'], (member: ReturnType<typeof start>) => unkn
   prepare(member)
   expect(await member.handOver.leave(1000)).toEqual({ outcome, handedOver: {}, remaining: { t: [0] } })
   expect(member.rejoin).not.toHaveBeenCalled()
+})
+
+/** The `HandOver` of a member of version 2 that holds t-0 and t-1, with a timeout of 1 s. */
+function running(options: AssignorOptions = {}, lastRound: Partial<Round> = {}) {
+  const member = fakeMember({ version: '2', handOverTimeoutMs: 1000, ...options }, lastRound)
+  const handler = { isFailing: false }
+  const handOver = new HandOver(member.membership, member.group, () => handler.isFailing)
+  const round = (told: Partial<AssignmentExtension>, rest: Partial<Round> = {}) =>
+    handOver.roundEnded(
+      { generation: 2, isCooperative: true, ...rest } as Round,
+      { ...noAssignmentExtension, ...told },
+      [],
+    )
+  const release = () => member.partitions.giveUp(member.partitions.held.slice(0, 1))
+  return { ...member, handOver, handler, round, release }
+}
+
+const incoming = [{ topic: 't', partitions: [2], from: 'b', isRevoked: false }]
+const saying = (text: string) => expect.stringContaining(text)
+
+test('what a member tells its leader', () => {
+  const { handOver, handler, round, membership, group } = running()
+  expect(handOver.announce()).toEqual({ ...noHandOver, version: '2', waiting: true })
+  handler.isFailing = true
+  round({ incoming, watch: ['c'] })
+  round({ incoming, watch: ['c'] }, { generation: 3 })
+  expect(handOver.announce()).toEqual({ ...noHandOver, waiting: true, waitingSince: 2, incoming: t(2), watched: ['c'] })
+  expect(membership.rejoinReason).toEqual(saying('is ready'))
+  round({})
+  expect(handOver.announce()).toEqual(noHandOver)
+  group.subscription.last = { generation: 1, partitions: t(0) }
+  expect(new HandOver(membership, group, () => false).announce()?.waiting).toBe(false)
+  expect(running({ groupInstanceId: 'pod', onWarmUp() {} }).handOver.announce()).toMatchObject({
+    waiting: false,
+    warmsUp: true,
+  })
+})
+
+test('with handOverTimeoutMs 0 a member takes no part', () => {
+  const { handOver, round, membership } = running({ handOverTimeoutMs: 0 })
+  round({ waiting: true })
+  expect([handOver.announce(), membership.handOver]).toEqual([null, null])
+})
+
+test('a new member says once that it waits, and warns when it has waited in vain', async () => {
+  const { round, lines, membership } = running()
+  round({ waiting: true })
+  await timed(after(999))
+  round({ waiting: true })
+  expect(membership.rejoinReason).toBeNull()
+  await timed(after(1))
+  expect(membership.rejoinReason).toEqual(saying('handOverTimeoutMs'))
+  expect(lines).toMatchObject([
+    { level: 'info', fields: { event: 'hand-over-waiting', version: '2' }, message: saying('at most 1000 ms') },
+    { fields: { event: 'hand-over-timeout', waitingFor: 'predecessor', timeoutMs: 1000 }, message: saying('.ready') },
+  ])
+})
+
+test.each(['lost', 'stop'] as const)('%s() ends waits, warm-ups and watches, and publishes that once', async method => {
+  const { handOver, round, membership, reporter, lines } = running({ onWarmUp: never })
+  const stateChanged = jest.spyOn(reporter, 'stateChanged')
+  round({ waiting: true })
+  round({ waiting: true, incoming, watch: ['c'] })
+  handOver[method]()
+  handOver[method]()
+  expect(stateChanged.mock.calls).toEqual(['waiting', 'warming-up', 'none'].map(state => ['hand-over', state]))
+  if (method === 'stop') round({ waiting: true, incoming })
+  expect([handOver.announce(), jest.getTimerCount()]).toMatchObject([
+    { incoming: [], watched: [] },
+    method === 'stop' ? 0 : 1,
+  ])
+  await timed(after(2000))
+  expect([membership.handOver, membership.rejoinReason, lines.length]).toEqual([null, null, 1])
+})
+
+test('a member leaves no timer once it has its place, and is no longer warming up when onWarmUp has returned', async () => {
+  const { round, membership } = running({ onWarmUp: () => after(10) })
+  round({ incoming })
+  await timed(after(20))
+  expect(membership.handOver).toBeNull()
+  round({})
+  expect(jest.getTimerCount()).toBe(0)
+})
+
+test.each([true, false])('a witness counts missing members only in a cooperative round: %s', isCooperative => {
+  const handOverTimedOut = jest.fn()
+  const metrics = { rebalanced() {}, ended() {}, callbackFailed() {}, stormed() {}, handOverTimedOut }
+  const { round } = running({ metrics })
+  round({ watch: ['c', 'd', 'e'] })
+  round({ stillThere: 1 }, { isCooperative })
+  expect(handOverTimedOut.mock.calls.map(([, wait]) => wait)).toEqual(isCooperative ? ['successor', 'successor'] : [])
+})
+
+test('a leaving member announces itself, and reports what is left when its time is up', async () => {
+  const { handOver, round, release, membership, lines } = running()
+  const leaving = handOver.leave(500)
+  expect([handOver.leave(9000) === leaving, membership.handOver]).toEqual([true, 'leaving'])
+  // This round began before the leader could know.
+  round({})
+  await jest.advanceTimersByTimeAsync(0)
+  expect(membership.rejoinReason).toEqual(saying('about to stop'))
+  expect(handOver.announce()).toMatchObject({ leaving: true, waitingSince: 1 })
+  release()
+  round({ leaving: true })
+  handOver.checkHandlers()
+  expect(await timed(leaving)).toEqual([{ outcome: 'timeout', handedOver: { t: [0] }, remaining: { t: [1] } }, 500])
+  expect(lines).toMatchObject([
+    {
+      level: 'info',
+      fields: { event: 'hand-over-leaving', partitions: 2, timeoutMs: 500 },
+      message: saying('2 partitions'),
+    },
+    { level: 'warn', fields: { waitingFor: 'successor', timeoutMs: 500 }, message: saying('taken 1 partition.') },
+  ])
+  handOver.stop()
+  expect(membership.handOver).toBeNull()
+})
+
+test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => unknown]>([
+  ['complete', ({ release, round }) => [release(), round({ leaving: true }), release(), round({ leaving: true })]],
+  ['unsupported-leader', ({ round }) => round({})],
+  ['eager', ({ round }) => round({}, { isCooperative: false })],
+  ['stopped', ({ handOver }) => handOver.lost()],
+  ['failing', ({ handOver, handler }) => [(handler.isFailing = true), handOver.checkHandlers()]],
+])('a hand-over under way ends with the outcome %s', async (outcome, happen) => {
+  const member = running()
+  const leaving = member.handOver.leave(500)
+  member.handOver.announce()
+  happen(member)
+  expect(await timed(leaving)).toMatchObject([{ outcome, handedOver: outcome === 'complete' ? { t: [0, 1] } : {} }, 0])
+  expect([member.lines.length, member.membership.rejoinReason]).toEqual([1, null])
+})
+
+test.each([
+  ['disabled', 0, false, 2],
+  ['failing', 500, true, 2],
+  ['complete', 0, false, 0],
+  ['complete', 500, false, 0],
+])(
+  'the outcome is %s at once for timeoutMs %d, a failing handler: %s, and %d partitions',
+  async (outcome, ms, isFailing, held) => {
+    const { handOver, handler, partitions, membership, lines } = running()
+    handler.isFailing = isFailing
+    handOver.checkHandlers()
+    partitions.giveUp(partitions.held.slice(held))
+    membership.lastRound = null
+    expect([await timed(handOver.leave(ms)), lines]).toMatchObject([[{ outcome }, 0], []])
+  },
+)
+
+const userData = extendUserData(encodeCooperativeUserData(1), { ...noHandOver, coPartitioned: [], revoked: [] })
+
+test.each([
+  ['is another client', 'b', async () => described([groupMember('c', { userData }), groupMember('b')]), false],
+  ['knows hand-overs', 'b', async () => described([groupMember('c'), groupMember('b', { userData })]), true],
+  ['may be changing', 'b', async () => described([groupMember('b')], 'PreparingRebalance'), true],
+  ['is gone', 'b', async () => described([]), true],
+  ['is itself', 'a', async () => described([groupMember('a')]), true],
+  ['is not revealed', 'b', () => Promise.reject(kafkaError('GROUP_AUTHORIZATION_FAILED')), true],
+  ['is not revealed in time', 'b', never, true],
+])('a leaving member whose leader %s (%s)', async (_, leaderId, describe, startsRound) => {
+  const { handOver, broker, membership } = running({}, { leaderId })
+  broker.describeGroups.mockImplementation(describe)
+  const [{ outcome }] = await timed(handOver.leave(600))
+  expect([outcome, membership.rejoinReason !== null]).toEqual([
+    startsRound ? 'timeout' : 'unsupported-leader',
+    startsRound,
+  ])
+})
+
+test.each([
+  [0, 6000],
+  [4000, 8000],
+  [20_000, 30_000],
+])('after the event loop was blocked for %d ms, a leaving member has a session of %d ms', (blockMs, sessionMs) => {
+  const { handOver, membership } = running()
+  membership.longestBlockMs = blockMs
+  expect(handOver.sessionMs).toBe(30_000)
+  void handOver.leave(500)
+  expect(handOver.sessionMs).toBe(sessionMs)
 })

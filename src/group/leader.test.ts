@@ -1,8 +1,11 @@
+import { tracingChannel } from 'node:diagnostics_channel'
 import { expect, test } from '@jest/globals'
 import { topicErrors } from '../cluster/requests'
 import { decodeAssignment, encodeSubscription } from '../protocol'
+import { timers } from '../timing'
 import { Leader } from './leader'
 import { toBuffer } from './subscription'
+import { fakeGroup, groupMember, t } from './testing/fake-group'
 import { ReportedGroup } from './testing/reported-group'
 
 // `jest.mock()` must be hoisted above the imports. That works only with the global `jest`, not with an imported one.
@@ -89,4 +92,91 @@ test('a member with a malformed subscription is named in one warning', async () 
   await leader.plan('range', members)
   await leader.plan('range', members)
   expect(lines).toMatchObject([{ fields: { event: 'member-unreadable', memberId: 'b', reason: expect.any(String) } }])
+})
+
+test('each unavailable topic is named with its reason', async () => {
+  const failed = new Map([
+    ['gone', 3],
+    ['new', 5],
+    ['x'.repeat(300), 17],
+    ['secret', 29],
+    ['odd', 99],
+  ])
+  const { leader, lines } = createLeader(failed)
+  const { topics } = (await leader.plan('range', [member('a', { topics: [...failed.keys()] })]))!
+  expect([...topics.values()]).toEqual([null, null, null, null, null])
+  const named = `gone (does not exist), new (being created), ${'x'.repeat(249)} (invalid name), secret (not authorized), odd (error code 99)`
+  expect(lines).toMatchObject([
+    { level: 'warn', fields: { topics: named }, message: expect.stringContaining('unavailable') },
+  ])
+})
+
+test.each([
+  [Buffer.from([0, 0, 0]), false, /^Member b sent a malformed .+ no partitions$/],
+  [
+    member('b', { userData: Buffer.from([0, 0, 0, 9, 1]) }).memberMetadata,
+    true,
+    /^Member b sent a partly malformed .+ ignored$/,
+  ],
+])('the warning of a malformed subscription says what follows (%#)', async (memberMetadata, topicsKnown, message) => {
+  const { leader, lines } = createLeader()
+  const { report } = (await leader.plan('sticky', [member('a'), { ...member('b'), memberMetadata }]))!
+  expect(report!.unreadableMembers).toMatchObject([{ memberId: 'b', topicsKnown }])
+  expect(lines.map(line => line.message)).toEqual([
+    expect.stringMatching(message),
+    'Planning failed; falling back to round robin',
+  ])
+})
+
+test.each([
+  [null, []],
+  ['east', ['east']],
+])('if a member is in the rack %s, the plan depends on the racks %j', async (rackId, racks) => {
+  const plan = await fakeGroup().leader.plan('range', [groupMember('a'), groupMember('b', { rackId })])
+  expect(plan!.topics.get('t')).toEqual([racks, racks, racks, racks])
+})
+
+test.each([
+  ['range', t(3)],
+  ['sticky', []],
+] as const)('under %s, a member is told that these partitions are new: %j', async (strategy, added) => {
+  const { leader, cluster } = fakeGroup()
+  jest.spyOn(cluster, 'wasAdded').mockImplementation((_, id) => id === 3)
+  const { assignments } = (await leader.plan(strategy, [groupMember('a')]))!
+  expect(decodeAssignment(assignments[0]!.memberAssignment).extension?.added ?? []).toEqual(added)
+})
+
+test('a plan is traced and timed', async () => {
+  let now = 100
+  jest.spyOn(timers, 'now').mockImplementation(() => now)
+  const { start } = tracingChannel('kafkajs-sticky-assignor:plan')
+  const traced = jest.fn(() => (now += 7))
+  start.subscribe(traced)
+  const plan = await createLeader().leader.plan('range', [member('a')])
+  start.unsubscribe(traced)
+  expect(traced.mock.calls).toMatchObject([[{ groupId: 'g', strategy: 'range', members: 1 }, expect.anything()]])
+  expect(plan!.report!.planMs).toBe(7)
+})
+
+test.each<[string, number, (leader: Leader) => unknown]>([
+  ['nothing', 4, () => {}],
+  ['another leader', 0, leader => leader.follow()],
+  ['a plan without it', 0, async leader => (await leader.plan('roundrobin', [member('b')]))!.accepted()],
+  ['a sticky plan', 0, async leader => (await leader.plan('sticky', [member('a')]))!.accepted()],
+])('with %s in between, a member keeps %d partitions of an earlier round robin plan', async (_, kept, between) => {
+  const { leader } = createLeader()
+  const first = await leader.plan('roundrobin', [member('a')])
+  first!.accepted()
+  await between(leader)
+  expect((await leader.plan('roundrobin', [member('a')]))!.report!.kept).toBe(kept)
+})
+
+test.each([
+  [{}, 4],
+  [{ generationId: 0, ownedPartitions: orders(0) }, 1],
+])('a static member that rejoins with %j keeps %d partitions', async (claims, kept) => {
+  const { leader } = createLeader()
+  for (const other of [member('old', {}, 'pod'), member('new', {}, 'other')])
+    (await leader.plan('cooperative-sticky', [other]))!.accepted()
+  expect((await leader.plan('cooperative-sticky', [member('a', claims, 'pod')]))!.report!.kept).toBe(kept)
 })

@@ -1,6 +1,9 @@
+import { channel } from 'node:diagnostics_channel'
 import { beforeEach, expect, jest, test } from '@jest/globals'
+import type { AssignorOptions } from '../options'
 import { stockName } from '../report/rebalance-report'
 import { timers } from '../timing'
+import type { Round } from './reporter'
 import { ReportedGroup } from './testing/reported-group'
 
 const memberId = (n: number) => `orders-${n}-2da6b6b8-c552-4e3e-ac1a-2c374b5cca3b`
@@ -196,4 +199,146 @@ test('a member counts its timeouts for a predecessor and a warm-up, and leaves t
   const { reporter } = new ReportedGroup('sticky', { metrics: { ...required, handOverTimedOut } })
   for (const wait of ['predecessor', 'successor', 'warm-up'] as const) reporter.handOverTimedOut(wait, 1000, '')
   expect(counted).toEqual(['predecessor', 'warm-up'])
+})
+
+/** A group whose metrics are mocks. */
+function measured(options: AssignorOptions = {}) {
+  const required = { rebalanced: jest.fn(), ended: jest.fn(), callbackFailed: jest.fn(), stormed: jest.fn() }
+  const metrics = { ...required, paused: jest.fn() }
+  return { metrics, required, group: new ReportedGroup('cooperative-sticky', { metrics, ...options }) }
+}
+
+const labels = { group_id: 'orders-service', client_id: 'orders-1' }
+
+test.each([
+  [a, 'leader', 1, 'cooperative-sticky', 'cooperative'],
+  [b, 'follower', 0, 'sticky', 'eager'],
+  ['', 'broker-assigned', 0, 'sticky', 'eager'],
+] as const)(
+  'with the leader %j, a report has the role %s and %d ms of planning',
+  (leaderId, role, plan, strategy, protocol) => {
+    const group = new ReportedGroup(strategy)
+    group.round([a], topics, { leaderId })
+    const phasesMs = { join: 7, plan, sync: 5 - plan, revoke: 0, assign: 0 }
+    expect(group.reports).toMatchObject([{ role, protocol, phasesMs, lostMembership: false }])
+  },
+)
+
+test.each([
+  ['sticky', 6],
+  [stockName, 0],
+])('under %s, the leader counts %d moves for a newcomer, and measures their pause', (protocol, moved) => {
+  const { metrics } = measured()
+  const group = new ReportedGroup('sticky', { metrics })
+  group.round([a], topics, { protocol })
+  group.round([a, b], topics, { protocol, stableAt: now - 30 })
+  expect(group.reports[1]!.counts).toEqual({ moved, minimumMoves: moved })
+  expect(metrics.paused.mock.calls).toEqual(moved ? [[labels, 30]] : [])
+})
+
+test('reports and changes of state are published on diagnostics channels', () => {
+  const published: unknown[] = []
+  const listener = (message: unknown) => void published.push(message)
+  const channels = ['rebalance', 'state'].map(name => channel(`kafkajs-sticky-assignor:${name}`))
+  for (const each of channels) each.subscribe(listener)
+  const group = new ReportedGroup('sticky')
+  group.round([a], topics)
+  group.reporter.stateChanged('member', 'out')
+  for (const each of channels) each.unsubscribe(listener)
+  expect(published).toEqual([
+    ...group.reports,
+    { groupId: 'orders-service', clientId: 'orders-1', what: 'member', state: 'out' },
+  ])
+})
+
+test('a round that is not the last is logged for debugging, and the change from stock kafkajs once', () => {
+  const group = new ReportedGroup('cooperative-sticky')
+  for (const _ of [1, 2]) group.round([a], topics, { protocol: stockName })
+  for (const _ of [1, 2, 3]) group.round([a, b], topics)
+  expect(group.lines.filter(({ fields }) => fields.event === 'round' || fields.event === 'changed-over')).toMatchObject(
+    [
+      { level: 'debug', fields: { withheld: 6 } },
+      {
+        level: 'info',
+        fields: { strategy: 'cooperative-sticky' },
+        message: expect.stringContaining('uses cooperative-sticky now'),
+      },
+    ],
+  )
+})
+
+test('a follower that has seen the change from stock kafkajs does not log it when it leads', () => {
+  const group = new ReportedGroup('sticky')
+  group.round([a], topics, { protocol: stockName })
+  group.round([a], topics, { leaderId: b })
+  group.round([a], topics)
+  expect(eventsOf(group)).not.toContain('changed-over')
+})
+
+test('a loss, a take-over and a stop are logged and measured', () => {
+  const { group, metrics } = measured()
+  group.reporter.lost('expelled', 2)
+  group.reporter.tookOver({ memberId: a, generation: 1 } as Round, [
+    { from: b, announcedAt: now, readyAt: now, revokedAt: now - 5 },
+  ])
+  group.reporter.left(0)
+  expect(group.lines).toMatchObject([
+    {
+      level: 'warn',
+      fields: { event: 'partitions-lost', reason: 'expelled', partitions: 2 },
+      message: 'Lost the membership and 2 partitions (expelled)',
+    },
+    { level: 'info', fields: { event: 'hand-over' } },
+    { level: 'info', fields: { event: 'left' } },
+  ])
+  expect([metrics.ended.mock.calls.length, metrics.paused.mock.calls]).toEqual([2, [[labels, 5]]])
+})
+
+test('metrics may lack the optional methods, and those that throw are logged once', () => {
+  const { group, required } = measured()
+  const { reporter, lines } = new ReportedGroup('sticky', { metrics: required })
+  reporter.tookOver({ memberId: a } as Round, [{ from: b, announcedAt: now, readyAt: now, revokedAt: now }])
+  reporter.handOverTimedOut('warm-up', 1, '')
+  reporter.witnessedTimeouts(1)
+  reporter.predecessorsDied({ event: 'predecessor-died', message: '' }, 1)
+  expect(lines.map(({ level }) => level)).toEqual(['info', 'warn', 'warn'])
+  required.callbackFailed.mockImplementation(() => {
+    throw new Error('full')
+  })
+  for (const _ of [1, 2]) group.reporter.callbackFailed('onWarmUp', 'threw')
+  expect(group.lines.filter(({ fields }) => fields.event !== 'callback-failed')).toMatchObject([
+    {
+      level: 'error',
+      fields: { event: 'metrics-failed', error: 'Error: full' },
+      message: 'Metrics could not be recorded',
+    },
+  ])
+})
+
+test('a rebalance that cannot be logged is reported as such, and goes on', () => {
+  const group = new ReportedGroup('sticky')
+  jest.spyOn(group.reporter, 'log').mockImplementationOnce(() => {
+    throw new Error('a bug')
+  })
+  group.round([a], topics)
+  expect(group.lines).toMatchObject([
+    {
+      level: 'error',
+      fields: { event: 'report-failed', error: 'Error: a bug' },
+      message: 'The rebalance could not be logged',
+    },
+    { fields: { event: 'assignment' } },
+  ])
+})
+
+test.each([
+  [{}, 1],
+  [{ stormWatch: false as const }, 0],
+])('with %j, a storm is logged and counted %d times', (options, count) => {
+  const { group, metrics } = measured(options)
+  for (let i = 0; i < 40; i++, now += 2000) group.round([a], topics, { afterLoss: true })
+  expect([group.lines.filter(({ level }) => level === 'warn').length, metrics.stormed.mock.calls.length]).toEqual([
+    count,
+    count,
+  ])
 })

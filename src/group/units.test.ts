@@ -50,3 +50,31 @@ test('a leader warns once when it separates topics that were together before it 
   expect(warningsFor([together, shrunk], lists)).toEqual([])
   expect(warningsFor([together, shrunk], [], false)).toEqual([])
 })
+
+test('each message names the topics concerned', () => {
+  expect(() => checkSubscription([['t', 'u', 'v']], ['t'])).toThrow('of [t, u, v]; subscribe to u, v too')
+  const { reporter, lines } = new ReportedGroup('sticky')
+  const cluster = { partitions: () => new Array(2).fill({}) }
+  reportSplitUnit([['v', 'w'], ...lists], [readClaim('t-0')], { cluster, reporter })
+  const warnings = new UnitWarnings(reporter)
+  const check = (group: string, coPartitioned: string[][] = []) => {
+    const request = { ...oneLine(group), coPartitioned }
+    warnings.check(request, plan(request), true)
+  }
+  // The warning comes again if the counts have been equal in between.
+  for (const t of [2, 1, 2]) check(`t=${t} u=1 v=${t} w=1 | A: *:`, [...lists, ['v', 'w']])
+  check('t=3 u=3 | A: *: t-0 u-0 | B: *: t-1 u-1')
+  const uneven = /counts \(t 2, u 1; v 2, w 1\)/
+  const messages = [
+    /^t-0 is assigned without u-0.+another client/,
+    uneven,
+    uneven,
+    /numbers of t, u were on one member/,
+  ]
+  expect(lines.map(({ message }) => message)).toEqual(messages.map(each => expect.stringMatching(each)))
+})
+
+test('a topic that was deleted is not separated from the others', () => {
+  const together = 't=2 u=2 | A: *: t-0 u-0 | B: *: t-1 u-1'
+  expect(warningsFor([together, 't=2 | A: *: t-0 | B: *: t-1'])).toEqual([])
+})

@@ -14,3 +14,15 @@ export function withFakeTimers(options?: { now: number }): void {
     Object.assign(timers, real)
   })
 }
+
+/** Runs the fake timers until `promise` has settled. Returns its value, and the ms that this took. */
+export async function timed<Value>(promise: Promise<Value>): Promise<[Value, number]> {
+  const start = timers.now()
+  let ms: number | undefined
+  const settled = () => (ms = timers.now() - start)
+  promise.then(settled, settled)
+  await jest.advanceTimersByTimeAsync(0)
+  for (let steps = 0; ms === undefined && steps < 1000; steps++) await jest.advanceTimersToNextTimerAsync()
+  if (ms === undefined) throw new Error('The promise does not settle')
+  return [await promise, ms]
+}

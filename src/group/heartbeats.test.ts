@@ -1,0 +1,88 @@
+import { expect, jest, test } from '@jest/globals'
+import { now } from '../timing'
+import { Heartbeats } from './heartbeats'
+import { type FakeGroup, fakeMember, kafkaError } from './testing/fake-group'
+import { timed, withFakeTimers } from './testing/fake-timers'
+
+withFakeTimers()
+
+/** Starts the heartbeats of a member whose last round was long ago. `events` has all that they report. */
+function start(prepare: (member: FakeGroup) => unknown = () => {}) {
+  const member = fakeMember()
+  member.membership.syncedAt = -60_000
+  prepare(member)
+  const events: string[] = []
+  const dueAt: number[] = []
+  const note = (event: string) => () => void events.push(event)
+  const running = new Heartbeats(member.membership, member.coordinator, {
+    due: () => void dueAt.push(now()),
+    acknowledged: note('acknowledged'),
+    rebalancing: note('rebalancing'),
+    lost: note('lost'),
+    failed: note('failed'),
+  }).run()
+  return { ...member, events, dueAt, running }
+}
+
+const states = {
+  stable() {},
+  'in a round': ({ membership }: FakeGroup) => (membership.isInRound = true),
+  'about to repeat a JoinGroup': ({ coordinator }: FakeGroup) => (coordinator.hasUnansweredJoin = true),
+  'a generation further': ({ coordinator }: FakeGroup) => coordinator.generation++,
+}
+
+test.each<[string, keyof typeof states, string[]]>([
+  ['REBALANCE_IN_PROGRESS', 'stable', ['acknowledged', 'rebalancing']],
+  ['REBALANCE_IN_PROGRESS', 'about to repeat a JoinGroup', ['acknowledged', 'rebalancing']],
+  ['REBALANCE_IN_PROGRESS', 'in a round', ['acknowledged']],
+  ['ILLEGAL_GENERATION', 'stable', ['lost']],
+  ['ILLEGAL_GENERATION', 'in a round', []],
+  ['ILLEGAL_GENERATION', 'about to repeat a JoinGroup', []],
+  ['UNKNOWN_MEMBER_ID', 'in a round', ['lost']],
+  ['UNKNOWN_MEMBER_ID', 'a generation further', []],
+  ['FENCED_INSTANCE_ID', 'stable', ['lost']],
+  ['INVALID_GROUP_ID', 'stable', ['failed']],
+  ['GROUP_LOAD_IN_PROGRESS', 'stable', []],
+])('%s for a member that is %s is reported as %j', async (type, state, expected) => {
+  const member = start()
+  member.broker.heartbeat.mockImplementation(async () => {
+    states[state](member)
+    throw kafkaError(type)
+  })
+  await jest.advanceTimersByTimeAsync(1000)
+  expect([member.events, member.membership.stableAt]).toEqual([expected, 0])
+})
+
+test.each([
+  ['at the configured interval', {}, [1000, 2000]],
+  ['three times in a short session', { sessionMs: 900 }, [300, 600]],
+  ['sooner after a round', { syncedAt: 0 }, [20, 45]],
+  ['no more often than every 20 ms', { sessionMs: 3 }, [20, 40]],
+])('heartbeats are sent %s', async (_, state, expected) => {
+  const { dueAt, membership, events } = start(({ membership }) => Object.assign(membership, state))
+  await jest.advanceTimersByTimeAsync(expected[1]!)
+  expect([dueAt, membership.stableAt, events]).toEqual([expected, expected[1], ['acknowledged', 'acknowledged']])
+})
+
+test('a failed heartbeat is retried after a back-off, which a success resets, and only a success wakes the member', async () => {
+  const { dueAt, broker, membership } = start()
+  const notify = jest.spyOn(membership.changed, 'notify')
+  const error = kafkaError('GROUP_LOAD_IN_PROGRESS')
+  broker.heartbeat
+    .mockRejectedValueOnce(error)
+    .mockRejectedValueOnce(error)
+    .mockResolvedValueOnce({})
+    .mockRejectedValueOnce(error)
+  await jest.advanceTimersByTimeAsync(2200)
+  expect([dueAt, notify.mock.calls.length]).toEqual([[1000, 1050, 1150, 2150, 2200], 2])
+})
+
+test('no heartbeat is sent without a generation or after a stop, which leaves no timer', async () => {
+  const { broker, coordinator, membership, running } = start(({ coordinator }) => (coordinator.generation = -1))
+  await jest.advanceTimersByTimeAsync(1000)
+  coordinator.generation = 0
+  await jest.advanceTimersByTimeAsync(1000)
+  membership.enter('out')
+  await timed(running)
+  expect([broker.heartbeat.mock.calls, jest.getTimerCount()]).toMatchObject([[[{ groupGenerationId: 0 }]], 0])
+})

@@ -1,0 +1,222 @@
+import { expect, jest, test } from '@jest/globals'
+import type { AssignorOptions } from '../options'
+import { stockName } from '../report/rebalance-report'
+import { now } from '../timing'
+import { Member } from './member'
+import { ProtocolProbe } from './protocol-probe'
+import { after, fakeConsumer, fakeGroup, groupMember, joined, kafkaError, never, synced, t } from './testing/fake-group'
+import { timed, withFakeTimers } from './testing/fake-timers'
+
+withFakeTimers()
+
+const pass = (ms: number) => jest.advanceTimersByTimeAsync(ms)
+
+/** A cooperative member that each round assigns t-0 and t-1. `reasons()` lists why it has joined. */
+function create(options: AssignorOptions = {}) {
+  const parts = { ...fakeGroup(options), ...fakeConsumer() }
+  const { broker, membership, listener } = parts
+  jest
+    .spyOn(ProtocolProbe.prototype, 'mayKeepPartitions')
+    .mockImplementation(async () => parts.subscription.isCooperative)
+  jest.spyOn(ProtocolProbe.prototype, 'isReloadCheckDue', 'get').mockReturnValue(false)
+  broker.syncGroup.mockResolvedValue(synced(t(0, 1)))
+  const member = new Member(membership, parts.group, parts.consumer, listener)
+  const linesOf = (event: string) => parts.lines.filter(({ fields }) => fields.event === event)
+  return { ...parts, member, linesOf, reasons: () => listener.joining.mock.calls.flat() }
+}
+
+async function started(options: AssignorOptions = {}) {
+  const parts = create(options)
+  await timed(parts.member.start())
+  return parts
+}
+
+test.each<[string, number, (parts: ReturnType<typeof create>) => unknown]>([
+  ['has partitions', 0, () => {}],
+  [
+    'has partitions, after onPartitionsAssigned',
+    70,
+    ({ callbacks }) => callbacks.configure({ onPartitionsAssigned: () => after(70) }),
+  ],
+  ['may get partitions in a second round', 2000, ({ broker }) => broker.syncGroup.mockResolvedValue(synced([]))],
+  ['waits for a hand-over', 0, ({ broker }) => broker.syncGroup.mockResolvedValue(synced([], { waiting: true }))],
+  ['subscribes to nothing', 0, ({ subscription }) => (subscription.topics = [])],
+  ['fails', 0, ({ broker }) => broker.joinGroup.mockRejectedValue(kafkaError('INVALID_GROUP_ID'))],
+  ...[0, 2000].map((ms): [string, number, (parts: ReturnType<typeof create>) => unknown] => [
+    ms ? 'leads, and has withheld partitions' : 'leads, and knows that none will come',
+    ms,
+    ({ broker }) => {
+      const members = [
+        groupMember('a'),
+        groupMember('b', { generationId: 0, ownedPartitions: ms ? t(0, 1, 2, 3) : [] }),
+      ]
+      broker.joinGroup.mockResolvedValue({ ...joined, leaderId: 'a', members })
+      broker.syncGroup.mockResolvedValue(synced([]))
+    },
+  ]),
+])('a member that %s has started after %d ms', async (_, ms, prepare) => {
+  const parts = create()
+  prepare(parts)
+  expect((await timed(parts.member.start()))[1]).toBeCloseTo(ms, -1)
+})
+
+test.each([
+  ['REBALANCE_IN_PROGRESS', 'the group is rebalancing', ['', 'a', 'a'], 0],
+  ['ILLEGAL_GENERATION', 'the coordinator responded with ILLEGAL_GENERATION', ['', 'a', 'a'], 1],
+  ['UNKNOWN_MEMBER_ID', 'the coordinator responded with UNKNOWN_MEMBER_ID', ['', 'a', '', 'a'], 1],
+])('after the heartbeat response %s a member joins again, because %s', async (type, reason, ids, losses) => {
+  const { broker, reasons, linesOf, listener, membership } = await started()
+  broker.heartbeat.mockRejectedValueOnce(kafkaError(type))
+  await pass(1000)
+  expect(reasons()).toEqual(['first join', reason])
+  expect(broker.joinGroup.mock.calls.map(([{ memberId }]) => memberId)).toEqual(ids)
+  expect(linesOf('partitions-lost')).toMatchObject(Array(losses).fill({ fields: { reason, partitions: 2 } }))
+  expect(listener.joined).toHaveBeenLastCalledWith(expect.objectContaining({ afterLoss: losses > 0 }), ['t'])
+  expect(membership).toMatchObject({ state: 'consuming', joinError: null })
+})
+
+test.each([
+  ['GROUP_LOAD_IN_PROGRESS', 50 + 100 + 200 + 400 + 800, 1],
+  ['REBALANCE_IN_PROGRESS', 50 + 100, 0],
+  ['ILLEGAL_GENERATION', 50 + 100, 0],
+])('five rounds that fail with %s take %d ms, and the next failure starts afresh', async (type, ms, warnings) => {
+  const { member, broker, membership, linesOf, reasons } = create()
+  const fail = async () => Promise.reject(kafkaError(type))
+  for (let i = 0; i < 5; i++) broker.syncGroup.mockImplementationOnce(fail)
+  const starting = member.start()
+  await pass(1)
+  expect(membership.joinError).toMatchObject({ type })
+  expect(await timed(starting)).toEqual([undefined, ms - 1])
+  expect([linesOf('coordinator-unreachable').length, linesOf('partitions-lost')]).toEqual([warnings, []])
+  await pass(1000)
+  broker.syncGroup.mockImplementationOnce(fail)
+  membership.rejoin('asked')
+  await pass(warnings ? 50 : 0)
+  expect(reasons().slice(6)).toEqual(['asked', expect.stringMatching(/rebalancing|ILLEGAL_GENERATION/)])
+})
+
+test.each([
+  [1, 0],
+  [2, 1],
+])('a static member that is fenced %d times in its first join fails %d times', async (times, failures) => {
+  const { member, broker, listener, reasons } = create({ groupInstanceId: 'pod' })
+  for (let i = 0; i < times; i++) broker.syncGroup.mockRejectedValueOnce(kafkaError('FENCED_INSTANCE_ID'))
+  await timed(member.start())
+  expect(reasons()).toEqual(['first join', 'the new coordinator does not know this member'])
+  expect(broker.joinGroup.mock.calls.map(([{ memberId }]) => memberId)).toEqual(['', ''])
+  expect(listener.failed).toHaveBeenCalledTimes(failures)
+})
+
+test.each([
+  ['FENCED_INSTANCE_ID', [{ fields: { reason: 'another consumer has the same groupInstanceId' } }]],
+  ['INVALID_GROUP_ID', []],
+])('the heartbeat response %s ends a running member for good', async (type, lost) => {
+  const { broker, listener, linesOf, membership, reasons, member } = await started({ groupInstanceId: 'pod' })
+  broker.heartbeat.mockRejectedValue(kafkaError(type))
+  await pass(100)
+  membership.rejoin('too late')
+  await pass(5000)
+  expect([listener.failed.mock.calls, linesOf('partitions-lost'), reasons()]).toMatchObject([
+    [[{ type }]],
+    lost,
+    ['first join'],
+  ])
+  expect(await timed(member.stop())).toEqual([undefined, 0])
+})
+
+test('a member with a stuck handler leaves once, and returns when that makes progress', async () => {
+  const { consumer, membership, broker, reasons, linesOf } = await started()
+  consumer.isStuck.mockReturnValue(true)
+  await pass(5000)
+  expect(membership).toMatchObject({ state: 'stuck', joinError: null })
+  expect(linesOf('partitions-lost')).toMatchObject([{ fields: { reason: 'no progress within maxPollIntervalMs' } }])
+  consumer.isStuck.mockReturnValue(false)
+  await pass(1000)
+  expect([reasons(), broker.leaveGroup.mock.calls.length]).toEqual([
+    ['first join', 'the handlers make progress again'],
+    1,
+  ])
+})
+
+test.each([
+  ['cooperative-sticky', false, [0, 25, 50]],
+  ['cooperative-sticky', true, [0, 25]],
+  [stockName, true, [0, 25, 525]],
+])(
+  'when %s revokes a partition whose handler is busy: %s, the rounds are at %j',
+  async (groupProtocol, isBusy, expected) => {
+    const { member, broker, membership, listener, busy } = create({ drainTimeoutMs: 500 })
+    const times: number[] = []
+    listener.joining.mockImplementation(() => times.push(now()))
+    await timed(member.start())
+    if (isBusy) busy.add(0)
+    broker.joinGroup.mockResolvedValueOnce({ ...joined, groupProtocol })
+    broker.syncGroup.mockResolvedValue(synced(t(1)))
+    membership.rejoin('asked')
+    await pass(5000)
+    expect(times).toEqual(expected)
+  },
+)
+
+test('a leaving member ends its hand-over at the next heartbeat if its handler keeps failing', async () => {
+  const { member, consumer, broker } = await started({ version: '1' })
+  broker.describeGroups.mockImplementation(never)
+  const leaving = member.handOver.leave(5000)
+  consumer.keepsFailing.mockReturnValue(true)
+  expect((await timed(leaving))[0].outcome).toBe('failing')
+})
+
+test('a stop commits, leaves, logs that, and leaves no timer behind', async () => {
+  const { member, consumer, coordinator, membership, linesOf } = await started()
+  expect([await timed(member.stop()), jest.getTimerCount()]).toEqual([[undefined, 0], 0])
+  expect(consumer.flush.mock.calls[0]![0]).toHaveLength(2)
+  expect([coordinator.generation, membership.state, membership.failure, membership.joinError]).toEqual([
+    -1,
+    'out',
+    null,
+    null,
+  ])
+  expect(linesOf('left')).toMatchObject([{ message: 'Left the group and gave up 2 partitions' }])
+})
+
+test('a member that stops before its first round logs no departure', async () => {
+  const { member, broker, linesOf } = create()
+  broker.syncGroup.mockImplementation(never)
+  void member.start()
+  await pass(10)
+  await timed(member.stop())
+  expect([broker.leaveGroup.mock.calls.length, linesOf('left')]).toEqual([1, []])
+})
+
+test.each([
+  [30_000, 31_000, 250],
+  [6000, 7000, 250 + 10_000],
+  [6000, 25_000, 5000],
+])(
+  'with a session of %d ms, a member that has had no contact for %d ms waits %d ms, and commits nothing',
+  async (sessionMs, silenceMs, ms) => {
+    const { member, broker, membership, consumer } = await started()
+    broker.heartbeat.mockImplementation(never)
+    membership.sessionMs = sessionMs
+    await pass(silenceMs)
+    expect([await timed(member.stop()), consumer.flush.mock.calls]).toEqual([[undefined, ms], []])
+  },
+)
+
+test.each([
+  ['GROUP_LOAD_IN_PROGRESS', 4],
+  ['UNKNOWN_MEMBER_ID', 2],
+])(
+  'a stopping member repeats a broken round for its last commit only while that may help: %s',
+  async (type, rounds) => {
+    const { member, broker, membership, consumer } = await started()
+    await pass(100)
+    broker.syncGroup.mockClear().mockImplementation(() => after(10).then(() => Promise.reject(kafkaError(type))))
+    consumer.flush.mockImplementationOnce(() => after(300))
+    membership.rejoin('asked')
+    await pass(1)
+    await timed(member.stop())
+    await pass(5000)
+    expect(broker.syncGroup).toHaveBeenCalledTimes(rounds)
+  },
+)

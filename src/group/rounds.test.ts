@@ -1,0 +1,171 @@
+import { expect, jest, test } from '@jest/globals'
+import type { JoinGroupResponse } from '../cluster/requests'
+import type { AssignorOptions } from '../options'
+import { decodeAssignment } from '../protocol'
+import { stockName } from '../report/rebalance-report'
+import { HandOver } from './hand-over'
+import { Rounds } from './rounds'
+import { after, fakeGroup, groupMember, joined, kafkaError, metadata, synced, t } from './testing/fake-group'
+import { timed, withFakeTimers } from './testing/fake-timers'
+import { TopicWatch } from './topic-watch'
+
+withFakeTimers()
+
+/** `round()` runs one round, in which JoinGroup takes 30 ms and SyncGroup 5 ms. */
+function start(options: AssignorOptions = {}) {
+  const member = fakeGroup(options)
+  const { membership, group, broker } = member
+  const handOver = new HandOver(membership, group, () => false)
+  const topicWatch = new TopicWatch(group, () => {})
+  const rounds = new Rounds(membership, group, handOver, topicWatch)
+  async function round(assignment = synced([]), response: Partial<JoinGroupResponse> = {}) {
+    broker.joinGroup.mockImplementation(() => after(30, { ...joined, ...response }))
+    broker.syncGroup.mockImplementation(() => after(5, assignment))
+    return rounds.apply((await timed(rounds.joinAndSync()))[0])
+  }
+  return { ...member, handOver, topicWatch, rounds, round }
+}
+
+const leading = { leaderId: 'a', members: [groupMember('a')] }
+
+test('a round is reported with its reason, its times and the assignment before it', async () => {
+  const { round, membership, subscription } = start()
+  membership.wasLost = true
+  const first = await round(synced([...t(0, 1), { topic: 'other', partitions: [0] }]))
+  expect(first).toMatchObject({
+    round: { reason: 'first join', afterLoss: true, before: [], assigned: t(0, 1), plan: null, sessionMs: 30_000 },
+    assignedTopics: ['other', 't'],
+  })
+  const second = await round(synced(t(1, 2)), { generationId: 2 })
+  expect(second.round).toMatchObject({ afterLoss: false, before: t(0, 1), joinMs: 30, durationMs: 35, stableAt: 35 })
+  expect(subscription).toMatchObject({ revoked: t(0), last: { generation: 2, partitions: t(1, 2) } })
+  expect(membership).toMatchObject({ syncedAt: 70, isInRound: false, rejoinReason: null })
+})
+
+test('a partition is read from its start if the leader or this member has seen it added', async () => {
+  const { round, cluster } = start()
+  cluster.update(metadata({ t: 5 }))
+  const { gained } = await round(synced(t(2, 3, 4), { added: t(3) }))
+  expect(gained.map(({ wasAdded }) => wasAdded)).toEqual([false, true, true])
+})
+
+test.each([
+  [stockName, [], t(0)],
+  [stockName, t(1), t(1)],
+  ['sticky', [], []],
+])('after %s has assigned %j, the former owner of t-0 claims %j', async (groupProtocol, assigned, claimed) => {
+  const { round, subscription } = start()
+  await round(synced(t(0)))
+  await round(synced(assigned), { groupProtocol })
+  expect(subscription.last?.partitions).toEqual(claimed)
+})
+
+test.each([
+  [[], 0],
+  [[0, 0, 0], 1],
+])('the assignment %j causes %d warnings', async (bytes, length) => {
+  const { round, lines } = start()
+  await round({ memberAssignment: Buffer.from(bytes) })
+  const fields = { event: 'assignment-unreadable', reason: expect.any(String) }
+  expect(lines).toMatchObject(Array(length).fill({ fields, message: expect.stringContaining('cannot be read') }))
+})
+
+test.each([
+  ['joinGroup', 'REBALANCE_IN_PROGRESS', true, 'first join', false],
+  ['joinGroup', 'INVALID_SESSION_TIMEOUT', true, 'first join', false],
+  ['syncGroup', 'REBALANCE_IN_PROGRESS', false, null, true],
+  ['syncGroup', 'NOT_COORDINATOR_FOR_GROUP', true, null, true],
+] as const)(
+  'a round whose %s fails with %s is unfinished: %s',
+  async (api, type, isUnfinished, rejoinReason, hasPlan) => {
+    const { rounds, broker, membership } = start()
+    broker.joinGroup.mockResolvedValue({ ...joined, ...leading })
+    broker[api].mockImplementationOnce(async () => {
+      expect(membership).toMatchObject({ isInRound: true, isSendingPlan: hasPlan })
+      throw kafkaError(type)
+    })
+    await expect(timed(rounds.joinAndSync())).rejects.toMatchObject({ type })
+    expect([rounds.isUnfinished, membership]).toMatchObject([
+      isUnfinished,
+      { rejoinReason, isInRound: false, isSendingPlan: false },
+    ])
+  },
+)
+
+test('a follower sends no plan, and asking for a member id counts as being in a round', async () => {
+  const { rounds, round, broker, membership } = start()
+  const asking = rounds.requestMemberId()
+  expect(membership.isInRound).toBe(true)
+  await asking
+  expect(membership.isInRound).toBe(false)
+  let isSendingPlan: boolean | undefined
+  setTimeout(() => ({ isSendingPlan } = membership), 32)
+  await round()
+  expect(isSendingPlan).toBe(false)
+  expect(broker.syncGroup.mock.calls).toEqual([
+    [{ groupId: 'orders-service', generationId: 1, memberId: 'a', groupAssignment: [] }],
+  ])
+})
+
+test('a leaving member keeps the usual session if the broker refuses the short one, and only then', async () => {
+  const { rounds, round, handOver, broker, membership } = start({ version: '1' })
+  await round(synced(t(0)))
+  membership.enter('consuming')
+  void handOver.leave(60_000)
+  broker.joinGroup.mockRejectedValueOnce(kafkaError('REBALANCE_IN_PROGRESS'))
+  await expect(rounds.joinAndSync()).rejects.toThrow()
+  expect(membership.sessionMs).toBe(6000)
+  broker.joinGroup.mockRejectedValueOnce(kafkaError('INVALID_SESSION_TIMEOUT'))
+  await round()
+  expect(broker.joinGroup.mock.calls.map(([each]) => each.sessionTimeout)).toEqual([30_000, 6000, 6000, 30_000])
+  expect(membership.sessionMs).toBe(30_000)
+})
+
+test.each([
+  [t(0), [[], []]],
+  [t(), [t(0, 2), t(1, 3)]],
+])(
+  "under stock kafkajs' protocol, a leader assigns nothing while a member holds partitions: %j",
+  async (ownedPartitions, expected) => {
+    const { round, broker } = start()
+    const members = [groupMember('a'), groupMember('b', { ownedPartitions })]
+    await round(synced([]), { leaderId: 'a', groupProtocol: stockName, members })
+    const sent = broker.syncGroup.mock.calls[0]![0].groupAssignment.map(each => decodeAssignment(each.memberAssignment))
+    expect(sent).toMatchObject(expected.map(partitions => ({ partitions, problem: null })))
+  },
+)
+
+test('a leader that cannot plan logs that, and repeats the round', async () => {
+  const { round, broker, lines } = start()
+  broker.metadata.mockRejectedValue(new Error('a bug'))
+  await expect(round(synced([]), leading)).rejects.toMatchObject({ message: 'planning failed', retriable: true })
+  const fields = { event: 'plan-failed', strategy: 'cooperative-sticky', error: 'Error: a bug' }
+  expect(lines).toMatchObject([{ level: 'error', fields, message: 'Planning failed; the leader starts another round' }])
+  broker.metadata.mockRejectedValue(kafkaError('TOPIC_AUTHORIZATION_FAILED'))
+  await expect(round(synced([]), leading)).rejects.toMatchObject({ type: 'TOPIC_AUTHORIZATION_FAILED' })
+})
+
+test('a leader reports who has joined since its last plan, unless another member has led in between', async () => {
+  const { round, coordinator } = start()
+  const lead = async (...ids: string[]) =>
+    (await round(synced([]), { leaderId: 'a', members: ids.map(id => groupMember(id)) })).round.plan
+  await lead('a')
+  coordinator.mayHaveReloaded = true
+  expect(await lead('a', 'c')).toMatchObject({ joined: ['c'], left: [], fallback: false })
+  expect(coordinator.mayHaveReloaded).toBe(false)
+  await round()
+  expect(await lead('a', 'd')).toMatchObject({ joined: [], left: ['b'] })
+})
+
+test.each([
+  [{ groupInstanceId: 'pod' }, 1],
+  [{}, 0],
+])('with %j, %d of two rounds look for topics that changed during a restart', async (options, count) => {
+  const { round, topicWatch } = start(options)
+  const afterRestart = jest.spyOn(topicWatch, 'afterRestart').mockResolvedValue()
+  const watch = jest.spyOn(topicWatch, 'watch').mockResolvedValue()
+  await round()
+  expect(afterRestart).toHaveBeenCalledTimes(count)
+  await round()
+  expect([afterRestart.mock.calls.length, watch.mock.calls.length]).toEqual([count, 2 - count])
+})

@@ -1,0 +1,142 @@
+import { jest } from '@jest/globals'
+import { Cluster } from '../../cluster/cluster'
+import { connectionClosed } from '../../cluster/failures'
+import type { Address, Broker, Connect, ConnectionOptions, GroupMember } from '../../cluster/requests'
+import { type AssignorOptions, memberOptions } from '../../options'
+import {
+  type AssignmentExtension,
+  encodeAssignment,
+  encodeSubscription,
+  type PartitionList,
+  type SubscriptionFields,
+} from '../../protocol'
+import { Condition } from '../../timing'
+import { createGroup, Membership, type PartitionConsumer } from '../membership'
+import type { Partition } from '../partitions'
+import type { Round } from '../reporter'
+import { toBuffer } from '../subscription'
+import { ReportedGroup } from './reported-group'
+
+const { errorCodes, createErrorFromCode } = require('kafkajs/src/protocol/error')
+
+/** kafkajs' error for a response with this error code, such as `UNKNOWN_MEMBER_ID`. */
+export const kafkaError = (type: string): Error =>
+  createErrorFromCode(errorCodes.find((each: { type: string }) => each.type === type).code)
+
+export const never = () => new Promise<never>(() => {})
+export const after = <Value>(ms: number, value?: Value) =>
+  new Promise<Value>(resolve => setTimeout(() => resolve(value!), ms))
+export const t = (...partitions: number[]) => [{ topic: 't', partitions }]
+export const host = (nodeId: number): Address => ({ nodeId, host: `kafka${nodeId}`, port: 9092 })
+export const joined = {
+  memberId: 'a',
+  generationId: 1,
+  groupProtocol: 'cooperative-sticky',
+  leaderId: 'b',
+  members: [],
+}
+
+export const groupMember = (memberId: string, fields: Partial<SubscriptionFields> = {}): GroupMember => ({
+  memberId,
+  memberMetadata: toBuffer(encodeSubscription({ topics: ['t'], ...fields })),
+})
+
+/** A DescribeGroups response. */
+export function described(members: GroupMember[], state = 'Stable') {
+  const rest = { memberAssignment: Buffer.alloc(0), clientId: '', clientHost: '' }
+  const group = { groupId: 'orders-service', state, protocolType: 'consumer', protocol: 'cooperative-sticky' }
+  return { groups: [{ ...group, members: members.map(member => ({ ...member, ...rest })) }] }
+}
+
+/** A Metadata response with these partition counts. */
+export const metadata = (sizes: Record<string, number>) => ({
+  brokers: [{ ...host(1), rack: 'east' }],
+  topicMetadata: Object.entries(sizes).map(([topic, length]) => ({
+    topic,
+    topicErrorCode: 0,
+    partitionMetadata: Array.from({ length }, (_, partitionId) => ({ partitionId, leader: 1, replicas: [1], isr: [] })),
+  })),
+})
+
+/**
+ * Test helper: the real objects of a cooperative consumer that has not joined yet, with a session of 30 s. It subscribes
+ * to `t`, which has four partitions. Each request goes to a mock in `broker`, which by default accepts it.
+ */
+export function fakeGroup(options: AssignorOptions = {}) {
+  jest.spyOn(Math, 'random').mockReturnValue(0.5)
+  const broker = {
+    metadata: jest.fn<Broker['metadata']>(async () => metadata({ t: 4 })),
+    findGroupCoordinator: jest.fn<Broker['findGroupCoordinator']>(async () => ({ coordinator: host(1) })),
+    joinGroup: jest.fn<Broker['joinGroup']>(async () => ({ ...joined })),
+    syncGroup: jest.fn<Broker['syncGroup']>(async () => ({ memberAssignment: Buffer.alloc(0) })),
+    heartbeat: jest.fn<Broker['heartbeat']>(async () => {}),
+    leaveGroup: jest.fn<Broker['leaveGroup']>(async () => {}),
+    describeGroups: jest.fn<Broker['describeGroups']>(async () => described([groupMember('a')])),
+  }
+  /** The connections to the coordinator, in the order of their creation. */
+  const connections: (ConnectionOptions & { isOpen: boolean })[] = []
+  const connect: Connect = (_, settings) => {
+    const state = { ...settings, isOpen: true }
+    if (settings) connections.push(state)
+    const closing = new Condition()
+    const closed = closing.wait().then(() => Promise.reject(connectionClosed('Closed')))
+    closed.catch(() => {})
+    return {
+      send: request => Promise.race([closed, request(broker as unknown as Broker)]),
+      close() {
+        state.isOpen = false
+        closing.notify()
+      },
+    }
+  }
+  const { reporter, lines } = new ReportedGroup('cooperative-sticky', options)
+  const group = createGroup(new Cluster(connect, 300_000), reporter)
+  const config = { groupId: reporter.groupId, sessionTimeout: 30_000, rebalanceTimeout: 60_000 }
+  const settings = memberOptions({ stateDirectory: false, ...options }, { ...config, heartbeatInterval: 3000 })
+  const membership = new Membership(group, config, settings)
+  Object.assign(group.subscription, { topics: ['t'], strategies: ['cooperative-sticky'] })
+  group.callbacks.configure(options)
+  group.cluster.open(['t'])
+  group.cluster.update(metadata({ t: 4 }))
+  group.coordinator.open(settings.instanceId())
+  return { ...group, group, membership, broker, connections, lines }
+}
+
+/** Like `fakeGroup`, but as the member `a`, which has got t-0 and t-1 from the leader `b` in generation 1. */
+export function fakeMember(options: AssignorOptions = {}, round: Partial<Round> = {}) {
+  const member = fakeGroup(options)
+  Object.assign(member.coordinator, { memberId: 'a', generation: 1 })
+  member.membership.enter('consuming')
+  member.membership.rejoinReason = null
+  member.membership.lastRound = { generation: 1, leaderId: 'b', isCooperative: true, ...round } as Round
+  member.partitions.assign(t(0, 1), 1)
+  return member
+}
+
+export type FakeGroup = ReturnType<typeof fakeGroup>
+
+/** Mocks of the two objects through which a member talks to its consume loop. The handlers of `busy` ids are running. */
+export function fakeConsumer() {
+  const busy = new Set<number>()
+  const consumer = {
+    assigned: jest.fn(),
+    phasesChanged: jest.fn(),
+    isBusy: ({ id }: Partition) => busy.has(id),
+    flush: jest.fn<PartitionConsumer['flush']>(async () => {}),
+    isStuck: jest.fn(() => false),
+    keepsFailing: jest.fn(() => false),
+  }
+  const listener = {
+    joining: jest.fn(),
+    joined: jest.fn(),
+    releasing: async () => {},
+    heartbeat: jest.fn(),
+    failed: jest.fn(),
+  }
+  return { busy, consumer, listener }
+}
+
+/** A SyncGroup response. */
+export const synced = (partitions: PartitionList[], extension: Partial<AssignmentExtension> = {}) => ({
+  memberAssignment: toBuffer(encodeAssignment({ partitions, ...extension })),
+})

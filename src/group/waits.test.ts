@@ -1,0 +1,33 @@
+import { expect, jest, test } from '@jest/globals'
+import { Condition } from '../timing'
+import { after, never } from './testing/fake-group'
+import { timed, withFakeTimers } from './testing/fake-timers'
+import { Waits } from './waits'
+
+withFakeTimers()
+
+test.each<[string, (waits: Waits) => Promise<unknown>]>([
+  ['forChange', waits => waits.forChange()],
+  ['forInterruption', waits => waits.forInterruption()],
+  ['forRequest', waits => waits.forRequest(never)],
+])('each interruption ends one %s(), whether it comes before or during the wait', async (_, wait) => {
+  const waits = new Waits(new Condition())
+  waits.interrupt('first')
+  waits.interrupt('second')
+  setTimeout(() => waits.interrupt('third'), 10)
+  for (const expected of [
+    ['first', 0],
+    ['second', 0],
+    ['third', 10],
+  ])
+    expect(await timed(wait(waits).catch(reason => reason))).toEqual(expected)
+})
+
+test('a request waits for the one before it, even if that was interrupted', async () => {
+  const waits = new Waits(new Condition())
+  setTimeout(() => waits.interrupt('lost'), 10)
+  await expect(timed(waits.forRequest(() => after(30).then(() => Promise.reject('late'))))).rejects.toBe('lost')
+  const ended = jest.fn()
+  void waits.requestEnded.then(ended)
+  expect(await timed(waits.forRequest(() => after(5, ended.mock.calls.length)))).toEqual([1, 25])
+})
