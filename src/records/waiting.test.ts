@@ -30,3 +30,32 @@ test('a large buffer is not decoded while more than maxBytes wait decoded, and i
 test('a buffer of at most a quarter of its share of maxBytes never waits for that', () => {
   expect(order([partition(1, 100), partition(2, 600, 600), partition(3, 601, 601)])).toEqual([0, 1, 2])
 })
+
+test('a partition can leave from any place in the queue, and takes its decoded bytes with it', () => {
+  const states = [5, 2, 4, 1, 3].map(lastTurn => partition(lastTurn, 900, lastTurn === 4 ? 2000 : 1))
+  const large = partition(0, 900)
+  const waiting = new WaitingPartitions(1200)
+  for (const state of [...states, large]) waiting.set(state, 6)
+  expect(waiting.next).toBe(states[3])
+  for (const state of [states[2]!, states[2]!, states[1]!]) waiting.delete(state)
+  const turns: number[] = []
+  for (let next = waiting.next; next && turns.length < 9; next = waiting.next) {
+    turns.push(next.lastTurn)
+    waiting.delete(next)
+  }
+  expect(turns).toEqual([0, 1, 3, 5])
+})
+
+test('a change in the buffer of a waiting partition counts', () => {
+  const [first, second] = [partition(1, 10), partition(2, 1300, 1300)]
+  const waiting = new WaitingPartitions(1200)
+  const nextAfter = (state: PartitionState, change: object) => {
+    Object.assign(state.buffer, change)
+    waiting.set(state, 2)
+    return waiting.next
+  }
+  nextAfter(second, {})
+  expect(nextAfter(first, {})).toBe(first)
+  expect(nextAfter(first, { bytes: 900 })).toBe(second)
+  expect(nextAfter(second, { openBytes: 10 })).toBe(first)
+})

@@ -1,0 +1,87 @@
+import { expect, test } from '@jest/globals'
+import { withFakeTimers } from '../group/testing/fake-timers'
+import { now } from '../timing'
+import { commit, durationOf, type FakeRun, fakeRun, kafkaError, pass } from './testing/fake-run'
+
+withFakeTimers()
+
+/** Refuses the latest commit, and returns after how many ms it is sent again; null if it is not. */
+async function refuse({ requests }: FakeRun, code: number) {
+  const { length } = requests
+  await requests.at(-1)!.respond({ error: kafkaError(code) })
+  for (let ms = 0; ms <= 1000; ms += 50, await pass(50)) if (requests.length > length) return ms
+  return null
+}
+
+test('a commit that keeps failing backs off, is reported since its first failure, and warns at the seventh', async () => {
+  const fake = fakeRun()
+  const { commits, reporter, requests, coordinator } = fake
+  const since = now()
+  void commit(fake, 1)
+  for (const ms of [50, 100, 200, 400, 800, 1000]) expect(await refuse(fake, 16)).toBe(ms)
+  expect([reporter.warnOnce.mock.calls, coordinator.failed.mock.calls.length]).toEqual([[], 6])
+  expect([await refuse(fake, 27), await refuse(fake, 25)]).toEqual([50, 1000])
+  const fields = { error: expect.stringContaining('rebalancing') }
+  expect(reporter.warnOnce).toHaveBeenCalledWith('commit-failed', fields, expect.stringContaining('keep failing'))
+  const retried = requests.at(-1)!
+  void commit(fake, 1, 1)
+  await requests.at(-1)!.respond({ error: kafkaError(16) })
+  expect(commits.failure).toMatchObject({ since, error: { type: 'UNKNOWN_MEMBER_ID' } })
+  await pass(50)
+  await requests.at(-1)!.respond()
+  expect(reporter.forget).not.toHaveBeenCalled()
+  await retried.respond()
+  expect([commits.failure, reporter.forget.mock.calls]).toEqual([undefined, [['commit-failed']]])
+})
+
+test('a commit that backs off is sent at once after a round, and a partition unknown to the broker is looked up', async () => {
+  const fake = fakeRun()
+  void commit(fake, 1)
+  await fake.requests[0]!.respond({ error: kafkaError(3) })
+  expect([fake.requests.length, fake.events.committed.mock.calls]).toEqual([1, []])
+  expect(fake.cluster.refresh).toHaveBeenCalledWith([expect.objectContaining({ topic: 't' })])
+  fake.commits.roundEnded()
+  expect(fake.requests).toHaveLength(2)
+})
+
+test.each([
+  [25, 6],
+  [16, 34],
+])('after a stop, a commit that gets error %i is retried %i times', async (code, times) => {
+  const fake = fakeRun()
+  void commit(fake, 1)
+  fake.run.stop()
+  let retries = 0
+  while (retries < 50 && (await refuse(fake, code))) retries++
+  expect(retries).toBe(times)
+})
+
+test('a commit for a topic that the member does not read is rejected once the member is out of the group', async () => {
+  const fake = fakeRun()
+  const outcome = commit(fake, 1, 0, 'other')
+  fake.membership.isAlive = false
+  await fake.requests[0]!.respond({ error: kafkaError(25) })
+  expect(await outcome).toBe('REBALANCE_IN_PROGRESS')
+})
+
+test('the commit of a partition that is lost during a back-off is rejected at once', async () => {
+  const fake = fakeRun()
+  const outcome = commit(fake, 1)
+  await fake.requests[0]!.fail(kafkaError(16))
+  fake.a.partition.phase = 'gone'
+  fake.commits.drop(fake.a)
+  expect([await durationOf(outcome), await outcome, fake.requests.length]).toEqual([0, 'REBALANCE_IN_PROGRESS', 1])
+})
+
+test('commits that fail one after another are retried in one request, and only accepted ones are announced', async () => {
+  const fake = fakeRun()
+  for (const partition of [0, 1]) void commit(fake, 1, partition)
+  for (const request of [...fake.requests]) {
+    await request.fail(kafkaError(16))
+    await pass(25)
+  }
+  expect(fake.sentCommits()).toEqual(['0@1', '1@1', '0@1 1@1'])
+  await fake.requests[2]!.respond({ error: kafkaError(12) }, {})
+  const topics = [{ topic: 't', partitions: [{ partition: 1, offset: 1 }] }]
+  expect([fake.events.committed.mock.calls, fake.a.committed, fake.b.committed]).toEqual([[[{ topics }]], 0n, 1n])
+})

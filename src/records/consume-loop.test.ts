@@ -1,0 +1,63 @@
+import { expect, test } from '@jest/globals'
+import { Partition } from '../group/partitions'
+import { withFakeTimers } from '../group/testing/fake-timers'
+import { ConsumeLoop } from './consume-loop'
+import { durationOf, fakeRun, type Options, pass, records } from './testing/fake-run'
+
+withFakeTimers()
+
+/** A loop that has not started, with partition 0 of the topics `t` and `u`. */
+function start(options?: Options) {
+  const fake = fakeRun(options)
+  const loop = new ConsumeLoop(fake.service, fake.run.membership, fake.run as never, fake.crash)
+  const partitions = ['t', 'u'].map(topic => Object.assign(new Partition(topic, 0), { phase: 'active' }) as Partition)
+  loop.assigned(partitions)
+  return { ...fake, loop, state: loop.run.partitions.get('t-0')! }
+}
+
+test.each([
+  [['t', 'u'], 0],
+  [['t'], 1000],
+])('with %p read from the beginning, run() waits %i ms for a silent broker', async (topics, ms) => {
+  const { loop } = start({ fromBeginning: topic => topics.includes(topic) })
+  expect(await durationOf(loop.findStartOffsets())).toBe(ms)
+})
+
+test("a round forgets old transactions' offsets, and lets the warnings about commits be logged again", () => {
+  const offsets = new Map([['t', 9n]])
+  const { reporter } = start({ takeTransactionOffset: ({ topic }) => void offsets.delete(topic) })
+  expect([offsets.size, reporter.forget.mock.calls]).toEqual([0, [['commit-dropped'], ['commit-failed']]])
+})
+
+test('a partition that is gone frees its records, and its seek does not stay pending', () => {
+  const { loop, state } = start()
+  state.buffer.add(records(0, 5))
+  loop.seeks.request(state.name, 3n)
+  state.partition.phase = 'gone'
+  loop.phasesChanged()
+  expect([[...loop.run.partitions.keys()], state.buffer.isEmpty, loop.seeks.has(state)]).toEqual([['u-0'], true, false])
+})
+
+test('only a pass over all partitions looks at the age of the metadata', async () => {
+  const { loop, state, cluster } = start()
+  loop.start()
+  await pass()
+  loop.run.wake(state)
+  await pass()
+  expect(cluster.refreshIfOld).toHaveBeenCalledTimes(1)
+})
+
+test('a stop closes the fetch connections and commits at once, and waits for the running handlers', async () => {
+  const { loop, state, close, sentCommits, membership } = start({ eachMessage() {} })
+  loop.start()
+  await pass()
+  loop.commits.resolve(state, 5n)
+  loop.run.turns.set(state.name, { state, progressAt: 0, pendingCommits: 0 })
+  const stopped = loop.stop()
+  expect([close.mock.calls.length, sentCommits()]).toEqual([4, ['0@5']])
+  setTimeout(() => {
+    loop.run.turns.clear()
+    membership.changed.notify()
+  }, 70)
+  expect(await durationOf(stopped)).toBe(70)
+})

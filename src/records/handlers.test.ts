@@ -1,0 +1,196 @@
+import { expect, jest, test } from '@jest/globals'
+import type { EachBatchPayload } from 'kafkajs'
+import { withFakeTimers } from '../group/testing/fake-timers'
+import { now } from '../timing'
+import { HandlerTurn } from './handlers'
+import { type FakeRun, fakeRun, type Options, pass, records } from './testing/fake-run'
+
+withFakeTimers()
+
+/** Begins a turn of `a`, whose batch has five messages from `first` on, and then a control record. */
+async function start(options: Options, first = 0n) {
+  const fake = fakeRun(options)
+  const { a, run } = fake
+  a.moveTo(first)
+  a.buffer.add(records(0, 5, { nextOffset: first + 6n }))
+  const turn = new HandlerTurn(a, run, fake.commits, fake.seeks)
+  run.turns.set(a.name, turn)
+  return { ...fake, turn, open: await a.buffer.take() }
+}
+
+/** Calls `eachBatch`, which runs until `finish()`. */
+async function inBatch(options?: Options) {
+  let payload!: EachBatchPayload
+  let resolve!: () => void
+  const eachBatch = (given: object) => {
+    payload = given as EachBatchPayload
+    return new Promise<void>(done => (resolve = done))
+  }
+  const fake = await start({ eachBatch, ...options })
+  const ended = fake.turn.eachBatch(fake.open)
+  const finish = () => {
+    resolve()
+    return ended
+  }
+  const isInterrupted = async () => {
+    const outcome = payload.heartbeat().then(
+      () => false,
+      () => true,
+    )
+    await pass()
+    return outcome
+  }
+  return { ...fake, payload, finish, isInterrupted }
+}
+
+type InBatch = Awaited<ReturnType<typeof inBatch>>
+const lose = ({ a }: FakeRun) => (a.partition.phase = 'gone')
+const revoke = ({ a }: FakeRun) => (a.partition.phase = 'draining')
+const seek = ({ seeks }: FakeRun) => seeks.request('t-0', 0n)
+const resolveFirst = ({ payload }: InBatch) => payload.resolveOffset('0')
+
+test.each([
+  [true, { size: 2, firstOffset: 0n, lastOffset: 1n, nextOffset: 2n }, { size: 3, firstOffset: 2n }],
+  [false, { size: 5, firstOffset: 0n, lastOffset: 4n, nextOffset: 6n }, undefined],
+])('eachMessage gives up its worker after 100 ms only if others wait: %p', async (othersWait, handled, rest) => {
+  const { turn, open, a } = await start({ eachMessage: () => jest.advanceTimersByTime(50) })
+  const summary = turn.eachMessage(open, () => othersWait)
+  await pass(10)
+  expect([await summary, a.position, a.buffer.open?.rest]).toMatchObject([handled, handled.nextOffset, rest])
+})
+
+test('a handler that blocks the event loop lets it run every 5 ms, for a heartbeat that is late', async () => {
+  const { turn, open, membership } = await start({ eachMessage: () => jest.advanceTimersByTime(2.5) })
+  membership.isHeartbeatLate = true
+  await turn.eachMessage(open, () => false)
+  expect(membership.catchUpHeartbeat).toHaveBeenCalledTimes(2)
+})
+
+test('heartbeat() counts as progress, and catches up a late heartbeat every 5 ms', async () => {
+  const { turn, payload, membership } = await inBatch()
+  membership.isHeartbeatLate = true
+  for (const [ms, calls] of [
+    [4, 0],
+    [1, 1],
+    [4, 1],
+  ]) {
+    await pass(ms)
+    await payload.heartbeat()
+    expect([turn.progressAt, membership.catchUpHeartbeat.mock.calls.length]).toEqual([now(), calls])
+  }
+})
+
+test.each<[string, (fake: FakeRun) => unknown, number]>([
+  ['a seek', seek, 0],
+  ['a revocation', revoke, 1],
+  ['a rebalance event', ({ a }) => (a.awaitsEvents = true), 1],
+  ['a lookup', ({ a }) => (a.lookup = 'bounds'), 1],
+  ['the end of the session', ({ membership }) => (membership.mayConsume = false), 1],
+])('eachMessage gets no further message after %s', async (_, change, position) => {
+  const eachMessage = jest.fn(() => [jest.advanceTimersByTime(1), change(fake)])
+  const fake = await start({ eachMessage })
+  await fake.turn.eachMessage(fake.open, () => false)
+  expect([eachMessage.mock.calls.length, fake.a.position]).toEqual([1, BigInt(position)])
+})
+
+test('eachMessage waits for the commit that autoCommitThreshold calls for, and stops if the session ends', async () => {
+  const { turn, open, a, requests, membership, sentCommits } = await start({ eachMessage() {}, autoCommitThreshold: 2 })
+  const ended = turn.eachMessage(open, () => false)
+  await pass()
+  expect([a.position, sentCommits()]).toEqual([2n, ['0@2']])
+  membership.mayConsume = false
+  await requests[0]!.respond()
+  expect((await ended).size).toBe(2)
+})
+
+test('offsets beyond the precision of a number stay exact', async () => {
+  const first = 2n ** 53n
+  const { turn, open, a } = await start({ eachMessage() {} }, first + 1n)
+  await turn.eachMessage(open, () => false)
+  expect(a.deliveredTo).toBe(first + 6n)
+})
+
+test.each([
+  [undefined, 0, null],
+  ['3', 4, true],
+  ['4', 6, null],
+  ['8', 9, null],
+])('after resolveOffset(%p), the next Fetch begins at %i', async (offset, position, hasBacklog) => {
+  const { payload, finish, a } = await inBatch({ eachBatchAutoResolve: false })
+  a.buffer.add(records(6, 7))
+  if (offset) payload.resolveOffset(offset)
+  await finish()
+  expect([a.position, a.buffer.startOffset]).toEqual([BigInt(position), BigInt(position)])
+  expect([a.buffer.hasBacklog, a.resolvesInPart, !a.buffer.isEmpty]).toEqual([hasBacklog, position < 6, position === 6])
+})
+
+test.each<[string, (fake: InBatch) => unknown, bigint]>([
+  ['all is well', ({ payload }) => [payload.isStale(), payload.isRunning()], 6n],
+  ['isRunning() was false', ({ run, payload }) => [run.stop(), payload.isRunning(), payload.isStale()], 0n],
+  ['isStale() has told of a seek', fake => [seek(fake), fake.payload.isStale()], 0n],
+  ['isStale() has told of the loss', fake => [lose(fake), fake.payload.isStale()], 0n],
+  ['the partition is only revoked', fake => [revoke(fake), fake.payload.isStale()], 6n],
+  ['heartbeat() has rejected', fake => lose(fake) && fake.isInterrupted(), 6n],
+  [
+    'heartbeat() has rejected after resolveOffset()',
+    fake => Promise.all([resolveFirst(fake), revoke(fake), fake.isInterrupted()]),
+    1n,
+  ],
+])('how far eachBatchAutoResolve goes if %s', async (_, act, position) => {
+  const fake = await inBatch()
+  await act(fake)
+  await fake.finish()
+  expect(fake.a.position).toBe(position)
+})
+
+test.each<[string, boolean, ((fake: InBatch) => unknown)[], boolean[]]>([
+  ['active', true, [resolveFirst], [false, false, false]],
+  ['lost', true, [lose], [true, true, true]],
+  ['lost after the handler has returned', true, [lose, ({ run }) => run.turns.clear()], [false, false, false]],
+  ['revoked', true, [revoke], [false, false, false]],
+  ['revoked eagerly', true, [revoke, ({ membership }) => (membership.revokedAllAt = now())], [false, false, true]],
+  ['revoked, resolved in part', true, [revoke, resolveFirst], [true, true, true]],
+  ['revoked, resolved in part', false, [revoke, resolveFirst], [false, false, true]],
+  ['revoked, committed in part', false, [revoke, resolveFirst, ({ a }) => (a.committed = 1n)], [true, true, true]],
+])(
+  'when heartbeat() rejects for a partition that is %s, with autoCommit %p',
+  async (_, autoCommit, steps, expected) => {
+    const fake = await inBatch({ autoCommit })
+    for (const step of steps) step(fake)
+    for (const [i, ms] of [0, 2999, 1].entries()) {
+      await pass(ms)
+      expect([await fake.isInterrupted(), fake.turn.wasInterrupted]).toEqual([expected[i], expected[i]])
+    }
+  },
+)
+
+test('resolveOffset() counts as progress, and works after the handler has returned, while there is a position', async () => {
+  const fake = await inBatch()
+  const { payload, run, a, turn, passes } = fake
+  await pass(7)
+  payload.resolveOffset('0')
+  await pass()
+  expect([turn.progressAt, run.handledAt, passes]).toEqual([now(), now(), []])
+  run.turns.clear()
+  payload.resolveOffset('1')
+  await pass()
+  lose(fake)
+  payload.resolveOffset('2')
+  expect([a.position, passes]).toEqual([2n, [[0]]])
+  a.partition.phase = 'active'
+  a.moveTo(-1n)
+  payload.resolveOffset('2')
+  expect(a.position).toBe(-1n)
+})
+
+test.each([
+  [undefined, null, []],
+  [undefined, 1, ['0@1']],
+  [{}, null, ['0@1']],
+  [{ topics: [{ topic: 't', partitions: [{ partition: 0, offset: '3' }] }] }, null, ['0@3']],
+])('what commitOffsetsIfNecessary(%j) commits with autoCommitThreshold %p', async (offsets, threshold, sent) => {
+  const fake = await inBatch({ autoCommitThreshold: threshold })
+  resolveFirst(fake)
+  void fake.payload.commitOffsetsIfNecessary(offsets as never)
+  expect(fake.sentCommits()).toEqual(sent)
+})

@@ -1,0 +1,200 @@
+import { expect, test } from '@jest/globals'
+import { connectionClosed } from '../cluster/failures'
+import { withFakeTimers } from '../group/testing/fake-timers'
+import { now } from '../timing'
+import { Positions } from './positions'
+import type { PartitionState } from './state'
+import { fakeRun, kafkaError, type Options, pass, records } from './testing/fake-run'
+
+withFakeTimers()
+
+function start(lookup: PartitionState['lookup'], options?: Options) {
+  const fake = fakeRun(options)
+  const { a, requests } = fake
+  const positions = new Positions(fake.run, fake.commits, fake.retries)
+  a.lookup = lookup
+  const update = () => void positions.update([a])
+  /** Looks `a` up, and answers the requests in their order, each with an offset or an error. Returns the requests. */
+  const lookUp = async (...results: (number | Error)[]) => {
+    requests.length = 0
+    update()
+    for (const [i, result] of results.entries())
+      await requests[i]?.respond(typeof result === 'number' ? { offset: String(result) } : { error: result })
+    return requests
+  }
+  return { ...fake, positions, update, lookUp }
+}
+
+type Setting = ReturnType<typeof start>
+
+test.each<[number, boolean, boolean, PartitionState['lookup']]>([
+  [0, false, false, null],
+  [-1, false, false, 'latest'],
+  [-1, true, false, 'earliest'],
+  [-1, false, true, 'earliest'],
+])('committed offset %i, fromBeginning %p, newly added %p: next lookup %p', async (offset, isFirst, wasAdded, next) => {
+  const { a, lookUp } = start('committed', { fromBeginning: () => isFirst })
+  a.partition.wasAdded = wasAdded
+  a.backoff.failed(kafkaError(16))
+  await lookUp(offset)
+  expect([a.lookup, a.backoff.error]).toEqual([next, null])
+})
+
+test.each<[PartitionState['lookup'], number[], number[], number]>([
+  ['earliest', [0], [-2], 0],
+  ['latest', [9], [-1], 9],
+  ['zero', [0, 9], [-2, -1], 0],
+  ['zero', [1, 9], [-2, -1], 9],
+])('the lookup %p, with the offsets %p, commits nothing at a first start', async (lookup, offsets, timestamps, at) => {
+  const { a, lookUp } = start(lookup)
+  a.committed = -1n
+  const requests = await lookUp(...offsets)
+  expect(requests.map(({ topics }) => topics[0]!.partitions[0]!.timestamp)).toEqual(timestamps)
+  expect([a.position, a.initial, a.lookup]).toEqual([BigInt(at), BigInt(at), null])
+})
+
+test('the offset that a seek has looked up is committed', async () => {
+  const { lookUp, sentCommits } = start('latest')
+  await lookUp(9)
+  expect(sentCommits()).toEqual(['0@9'])
+})
+
+test.each<[PartitionState['lookup'], number[], string]>([
+  ['latest', [-1], 'The leader does not know the offset yet'],
+  ['bounds', [-1, 9, 9], 'The leader does not know its offsets yet'],
+  ['range', [0, 9, -1], 'The leader does not know its offsets yet'],
+])('the lookup %p is repeated after the offsets %p', async (lookup, offsets, message) => {
+  const { a, lookUp } = start(lookup)
+  await lookUp(...offsets)
+  expect([a.lookup, a.backoff.error, a.retryAt]).toMatchObject([lookup, { message }, now() + 50])
+})
+
+test.each<[string, (setting: Setting) => unknown, number]>([
+  ['it is in flight', ({ update }) => update(), 1],
+  ['it is in flight to a former leader', ({ update, leaders }) => [update(), leaders.fill(2)], 2],
+  ['the partition is revoked', ({ a }) => (a.partition.phase = 'draining'), 0],
+  ['its handler runs', ({ a, occupy }) => occupy(a), 0],
+  ['the handler of an earlier ownership runs', ({ assign, occupy }) => occupy(assign(0)), 1],
+  ['its handler backs off', ({ a, retries }) => retries.failed(a, new Error('no')), 0],
+])('how many requests a lookup makes if %s', (_, change, count) => {
+  const setting = start('latest')
+  change(setting)
+  setting.update()
+  expect(setting.requests).toHaveLength(count)
+})
+
+test.each([
+  [kafkaError(6), 2, 0],
+  [kafkaError(6), 1, 1e9],
+  [null, 2, 1e9],
+])('a new leader ends only a back-off that a failed request has caused (%#)', (error, leader, retryAt) => {
+  const { a, update, leaders } = start(null)
+  update()
+  a.retryAt = 1e9
+  a.backoff.error = error
+  leaders.fill(leader)
+  update()
+  expect([a.retryAt, a.lookup]).toEqual([retryAt, leader === 2 ? 'bounds' : null])
+})
+
+test('the response of a former leader is ignored, and so is one that a seek has overtaken', async () => {
+  const { a, update, leaders, requests } = start('latest')
+  update()
+  leaders.fill(2)
+  update()
+  await requests[0]!.respond({ offset: '7' })
+  expect(a.position).toBe(0n)
+  a.moveTo(3n)
+  await requests[1]!.respond({ offset: '9' })
+  expect(a.position).toBe(3n)
+})
+
+test('the metadata are refreshed if the leader is unknown, and every second while it does not respond', async () => {
+  const { a, lookUp, update, leaders, cluster } = start('bounds')
+  a.log.epoch = 0
+  leaders.fill(-1)
+  update()
+  leaders.fill(1)
+  const requests = await lookUp(0, 9)
+  await pass(1010)
+  await requests[2]!.respond({ offset: '9' })
+  await pass(1010)
+  expect(cluster.refresh.mock.calls).toEqual([[[a]], [[a]], [[a]]])
+})
+
+test.each<[string, number, number, boolean, number]>([
+  ['the committed offset', 4, 60_001, false, 4],
+  ['where reading began, if that is later', 1, 0, false, 2],
+  ['where reading began, if the commit is 0', 0, 60_001, false, 2],
+  ['where reading began, in the first minute without a commit', -1, 60_000, false, 2],
+  ['where reading began, with fromBeginning', -1, 60_001, true, 2],
+  ['nowhere for a service that never commits', -1, 60_001, false, 6],
+  ['nowhere if all is committed', 8, 0, false, 6],
+])('a rewind goes to %s', async (_, committed, afterMs, isFirst, position) => {
+  const { a, lookUp } = start('rewind', { autoCommit: false, fromBeginning: () => isFirst })
+  a.delivering(2n, 6n)
+  a.moveTo(6n)
+  await pass(afterMs)
+  await lookUp(committed)
+  expect([a.position, a.lookup]).toEqual([BigInt(position), null])
+})
+
+const withheld = kafkaError(78)
+
+// The results are the log's start, its end, its high watermark, and the end of the fetched epoch.
+test.each<[string, PartitionState['lookup'], (number | Error)[], number, boolean]>([
+  ['an intact log', 'bounds', [0, 20, 20, 10], 10, false],
+  ['a lagging high watermark', 'bounds', [0, 5, 5, 10], 10, false],
+  ['a withheld end', 'bounds', [0, withheld, 20, 10], 10, false],
+  ['a withheld high watermark', 'bounds', [0, 20, withheld, 10], 10, false],
+  ['lost records', 'bounds', [0, 5, 5, 5], 5, false],
+  ['lost and new records', 'bounds', [0, 20, 20, 5], 5, true],
+  ['a shorter log', 'range', [0, 5, 5, -1], 5, false],
+  ['an empty log', 'range', [0, 0, 0, -1], 0, false],
+  ['deleted records', 'range', [15, 20, 20, 10], 15, true],
+])('where a reader at offset 10 goes on after finding %s', async (_, lookup, results, position, hasBacklog) => {
+  const { a, lookUp, events } = start(lookup)
+  a.log.accepts(records(0, 10, { lastEpoch: 0 }), 0n)
+  a.log.needsCheck = true
+  a.moveTo(10n)
+  const requests = await lookUp(...results)
+  expect(requests.slice(0, 3).map(({ isolationLevel }) => isolationLevel)).toEqual([1, 1, 0])
+  expect([a.position, a.buffer.hasBacklog]).toEqual([BigInt(position), hasBacklog || null])
+  expect([a.lookup, a.log.needsCheck, a.backoff.error]).toEqual([null, false, null])
+  expect(events.offsetOutOfRange.mock.calls).toEqual(position === 10 ? [] : [[a.partition, 10n, BigInt(position)]])
+})
+
+test.each([
+  [0, 0],
+  [1, 50],
+])('with the log start at %i, a check keeps %i buffered bytes: only the last copy', async (first, bytes) => {
+  const { a, lookUp } = start('range')
+  a.buffer.add(records(0, 5))
+  await lookUp(first, 9, 9)
+  expect([a.position, a.buffer.bytes, a.backoff.error]).toMatchObject([
+    0n,
+    bytes,
+    { message: 'Offset 5 is out of range' },
+  ])
+})
+
+test('a commit beyond the end of the log is withdrawn to the first uncommitted record', async () => {
+  const { a, lookUp, sentCommits } = start('bounds', { autoCommit: false })
+  Object.assign(a, { committed: 30n, position: 9n }).delivering(4n, 9n)
+  await lookUp(0, 9, 9)
+  expect(sentCommits()).toEqual(['0@4'])
+})
+
+test('a broker that hangs up at OffsetForLeaderEpoch twice in a row is no longer asked; one that refuses is', async () => {
+  const { a, lookUp } = start(null)
+  a.log.epoch = 0
+  const hangUp = connectionClosed('no')
+  const outcomes: string[] = []
+  for (const error of [hangUp, null, kafkaError(35), hangUp, hangUp, null]) {
+    Object.assign(a, { lookup: 'bounds', retryAt: 0 })
+    const asked = (await lookUp(0, 9, 9))[3]
+    await (error ? asked?.fail(error) : asked?.respond({}))
+    outcomes.push(asked ? (a.lookup ? 'failed' : 'checked') : 'not asked')
+  }
+  expect(outcomes).toEqual(['failed', 'checked', 'checked', 'failed', 'failed', 'not asked'])
+})

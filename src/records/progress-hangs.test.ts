@@ -1,0 +1,98 @@
+import { expect, test } from '@jest/globals'
+import { Partition } from '../group/partitions'
+import { withFakeTimers } from '../group/testing/fake-timers'
+import { now } from '../timing'
+import { Progress } from './progress'
+import { type FakeRun, fakeRun, records } from './testing/fake-run'
+
+withFakeTimers()
+
+/** Broker 1 leads `a`, whose handler has been silent for `ms`, and broker 2 leads `b`. A session lasts 30 s. */
+function start(ms: number, concurrency: number, changes: Change[]) {
+  const fake = fakeRun({ concurrency })
+  fake.leaders[1] = 2
+  fake.a.buffer.add(records(0, 1))
+  fake.occupy(fake.a, now() - ms)
+  for (const change of changes) change(fake)
+  return new Progress(fake.run, fake.retries)
+}
+
+type Change = (fake: FakeRun) => unknown
+const limited: Change = ({ membership }) => (membership.options.isMaxPollIntervalSet = true)
+const committing: Change = ({ run }) => run.turns.get('t-0')!.pendingCommits++
+const revoked: Change = ({ a }) => (a.partition.phase = 'draining')
+const otherHasRecords: Change = ({ b }) => b.buffer.add(records(0, 1))
+const otherSilentFor =
+  (ms: number): Change =>
+  ({ b, occupy }) =>
+    occupy(b, now() - ms)
+const stoppedFor =
+  (ms: number): Change =>
+  ({ run }) =>
+    (run.stoppedAt = now() - ms)
+const syncedBefore =
+  (ms: number): Change =>
+  ({ membership }) =>
+    (membership.syncedAt = now() - ms)
+const handledBefore =
+  (ms: number): Change =>
+  ({ run }) =>
+    (run.handledAt = now() - ms)
+
+test.each<[number, number, Change[], boolean]>([
+  [60_000, 1, [limited], false],
+  [60_001, 1, [limited], true],
+  [60_001, 1, [limited, committing], false],
+  [30_001, 1, [stoppedFor(30_001)], true],
+  [30_001, 1, [stoppedFor(30_000)], false],
+  [30_000, 1, [stoppedFor(30_001)], false],
+  [60_001, 1, [], false],
+  [60_001, 1, [revoked], true],
+  [60_001, 1, [syncedBefore(60_000)], true],
+  [60_001, 1, [syncedBefore(60_001)], false],
+  [60_001, 1, [otherHasRecords], true],
+  [60_001, 2, [otherHasRecords], false],
+  [60_001, 2, [otherSilentFor(30_000)], false],
+  [60_001, 2, [otherSilentFor(30_001)], true],
+  [60_001, 2, [otherSilentFor(30_001), revoked, ({ leaders }) => leaders.fill(1)], true],
+])(
+  'a member leaves for a silent handler only at its limit, or if stock would be evicted (%#)',
+  (ms, workers, changes, leaves) => {
+    expect(start(ms, workers, changes).isStuck()).toBe(leaves)
+  },
+)
+
+test.each<[number, number, Change[], boolean]>([
+  [3001, 1, [otherHasRecords], true],
+  [3000, 1, [otherHasRecords], false],
+  [3001, 1, [], false],
+  [3001, 1, [otherHasRecords, handledBefore(3000)], false],
+  [30_000, 2, [otherHasRecords], false],
+  [30_001, 2, [otherHasRecords], true],
+])('HEARTBEAT events stop only if the records of all brokers are held up (%#)', (ms, workers, changes, hangs) => {
+  expect(start(ms, workers, changes).hangsFor(3000)).toBe(hangs)
+})
+
+test.each<[Change, unknown]>([
+  [() => {}, { reason: 'its handler makes no progress', progress: 99_995 }],
+  [committing, { reason: 'its handler waits for a commit', progress: 99_995 }],
+  [({ run }) => run.partitions.clear(), null],
+  [
+    ({ run, leaders }) => [run.turns.clear(), leaders.fill(-1)],
+    { reason: expect.stringContaining('other partitions'), progress: 0n },
+  ],
+  [
+    ({ run, a }) => [run.turns.clear(), (a.backoff.error = 'no')],
+    { reason: expect.stringContaining('other partitions'), progress: 0n },
+  ],
+  [
+    ({ run, a }) => [run.turns.clear(), (a.lookup = 'bounds')],
+    { reason: 'it cannot be fetched from broker 1', progress: 0n },
+  ],
+  [
+    ({ run, a, leaders }) => [run.turns.clear(), leaders.fill(-1), (a.lookup = 'bounds')],
+    { reason: 'it has no leader', progress: 0n },
+  ],
+])('what holds up a partition that has records, and how its progress shows (%#)', (change, obstacle) => {
+  expect(start(5, 1, [change]).obstacleOf(new Partition('t', 0))).toEqual(obstacle)
+})

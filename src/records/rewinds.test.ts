@@ -1,0 +1,81 @@
+import { expect, test } from '@jest/globals'
+import { withFakeTimers } from '../group/testing/fake-timers'
+import { now } from '../timing'
+import { Rewinds } from './rewinds'
+import { durationOf, type FakeRun, fakeRun, type Options, pass } from './testing/fake-run'
+
+withFakeTimers()
+
+/** A handler has returned from the first five records of `a`, which are not committed. */
+function start(options?: Options) {
+  const fake = fakeRun({ autoCommit: false, ...options })
+  fake.a.delivering(0n, 5n)
+  fake.commits.resolve(fake.a, 5n)
+  return { ...fake, rewinds: new Rewinds(fake.run, fake.commits, fake.seeks) }
+}
+
+const commit = ({ commits }: FakeRun) =>
+  void commits.commit({ topics: [{ topic: 't', partitions: [{ partition: 0, offset: 5 }] }] })
+const respond = ({ requests }: FakeRun) => void requests[0]!.respond()
+const seek = (id: number) => (fake: FakeRun) => fake.seeks.request(`t-${id}`, 2n)
+const revoke = ({ b }: FakeRun) => (b.partition.phase = 'draining')
+
+test.each<[string, Options, ((fake: FakeRun) => unknown)[], number, string | null]>([
+  ['nothing happens', {}, [], 300, 'rewind'],
+  ['autoCommit is on', { autoCommit: true }, [], 0, null],
+  ['a transaction has committed', { takeTransactionOffset: () => 5n }, [], 0, 'rewind'],
+  ['a commit is pending', {}, [commit], 300, null],
+  ['a commit is accepted', {}, [commit, respond], 50, null],
+  ['the partition is sought', {}, [seek(0)], 30, null],
+  ['the consumer stops', {}, [({ run }) => run.stop()], 30, 'rewind'],
+])('how long handlers wait for the listeners of a rebalance if %s', async (_, options, steps, ms, lookup) => {
+  const fake = start(options)
+  for (const [i, step] of steps.entries()) setTimeout(() => step(fake), 25 + 20 * i)
+  expect(await durationOf(fake.rewinds.around(async () => {}))).toBe(ms)
+  expect([fake.a.lookup, fake.b.lookup, fake.a.retryAt]).toEqual([lookup, null, 0])
+})
+
+test.each<[((fake: FakeRun) => unknown)[], number]>([
+  [[seek(0)], 300],
+  [[seek(0), seek(1)], 0],
+  [[seek(0), revoke], 0],
+])('a service that has sought before gets time to seek each of its active partitions (%#)', async (steps, ms) => {
+  const fake = start()
+  seek(1)(fake)
+  expect(await durationOf(fake.rewinds.around(async () => void steps.map(step => step(fake))))).toBe(ms)
+})
+
+test.each([
+  [true, -1, 2300],
+  [true, 0, 0],
+  [false, -1, 0],
+])('a rewind waits for a seek only without a commit: seeks %p, committed %i', async (wasCalled, committed, ms) => {
+  const { rewinds, seeks, a } = start()
+  seeks.wasCalled = wasCalled
+  a.committed = BigInt(committed)
+  const startedAt = now()
+  await durationOf(rewinds.around(async () => {}))
+  expect([a.retryAt, a.buffer.fetchOffset]).toEqual([ms && startedAt + ms, 5n])
+})
+
+test('uncommittedOffsets() lists a partition that is to be rewound only during the REBALANCING event', async () => {
+  const { rewinds, commits, a } = start()
+  const counts: number[] = []
+  const look = () => void counts.push(commits.uncommitted().topics.length)
+  void rewinds.around(async () => look())
+  look()
+  await pass(300)
+  look()
+  a.lookup = null
+  look()
+  expect(counts).toEqual([1, 0, 0, 1])
+})
+
+test('handlers start again only for the partitions that GROUP_JOIN has listed', async () => {
+  const { rewinds, a, b, passes } = start()
+  await rewinds.finishCalls()
+  expect([a.awaitsEvents, b.awaitsEvents]).toEqual([true, true])
+  rewinds.announced(new Set([a.partition]))
+  await pass()
+  expect([a.awaitsEvents, b.awaitsEvents, passes]).toEqual([false, true, ['all']])
+})

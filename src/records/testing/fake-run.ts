@@ -1,0 +1,213 @@
+import { jest } from '@jest/globals'
+import type { ByTopic, FetchedPartition, FetchSettings } from '../../cluster/requests'
+import { Partition } from '../../group/partitions'
+import { Condition } from '../../timing'
+import { Commits } from '../commits'
+import { Retries } from '../retries'
+import { Seeks } from '../seeks'
+import type { Attempt, Batch, Service } from '../service'
+import { PartitionState, RunState } from '../state'
+
+export const kafkaError: (code: number) => Error = require('kafkajs/src/protocol/error').createErrorFromCode
+
+export const pass = (ms = 0) => jest.advanceTimersByTimeAsync(ms)
+
+/** A partition's part of a Fetch response, with the records from `from` up to `to`. Each has 10 bytes. */
+export const records = (from: number, to: number, rest: Partial<FetchedPartition> = {}): FetchedPartition => ({
+  partition: 0,
+  records: Buffer.alloc(10 * (to - from)),
+  nextOffset: to > from ? BigInt(to) : -1n,
+  highWatermark: BigInt(to),
+  lastStableOffset: -1n,
+  abortedTransactions: [],
+  preferredReadReplica: -1,
+  firstEpoch: -1,
+  lastEpoch: -1,
+  ...rest,
+})
+
+const batchOf = (messages: Batch['messages']): Batch => ({
+  highWatermark: '',
+  messages,
+  firstOffset: () => messages[0]?.offset ?? null,
+  lastOffset: () => messages.at(-1)!.offset,
+})
+
+type Body = { topics: ByTopic<{ partition: number; offset?: string; timestamp?: number }> } & Partial<FetchSettings>
+
+/** A request that the fake broker has got. It stays open until the test ends it. */
+interface Request extends Body {
+  api: string
+  ids: number[]
+  /** Gives the request's partitions these results, and any further ones the last. Null leaves a partition out. */
+  respond(...results: (object | null)[]): Promise<void>
+  fail(error: unknown): Promise<void>
+}
+
+function fakeBroker() {
+  const requests: Request[] = []
+  const handle = (api: string) => (body: Body) =>
+    new Promise((resolve, reject) => {
+      const ids = body.topics.flatMap(({ partitions }) => partitions.map(({ partition }) => Number(partition)))
+      const respond: Request['respond'] = (...results) => {
+        const partitions = ids.flatMap((partition, i) => {
+          const result = results[Math.min(i, results.length - 1)]
+          return result === null ? [] : { ...result, partition }
+        })
+        resolve({ responses: [{ topic: body.topics[0]!.topic, partitions }] })
+        return pass()
+      }
+      const fail = (error: unknown) => {
+        reject(error)
+        return pass()
+      }
+      requests.push({ ...body, api, ids, respond, fail })
+    })
+  const apis = ['fetch', 'offsetCommit', 'offsetFetch', 'listOffsets', 'offsetForLeaderEpoch']
+  const broker = Object.fromEntries(apis.map(api => [api, handle(api)]))
+  return { requests, send: (request: (broker: object) => unknown) => request(broker) }
+}
+
+export type Options = Partial<Omit<Service, 'fetch' | 'events'> & FetchSettings>
+
+function fakeService({ maxWaitTime = 5000, minBytes = 1, maxBytes = 1000, isolationLevel = 1, ...rest }: Options) {
+  const paused = new Set<number>()
+  const service = {
+    topics: ['t'],
+    fetch: { maxWaitTime, minBytes, maxBytes, isolationLevel, rackId: '' },
+    maxBytesPerPartition: 100,
+    concurrency: 1,
+    autoCommit: true,
+    autoCommitInterval: null,
+    autoCommitThreshold: null,
+    eachBatchAutoResolve: true,
+    eachMessage: undefined,
+    eachBatch: undefined,
+    events: {
+      fetchStarted: jest.fn(),
+      fetchEnded: jest.fn(),
+      batchStarted: jest.fn(),
+      batchEnded: jest.fn(),
+      committed: jest.fn(),
+      handlerFailed: jest.fn(),
+      offsetOutOfRange: jest.fn(),
+      readReplicaChanged: jest.fn(),
+    },
+    fromBeginning: () => false,
+    isPaused: ({ id }: Partition) => paused.has(id),
+    pause: () => () => {},
+    takeTransactionOffset: () => undefined,
+    /** Three retries, each after 100 ms. */
+    async retry(attempt: Attempt) {
+      for (let count = 0; count < 3; count++)
+        try {
+          return await attempt(count, 100)
+        } catch {
+          await new Promise(resolve => setTimeout(resolve, 100))
+        }
+      return attempt(3, 100)
+    },
+    decode: async (_: string, from: bigint, { records }: FetchedPartition) =>
+      batchOf(Array.from({ length: Math.floor(records.length / 10) }, (_, i) => ({ offset: `${from + BigInt(i)}` }))),
+    join: (batches: readonly Batch[]) => batchOf(batches.flatMap(({ messages }) => messages)),
+    rebalanceError: () => kafkaError(27),
+    ...rest,
+  }
+  return { service: service satisfies Service, paused }
+}
+
+/**
+ * Makes the shared parts of a running consume loop, with a fake service, membership and cluster. The member has the
+ * partitions `a` and `b` of topic `t`, at the committed offset 0, and broker 1 leads them. Back-offs have no jitter.
+ * The loop's passes start nothing, and are only noted in `passes`. Needs `withFakeTimers()`.
+ */
+export function fakeRun(options: Options = {}) {
+  jest.advanceTimersByTime(100_000)
+  jest.spyOn(Math, 'random').mockReturnValue(0.5)
+  const { service, paused } = fakeService(options)
+  const { requests, send } = fakeBroker()
+  const membership = {
+    changed: new Condition(),
+    config: { sessionTimeout: 30_000 },
+    options: { maxPollIntervalMs: 60_000, isMaxPollIntervalSet: false },
+    mayConsume: true,
+    mayCommit: true,
+    hasSession: true,
+    isAlive: true,
+    isHeartbeatLate: false,
+    catchUpHeartbeat: jest.fn(async () => {}),
+    revokedAllAt: Number.POSITIVE_INFINITY,
+    syncedAt: 0,
+    handOver: '',
+    lastRound: undefined as { afterLoss: boolean } | undefined,
+  }
+  const leaders = [1, 1]
+  const brokers = new Map([1, 2].map(nodeId => [nodeId, { nodeId, host: 'kafka', port: nodeId }]))
+  const close = jest.fn()
+  const cluster = {
+    brokers,
+    send: (_: unknown, request: () => unknown) => send(request),
+    connect: jest.fn(() => ({ send, close })),
+    leaderOf: (_: string, id: number) => brokers.get(leaders[id]!),
+    partitions: () => leaders,
+    refresh: jest.fn(),
+    refreshIfOld: jest.fn(),
+    maxAgeMs: 300_000,
+  }
+  const reporter = { warnOnce: jest.fn(), forget: jest.fn() }
+  const coordinator = { send, failed: jest.fn() }
+  const passes: (number[] | 'all')[] = []
+  const update = (changed: readonly PartitionState[], isAll: boolean) =>
+    passes.push(isAll ? 'all' : changed.map(({ partition }) => partition.id))
+  const crash = jest.fn()
+  const run = new RunState(
+    service,
+    membership as never,
+    cluster as never,
+    coordinator as never,
+    reporter as never,
+    update,
+    crash,
+  )
+  run.isRunning = true
+  const assign = (id: number) => {
+    const state = new PartitionState(Object.assign(new Partition('t', id), { phase: 'active' }), service)
+    Object.assign(state, { awaitsEvents: false, lookup: null, committed: 0n }).moveTo(0n)
+    run.partitions.set(state.name, state)
+    return state
+  }
+  /** Lets a handler of the partition seem to run, without progress since `progressAt`. */
+  const occupy = (state: PartitionState, progressAt = performance.now()) => {
+    const turn = { state, progressAt, pendingCommits: 0 }
+    run.turns.set(state.name, turn)
+    return turn
+  }
+  /** The offsets of each OffsetCommit request so far, such as `0@5 1@7`. */
+  const sentCommits = () =>
+    requests
+      .filter(({ api }) => api === 'offsetCommit')
+      .map(({ topics }) => topics[0]!.partitions.map(({ partition, offset }) => `${partition}@${offset}`).join(' '))
+  const commits = new Commits(run)
+  const parts = { run, commits, seeks: new Seeks(run, commits), retries: new Retries(run), a: assign(0), b: assign(1) }
+  const fakes = { service, events: service.events, membership, cluster, coordinator, reporter, crash, close }
+  return { ...parts, ...fakes, paused, leaders, requests, passes, assign, occupy, sentCommits }
+}
+
+export type FakeRun = ReturnType<typeof fakeRun>
+
+/** How many ms pass until `promise` settles; infinite if that takes more than a minute. */
+export async function durationOf(promise: Promise<unknown>): Promise<number> {
+  const startedAt = performance.now()
+  let ms = Number.POSITIVE_INFINITY
+  const note = () => (ms = performance.now() - startedAt)
+  promise.then(note, note)
+  await pass(60_000)
+  return ms
+}
+
+/** Commits manually. Resolves with `ok`, or the type of the error. */
+export const commit = ({ commits }: FakeRun, offset: number, partition = 0, topic = 't') =>
+  commits.commit({ topics: [{ topic, partitions: [{ partition, offset }] }] }).then(
+    () => 'ok',
+    error => error.type,
+  )
