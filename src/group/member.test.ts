@@ -4,7 +4,19 @@ import { stockName } from '../report/rebalance-report'
 import { now } from '../timing'
 import { Member } from './member'
 import { ProtocolProbe } from './protocol-probe'
-import { after, fakeConsumer, fakeGroup, groupMember, joined, kafkaError, never, synced, t } from './testing/fake-group'
+import { StateDirectory } from './state-directory'
+import {
+  after,
+  fakeConsumer,
+  fakeGroup,
+  groupMember,
+  joined,
+  kafkaError,
+  metadata,
+  never,
+  synced,
+  t,
+} from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
@@ -220,3 +232,109 @@ test.each([
     expect(broker.syncGroup).toHaveBeenCalledTimes(rounds)
   },
 )
+
+test('slow files delay a start and a stop by half a second, and only the first join looks for dead members', async () => {
+  const findDead = jest.spyOn(StateDirectory.prototype, 'findDead').mockImplementation(never)
+  const keep = jest.spyOn(StateDirectory.prototype, 'keep').mockImplementation(never)
+  jest.spyOn(StateDirectory.prototype, 'close').mockImplementation(never)
+  const { member, broker } = create({ stateDirectory: '/slow' })
+  expect(await timed(member.start())).toEqual([undefined, 500])
+  expect(keep.mock.calls.flat()).toEqual(
+    [null, { generation: 1, partitions: t(0, 1) }].map(last => ({ memberId: 'a', last })),
+  )
+  broker.heartbeat.mockRejectedValueOnce(kafkaError('UNKNOWN_MEMBER_ID'))
+  await pass(1000)
+  expect([await timed(member.stop()), findDead.mock.calls.length]).toEqual([[undefined, 500], 1])
+})
+
+test.each([
+  ['cooperative-sticky', 2],
+  ['sticky', 1],
+])('a %s member that is asked to rejoin while a handler is busy has joined %d times', async (strategy, joins) => {
+  const { membership, subscription, busy, reasons } = await started()
+  subscription.strategies = [strategy]
+  await pass(100)
+  busy.add(0)
+  membership.rejoin('asked')
+  await pass(5000)
+  expect([membership.state, reasons().length]).toEqual(['consuming', joins])
+  expect(membership.revokedAllAt).toBe(joins === 1 ? 100 : Number.POSITIVE_INFINITY)
+  busy.clear()
+  membership.changed.notify()
+  await pass(0)
+  expect([reasons().length, membership.revokedAllAt]).toEqual([2, Number.POSITIVE_INFINITY])
+})
+
+test('a cooperative member gives a release drainTimeoutMs before it joins with what it holds', async () => {
+  const { membership, broker, consumer, reasons } = await started({ drainTimeoutMs: 500 })
+  await pass(100)
+  consumer.flush.mockImplementation(never)
+  broker.syncGroup.mockResolvedValue(synced(t(1)))
+  membership.rejoin('first')
+  await pass(100)
+  membership.rejoin('second')
+  await pass(399)
+  expect(reasons().at(-1)).toBe('first')
+  await pass(1)
+  expect(reasons().at(-1)).toBe('second')
+})
+
+test('a stable member joins again when a heartbeat finds its topic deleted', async () => {
+  const { broker, cluster, reasons, listener } = await started()
+  await pass(100)
+  cluster.update(metadata({ t: 0 }))
+  broker.metadata.mockResolvedValue(metadata({}))
+  broker.syncGroup.mockResolvedValue(synced([]))
+  await pass(1000)
+  expect(reasons()[1]).toBe('topic t was deleted')
+  expect(listener.heartbeat).toHaveBeenCalledTimes(broker.heartbeat.mock.calls.length)
+})
+
+test('a member that is expelled while it waits for a JoinGroup response joins again at once', async () => {
+  const { broker, membership, reasons } = await started()
+  broker.joinGroup.mockImplementationOnce(never)
+  membership.rejoin('asked')
+  await pass(100)
+  broker.heartbeat.mockRejectedValueOnce(kafkaError('UNKNOWN_MEMBER_ID'))
+  await pass(500)
+  expect([membership.state, reasons().length]).toEqual(['consuming', 3])
+})
+
+test.each<[string, number, (parts: ReturnType<typeof create>) => unknown]>([
+  ['in a stable group', 0, () => {}],
+  ['during a round', 1, ({ broker }) => broker.syncGroup.mockImplementation(never)],
+  [
+    'with a revoked partition',
+    1,
+    ({ broker, busy }) => [busy.add(0), broker.syncGroup.mockResolvedValue(synced(t(1)))],
+  ],
+])('a static member that stops %s sends %d LeaveGroup requests', async (_, count, prepare) => {
+  const parts = await started({ groupInstanceId: 'pod' })
+  prepare(parts)
+  parts.membership.rejoin('asked')
+  await pass(100)
+  parts.busy.clear()
+  await timed(parts.member.stop())
+  expect(parts.broker.leaveGroup).toHaveBeenCalledTimes(count)
+})
+
+test('a stop waits for a late heartbeat only until it is answered, and then commits', async () => {
+  const { member, broker, membership, consumer } = await started()
+  const answered = after(8000)
+  broker.heartbeat.mockImplementation(() => answered)
+  membership.sessionMs = 6000
+  await pass(7000)
+  expect((await timed(member.stop()))[1]).toBeLessThanOrEqual(2000)
+  expect(consumer.flush).toHaveBeenCalled()
+})
+
+test('a stop waits for onPartitionsLost, but not for a heartbeat if no partition is left', async () => {
+  const { member, broker, membership } = await started({ onPartitionsLost: () => after(8000) })
+  broker.heartbeat.mockRejectedValueOnce(kafkaError('ILLEGAL_GENERATION'))
+  broker.joinGroup.mockImplementation(never)
+  membership.sessionMs = 6000
+  await pass(7020)
+  const stopping = member.stop()
+  await pass(0)
+  expect([membership.state, await timed(stopping)]).toEqual(['out', [undefined, 1000]])
+})

@@ -29,3 +29,17 @@ test('listOf sorts by topic and partition', () => {
   const audit = { topic: 'audit', partitions: [1] }
   expect(listOf(new Partitions().assign([...orders(10, 9), audit], 1))).toEqual([audit, ...orders(9, 10)])
 })
+
+test('a revoked partition that returns still waits for its callback, and stays revoked once its release has begun', () => {
+  const all = new Partitions()
+  const [waiting, releasing] = all.assign(orders(0, 1), 0)
+  expect(waiting).toMatchObject({ phase: 'waiting', isAnnounced: false, wasInMetadata: false, wasAdded: false })
+  all.revokeAll()
+  releasing!.isReleasing = true
+  expect(all.assign(orders(0, 1), 1)).toEqual([])
+  expect(all.held.map(({ phase }) => phase)).toEqual(['waiting', 'draining'])
+})
+
+test.each(['abc', 'cab', 'bca', 'cba'])('listOf sorts the topics %s', names => {
+  expect(listOf([...names].map(topic => ({ topic, id: 0 }))).map(({ topic }) => topic)).toEqual(['a', 'b', 'c'])
+})

@@ -10,7 +10,9 @@ import { prometheusMetrics } from '../report/prometheus'
 import type { Group } from './membership'
 import { Predecessors } from './predecessors'
 import { Reporter } from './reporter'
+import { type DeadNote, StateDirectory } from './state-directory'
 import { Subscription } from './subscription'
+import { fakeGroup, fakeMember, kafkaError } from './testing/fake-group'
 
 jest.setTimeout(120_000)
 // A member joins without waiting for slow files. These tests wait, however busy the machine is.
@@ -113,5 +115,69 @@ test('with stateDirectory false nobody is removed, and a directory that cannot b
   expect(await start(new Set('a'), { stateDirectory: false })).toMatchObject({ asked: [], lines: [] })
   const { lines } = await start(new Set('a'), { stateDirectory: '/dev/null' })
   await started.at(-1)!.replace(Promise.resolve())
-  expect(lines).toMatchObject([{ event: 'state-directory-unusable', stateDirectory: '/dev/null' }])
+  const message = expect.stringMatching(/^Cannot use .dev.null .+ENOTDIR.+the option stateDirectory/)
+  expect(lines).toMatchObject([{ event: 'state-directory-unusable', stateDirectory: '/dev/null', message }])
+})
+
+/** A member that finds these notes without any process having died. `isTaken` means that others are faster. */
+function finding(contents: unknown[], isTaken = false) {
+  const member = fakeGroup()
+  member.coordinator.memberId = 'new'
+  const keep = jest.spyOn(StateDirectory.prototype, 'keep').mockResolvedValue()
+  const take = jest.fn(async () => !isTaken)
+  const file = { isLabelled: false, hasLabel: () => true, setLabel: async () => {}, take }
+  jest
+    .spyOn(StateDirectory.prototype, 'findDead')
+    .mockResolvedValue(contents.map((content): DeadNote => ({ content, ...file })))
+  return { ...member, keep, take, predecessors: new Predecessors(directory, member.group) }
+}
+
+test.each([
+  [claims(0, [0], 't'), 1],
+  [claims(-1, [0], 't'), 0],
+  [claims(1, [0, -1], 't'), 0],
+  [{ generation: '1', partitions: [] }, 0],
+  [{ generation: 1, partitions: [{ topic: 7, partitions: [0] }] }, 0],
+  [{ generation: 1, partitions: [{ topic: 't', partitions: 0 }] }, 0],
+  [{ generation: 1, partitions: [{ topic: 't', partitions: [0] }, null] }, 0],
+])('a note with the claims %j removes %d members', async (last, removed) => {
+  const { predecessors, broker } = finding([{ memberId: 'a', last }])
+  await predecessors.replace(Promise.resolve())
+  expect(broker.leaveGroup).toHaveBeenCalledTimes(removed)
+})
+
+test('inherited claims are noted at once, and the newest win in whichever order the notes are found', async () => {
+  const notes = [2, 3, 1].map(generation => ({ memberId: `m${generation}`, last: claims(generation, [0], 't') }))
+  const { predecessors, keep, take, lines } = finding(notes)
+  await predecessors.replace(Promise.resolve())
+  expect([keep.mock.calls, take.mock.calls.length]).toEqual([[[{ memberId: 'new', last: notes[1]!.last }]], 1])
+  expect(lines).toMatchObject([{ level: 'warn', fields: { predecessor: 'm3', removed: 3 } }])
+})
+
+test.each([
+  ['has claims of its own', claims(1, [1], 't'), false, 0],
+  ['loses the race for the note', null, true, 1],
+])('a member that %s removes the dead one, but inherits nothing', async (_, last, isTaken, takes) => {
+  const { predecessors, subscription, take, lines } = finding([{ memberId: 'a', last: claims(7, [0], 't') }], isTaken)
+  subscription.last = last
+  await predecessors.replace(Promise.resolve())
+  expect([subscription.last, take.mock.calls.length]).toEqual([last, takes])
+  expect(lines).toMatchObject([{ fields: { predecessor: 'a', removed: 1, partitions: 0 } }])
+})
+
+test('a note without claims is deleted with its member, but not before this one has an id', async () => {
+  const { predecessors, broker, take } = finding(
+    [null, { generation: 1, partitions: [] }].map(last => ({ memberId: 'a', last })),
+  )
+  await predecessors.replace(Promise.reject(kafkaError('GROUP_LOAD_IN_PROGRESS')))
+  expect(broker.leaveGroup).not.toHaveBeenCalled()
+  await predecessors.replace(Promise.resolve())
+  expect(take).toHaveBeenCalledTimes(2)
+})
+
+test('only a dynamic member with an id leaves a note', () => {
+  const { keep } = finding([])
+  for (const { group } of [fakeGroup(), fakeMember({ groupInstanceId: 'pod' }), fakeMember()])
+    new Predecessors(directory, group).leaveNote()
+  expect(keep.mock.calls).toEqual([[{ memberId: 'a', last: null }]])
 })

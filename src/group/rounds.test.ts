@@ -5,7 +5,7 @@ import { decodeAssignment } from '../protocol'
 import { stockName } from '../report/rebalance-report'
 import { HandOver } from './hand-over'
 import { Rounds } from './rounds'
-import { after, fakeGroup, groupMember, joined, kafkaError, metadata, synced, t } from './testing/fake-group'
+import { after, fakeGroup, groupMember, host, joined, kafkaError, metadata, synced, t } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 import { TopicWatch } from './topic-watch'
 
@@ -168,4 +168,36 @@ test.each([
   expect(afterRestart).toHaveBeenCalledTimes(count)
   await round()
   expect([afterRestart.mock.calls.length, watch.mock.calls.length]).toEqual([count, 2 - count])
+})
+
+test.each([
+  ['range', ['topics-separated']],
+  ['sticky', []],
+  ['cooperative-sticky', []],
+  [null, []],
+])('a sticky leader that separates topics after a round of %s warns: %j', async (before, events) => {
+  const { round, broker, lines } = start()
+  broker.metadata.mockResolvedValue(metadata({ t: 3, u: 3 }))
+  const topics = ['t', 'u']
+  const members = ['a', 'b'].map((id, i) =>
+    groupMember(id, { topics, generationId: 1, ownedPartitions: topics.map(topic => ({ topic, partitions: [i] })) }),
+  )
+  if (before) await round(synced([]), { groupProtocol: before })
+  await round(synced([]), { leaderId: 'a', members })
+  expect(lines.filter(({ level }) => level === 'warn').map(({ fields }) => fields.event)).toEqual(events)
+})
+
+test('a leader prefers the racks of the members, and watches all topics of the group', async () => {
+  const { round, broker, topicWatch } = start()
+  const watch = jest.spyOn(topicWatch, 'watch').mockResolvedValue()
+  const { brokers, topicMetadata } = metadata({ u: 2 })
+  topicMetadata[0]!.partitionMetadata[0]!.replicas = [2]
+  broker.metadata.mockResolvedValue({ brokers: [...brokers, { ...host(2), rack: 'west' }], topicMetadata })
+  const members = Object.entries({ a: 'east', b: 'west' }).map(([id, rackId]) =>
+    groupMember(id, { topics: ['u'], rackId }),
+  )
+  await round(synced([]), { leaderId: 'a', members })
+  const sent = broker.syncGroup.mock.calls[0]![0].groupAssignment
+  expect(sent.map(each => decodeAssignment(each.memberAssignment).partitions[0]!.partitions)).toEqual([[1], [0]])
+  expect(watch.mock.calls).toEqual([[['u'], new Map([['u', [['west'], ['east']]]])]])
 })

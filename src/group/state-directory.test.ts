@@ -7,6 +7,7 @@ import os from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
+import { timers } from '../timing'
 import { defaultStateDirectory, StateDirectory } from './state-directory'
 
 jest.setTimeout(120_000)
@@ -143,6 +144,10 @@ describe('a living process is not taken for dead', () => {
     expect(await dead()).toEqual([])
     fs.writeFileSync(note, JSON.stringify({ ...JSON.parse(text), pid: 2 ** 30 }))
     expect(await dead()).toEqual(['lives'])
+    jest.spyOn(process, 'kill').mockImplementation(() => {
+      throw Object.assign(new Error('The process belongs to another user'), { code: 'EPERM' })
+    })
+    expect(await dead()).toEqual([])
   })
 
   test('in a copy of its directory', async () => {
@@ -231,17 +236,18 @@ describe('what cannot be trusted or used proves nothing', () => {
 
 test('files of any group that nobody has renewed for ten minutes are deleted, and no others', async () => {
   await killed()
-  fs.writeFileSync(join(folder, 'foreign.txt'), '')
+  const foreign = ['0123456789ab-01234567.note.bak', 'foreign.txt', 'x0123456789ab-01234567.note']
+  for (const name of foreign) fs.writeFileSync(join(folder, name), '')
   const age = (minutes: number) => {
     const time = Date.now() / 1000 - 60 * minutes
     for (const name of fs.readdirSync(folder)) fs.utimesSync(join(folder, name), time, time)
   }
   age(9)
   await dead('payments')
-  expect(fs.readdirSync(folder)).toHaveLength(3)
+  expect(fs.readdirSync(folder)).toHaveLength(5)
   age(11)
   await dead('payments')
-  expect(fs.readdirSync(folder)).toEqual(['foreign.txt'])
+  expect(fs.readdirSync(folder).sort()).toEqual(foreign)
 })
 
 test('close() leaves no file, also while a note is being written, and nothing is written after it', async () => {
@@ -260,3 +266,79 @@ test('the default directory is /dev/shm in Kubernetes, none on Windows, and else
   jest.spyOn(os, 'platform').mockReturnValue('win32')
   expect(defaultStateDirectory()).toBe(false)
 })
+
+const noted = () => JSON.parse(fs.readFileSync(fileOf('.note'), 'utf8'))
+const unready = () => fileOf('.sock').replace(/sock$/, 'new')
+
+test('a note is private, has the latest content, and is renewed every minute until close()', async () => {
+  const [setInterval, clearInterval] = [jest.spyOn(timers, 'setInterval'), jest.spyOn(timers, 'clearInterval')]
+  const directory = open()
+  await directory.keep('first')
+  const files = [fileOf('.note'), fileOf('.sock')]
+  fs.writeFileSync(unready(), 'torn')
+  const saving = directory.keep('second')
+  expect(directory.keep('third')).toBe(saving)
+  await saving
+  expect([noted().content, fs.statSync(files[0]!).mode & 0o777]).toEqual(['third', 0o600])
+  for (const file of files) fs.lutimesSync(file, 0, 0)
+  expect(setInterval.mock.calls).toEqual([[expect.any(Function), 60_000]])
+  await (setInterval.mock.calls[0]![0] as () => unknown)()
+  for (const file of files) expect(Math.abs(Date.now() - fs.statSync(file).mtimeMs)).toBeLessThan(600_000)
+  fs.writeFileSync(unready(), 'torn')
+  await directory.close()
+  await directory.close()
+  expect([errors, fs.readdirSync(folder)]).toEqual([[], []])
+  expect(clearInterval).toHaveBeenCalledWith(setInterval.mock.results[0]!.value as NodeJS.Timeout)
+})
+
+test('a socket hangs up on whoever connects, and is closed once its file is gone', async () => {
+  const directory = open()
+  await directory.keep('lives')
+  await once(connect(fileOf('.sock')).resume(), 'end')
+  fs.renameSync(fileOf('.sock'), join(parent, 'moved'))
+  await directory.keep('lives')
+  await expect(once(connect(join(parent, 'moved')), 'connect')).rejects.toMatchObject({ code: 'ECONNREFUSED' })
+})
+
+test('a file that cannot be replaced is reported', async () => {
+  const directory = open()
+  await directory.keep('first')
+  fs.mkdirSync(unready())
+  await directory.keep('second')
+  expect([errors, noted().content]).toEqual([[expect.stringContaining('unlink')], 'first'])
+})
+
+test.each([
+  [103, []],
+  [104, [expect.stringContaining('can have 103 bytes')]],
+])('a socket whose path has %d bytes', async (bytes, expected) => {
+  const padding = 'x'.repeat(bytes - `${folder}//0123456789ab-01234567.sock`.length)
+  await open('orders', join(parent, padding)).keep('note')
+  expect(errors).toEqual(expected)
+})
+
+test('neither an unfinished file nor a link is a note, and a note that has vanished cannot be taken', async () => {
+  await killed()
+  const [note] = await open().findDead()
+  const path = fileOf('.note')
+  fs.renameSync(path, unready())
+  fs.symlinkSync(unready(), path)
+  expect(await dead()).toEqual([])
+  fs.rmSync(path)
+  await note!.setLabel('kafka1:9092')
+  fs.mkdirSync(path)
+  expect([await note!.take(), fs.readdirSync(folder).length]).toEqual([false, 3])
+})
+
+const onLinux = process.platform === 'linux' ? test : test.skip
+onLinux(
+  "on Linux, a dead process' id may be in use again, and its note counts only under the same boot id",
+  async () => {
+    await killed()
+    fs.writeFileSync(fileOf('.note'), JSON.stringify({ ...noted(), pid: process.pid }))
+    expect(await dead()).toEqual(['wait'])
+    fs.writeFileSync(fileOf('.note'), JSON.stringify({ ...noted(), pid: 2 ** 30 }))
+    jest.spyOn(os, 'platform').mockReturnValue('darwin')
+    expect(await dead()).toEqual([])
+  },
+)

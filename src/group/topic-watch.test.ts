@@ -128,3 +128,46 @@ test('a member gives up a topic that has left its metadata only if the coordinat
   await check()
   expect(read).toHaveBeenCalledTimes(2)
 })
+
+test.each([
+  ['nothing', []],
+  ['a topic that exists', ['t']],
+])('a leader that has planned %s makes no early check', async (_, topics) => {
+  const { watch, read } = start({ t: 1 })
+  void watch.watch(topics, new Map(topics.map(topic => [topic, withoutRacks(1)])))
+  await pass(1.5 * maxAgeMs)
+  expect(read).toHaveBeenCalledTimes(topics.length)
+  watch.stop()
+  expect(jest.getTimerCount()).toBe(0)
+})
+
+test('a topic that is unavailable for another reason does not count as deleted, nor does a failed check', async () => {
+  const { watch, read, reasons, partitions, cached } = start({ t: 1 })
+  read.mockResolvedValue({ found: new Map(), failed: new Map([['t', topicErrors.leaderNotAvailable]]) })
+  partitions.activate(partitions.assign([{ topic: 't', partitions: [0] }], 1)[0]!)
+  await watch.checkForDeleted()
+  cached.clear()
+  read.mockRejectedValueOnce(new Error('denied'))
+  for (const _ of ['fails', 'succeeds']) await watch.checkForDeleted()
+  void watch.watch(['t'], new Map([['t', withoutRacks(1)]]))
+  await pass(maxAgeMs)
+  expect([read.mock.calls.length, reasons]).toEqual([3, []])
+})
+
+test('a restarted static member that cannot describe its group watches as a follower', async () => {
+  const { watch, read, describeGroup } = start({ t: 1 })
+  describeGroup.mockRejectedValue(new Error('denied'))
+  void watch.afterRestart(['t'])
+  await pass(2000 + maxAgeMs - 1)
+  expect(read).not.toHaveBeenCalled()
+  await pass(1)
+  expect(read.mock.calls).toEqual([[['t']]])
+})
+
+test('a restarted static member notices a topic that has appeared while it was down', async () => {
+  const { watch, members, reasons } = start({ t: 1 })
+  members.push({ memberMetadata: encodeSubscription({ topics: ['t'] }), memberAssignment: new Uint8Array() })
+  void watch.afterRestart(['t'])
+  await pass(2100)
+  expect(reasons).toEqual(['topic t has appeared'])
+})

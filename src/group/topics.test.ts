@@ -35,3 +35,11 @@ test('a replica keeps its rack while its broker is down', async () => {
   const { found, failed } = await topics.read(['t'])
   expect([found.get('t'), failed.size]).toEqual([[[null], ['a', 'b']], 0])
 })
+
+test('a partition that the response leaves out has no racks', async () => {
+  const { topics } = start(
+    [],
+    [{ topic: 't', topicErrorCode: 0, partitionMetadata: [{ partitionId: 1, replicas: [0] }] }],
+  )
+  expect((await topics.read(['t'])).found.get('t')).toEqual([[], [null]])
+})

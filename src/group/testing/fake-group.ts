@@ -59,8 +59,8 @@ export const metadata = (sizes: Record<string, number>) => ({
 })
 
 /**
- * Test helper: the real objects of a cooperative consumer that has not joined yet, with a session of 30 s. It subscribes
- * to `t`, which has four partitions. Each request goes to a mock in `broker`, which by default accepts it.
+ * Test helper: the real objects of a cooperative consumer that has not joined yet, with a session of 30 s. It
+ * subscribes to `t`, which has four partitions. Each request goes to a mock in `broker`, which by default accepts it.
  */
 export function fakeGroup(options: AssignorOptions = {}) {
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
@@ -115,7 +115,7 @@ export function fakeMember(options: AssignorOptions = {}, round: Partial<Round> 
 
 export type FakeGroup = ReturnType<typeof fakeGroup>
 
-/** Mocks of the two objects through which a member talks to its consume loop. The handlers of `busy` ids are running. */
+/** Mocks of a member's consume loop and listener. `busy` has the ids of the partitions whose handlers are running. */
 export function fakeConsumer() {
   const busy = new Set<number>()
   const consumer = {
