@@ -84,7 +84,12 @@ export class Service {
       if (!member.dead && member.processState !== 'exited') continue
       const [failure, crash] = [member.failures[0], member.crashes.at(-1)]
       const reason = failure ? `could not start: ${failure.error}` : member.dead ? `crashed: ${crash!.error}` : 'exited'
-      this.restarts.push(`${name} ${reason}`)
+      this.restarts.push(
+        `${name} ${reason
+          .split('\n', 2)
+          .map(line => line.trim())
+          .join(' ')}`,
+      )
       await member.kill()
       await this.startPod(name)
     }
