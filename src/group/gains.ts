@@ -24,9 +24,13 @@ export class Gains {
     return id >= size && (size === 0 || id >= this.cluster.partitions(topic).length || this.cluster.wasAdded(topic, id))
   }
 
-  /** Counts the moves in a round's assignment. Call it before the subscription remembers that assignment. */
-  count(protocol: string, assigned: readonly PartitionList[]): MoveCounts {
-    const { last, revoked, topics } = this.subscription
+  /**
+   * Counts the moves in a round's assignment. Call it before the subscription remembers that assignment.
+   *
+   * @param last the assignment that this member reported in the round's JoinGroup
+   */
+  count(protocol: string, assigned: readonly PartitionList[], last = this.subscription.last): MoveCounts {
+    const { revoked, topics } = this.subscription
     const before = last?.partitions ?? []
     const notNew = partitionsWhere(assigned, (topic, id) => !this.isNew(topic, id))
     this.sizes = new Map(topics.map(topic => [topic, this.cluster.partitions(topic).length]))

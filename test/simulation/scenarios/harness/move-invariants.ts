@@ -1,6 +1,7 @@
 // Checks the number of moves in the log and in the metrics against the changes of owner at the coordinator. What the
 // members cannot know is excused; docs/observability.md lists the same cases.
 import type { RebalanceMetrics, RebalanceReport } from '../../../../src'
+import { claimsOf, decodeSubscription, type PartitionList } from '../../../../src/protocol'
 import { keysOf } from '../../driver/callbacks'
 import type { Partition } from '../../kafka/cluster'
 import { partitionsOf } from '../../kafka/protocol'
@@ -40,6 +41,8 @@ type LogFields = { predecessor?: string } & Partial<
 
 const countedProtocols = ['cooperative-sticky', 'sticky', 'range', 'roundrobin']
 const topicOf = (key: string) => key.slice(0, key.lastIndexOf('-'))
+const keysIn = (lists: readonly PartitionList[] = []) =>
+  lists.flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`))
 
 export class MoveInvariants {
   private readonly history: Stored[] = []
@@ -47,8 +50,10 @@ export class MoveInvariants {
   private readonly owners = new Map<string, Owner>()
   /** The names of all members of the stored assignments. */
   private readonly named = new Set<string>()
-  /** The last assignment that each member has received. An empty one under stock kafkajs' protocol says nothing. */
-  private readonly claims = new Map<PodFacts, readonly string[]>()
+  /** The members that remember an assignment. An empty one under stock kafkajs' protocol says nothing. */
+  private readonly established = new Set<PodFacts>()
+  /** For each member that has taken a dead one's note and has had no assignment since: who has had that note before. */
+  private readonly predecessors = new Map<PodFacts, readonly PodFacts[]>()
   /** The sum of all members' metrics. */
   private counted = 0
   private successorTimeouts = 0
@@ -63,10 +68,13 @@ export class MoveInvariants {
     // When a static member takes its former place, the same assignment is stored again.
     if (group.state === 'empty' || previous?.generation === generation) return
     const pods = group.all.map(({ id }) => this.podOf(id))
+    for (const { id } of group.all) this.inherit(id)
+    const hasBrokenOff = previous !== undefined && generation > previous.generation + 1
+    const awaited = new Set(hasBrokenOff ? group.all.flatMap(({ id }) => this.subscriptionOf(id).readyFor) : [])
     const leader = this.podOf(group.leader!)
     const hasLedBefore = previous?.leader === leader && previous.received.has(leader)
     // If no member remembers reading a topic, the group was empty as far as that topic is concerned.
-    const known = new Set(pods.filter(pod => hasLedBefore || this.claims.has(pod)).flatMap(pod => pod.topics))
+    const known = new Set(pods.filter(pod => hasLedBefore || this.established.has(pod)).flatMap(pod => pod.topics))
     for (const key of this.owners.keys()) if (!known.has(topicOf(key))) this.owners.delete(key)
     const partitions = new Map(cluster.partitions.map(partition => [partition.key, partition]))
     const moves: PodFacts[] = []
@@ -83,9 +91,8 @@ export class MoveInvariants {
         if (before && before.id !== id && !knows) moves.push(pod)
         // For some minutes a member's metadata may be too old to tell whether an added partition has had an owner yet.
         const wasAdded = before?.wasAdded ?? known.has(topicOf(key))
-        // A new leader cannot know if a round that broke off has ended the hand-over of a member that is gone.
-        const wasCutShort =
-          before?.pod.isHandingOver && !before.pod.hasHandedOver && generation > previous!.generation + 1
+        // A new leader cannot know if a round that broke off gave a successor the partition of a member that is gone.
+        const wasCutShort = awaited.has(key) && before && !group.all.some(member => member.id === before.id)
         const wasDeleted = !partition || (before && before.partition !== partition)
         if (wasDeleted || (!hasLedBefore && (cannotTell || wasCutShort || wasAdded))) unknowable++
         // A member that has missed a round does not know whether others have had its partitions meanwhile.
@@ -111,6 +118,15 @@ export class MoveInvariants {
     return this.sim.members.find(({ name }) => name === this.sim.group.clientIds.get(memberId))!
   }
 
+  /** What a member has said in its last JoinGroup. */
+  private subscriptionOf(memberId: string) {
+    const { all, protocol } = this.sim.group
+    const { metadata } = all.find(({ id }) => id === memberId)!.protocols.find(({ name }) => name === protocol)!
+    const { released, incoming, warming } = claimsOf(decodeSubscription(metadata), protocol!)
+    const notReady = new Set(keysIn(warming))
+    return { released: keysIn(released), readyFor: keysIn(incoming).filter(key => !notReady.has(key)) }
+  }
+
   private find(generation: number) {
     return this.history.findLast(each => each.generation === generation)!
   }
@@ -133,7 +149,10 @@ export class MoveInvariants {
     const { received, isCounted } = this.find(generation)
     received.add(pod)
     const keys = keysOf(assigned)
-    if (isCounted || keys.length > 0) this.claims.set(pod, keys)
+    if (isCounted || keys.length > 0) {
+      this.established.add(pod)
+      this.predecessors.delete(pod)
+    }
     for (const owner of keys.map(key => this.owners.get(key))) if (owner?.pod === pod) owner.knows = true
     this.counted += counts.moved
     if (counts.moved > 0) this.sim.quote(`${pod.name} counts ${counts.moved} moves in generation ${generation}`)
@@ -142,19 +161,28 @@ export class MoveInvariants {
 
   /** Called with the fields of each log line. */
   logged(pod: PodFacts, { predecessor, partitions, generation, moved, minimumMoves }: LogFields) {
-    if (predecessor && partitions) this.inherit(pod, this.podOf(predecessor))
+    if (predecessor && partitions) {
+      const dead = this.podOf(predecessor)
+      this.predecessors.set(pod, [dead, ...(this.predecessors.get(dead) ?? [])])
+    }
     if (moved === undefined) return
     this.find(generation!).logged += moved
     if (minimumMoves! > moved) this.sim.fail('fewer moves than possible', `${pod.name} logs ${moved} in ${generation}`)
   }
 
-  /** A restarted process that takes back the partitions of its predecessor is the same owner, and knows the same. */
-  private inherit(heir: PodFacts, dead: PodFacts) {
-    const keys = this.claims.get(dead) ?? []
-    this.claims.set(heir, keys)
+  /**
+   * A restarted process is the same owner of what it claims from its predecessor, and knows the same. Only its JoinGroup
+   * tells what that is: the note may be a round behind, or come too late from a slow disk.
+   */
+  private inherit(memberId: string) {
+    const heir = this.podOf(memberId)
+    const dead = this.predecessors.get(heir)
+    const keys = dead ? this.subscriptionOf(memberId).released : []
+    if (!dead || keys.length === 0) return
+    this.established.add(heir)
     this.named.add(heir.name)
-    for (const owner of keys.map(key => this.owners.get(key))) if (owner?.pod === dead) owner.pod = heir
-    for (const { received } of this.history) if (received.has(dead)) received.add(heir)
+    for (const owner of keys.map(key => this.owners.get(key))) if (owner && dead.includes(owner.pod)) owner.pod = heir
+    for (const { received } of this.history) if (dead.some(pod => received.has(pod))) received.add(heir)
   }
 
   /** Call it when all members have stopped. */
