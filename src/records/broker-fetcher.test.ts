@@ -232,6 +232,7 @@ test.each<[string, number, object, number, boolean]>([
   ['held back by maxBytes', 1, records(0, 0, { highWatermark: 3n }), 0, true],
   ['before the offset, in the log', 1, records(-1, 0, { highWatermark: 1n }), 1, false],
   ['before the offset, at the end', 1, records(-1, 0), 0, false],
+  ['without a high watermark', 1, records(0, 2, { highWatermark: -1n }), 2, false],
   ['and a replica', 1, records(0, 2, { preferredReadReplica: 2 }), 2, false],
 ])('the fetch offset and the backlog after records %s', async (_, isolationLevel, result, offset, hasBacklog) => {
   const { a, b, update, respond } = start({ isolationLevel })

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { commit, durationOf, type FakeRun, fakeRun, kafkaError, pass } from './testing/fake-run'
@@ -41,7 +41,7 @@ test('a commit that backs off is sent at once after a round, and a partition unk
   expect([fake.requests.length, fake.events.committed.mock.calls]).toEqual([1, []])
   expect(fake.cluster.refresh).toHaveBeenCalledWith([expect.objectContaining({ topic: 't' })])
   fake.commits.roundEnded()
-  expect(fake.requests).toHaveLength(2)
+  expect([fake.requests.length, jest.getTimerCount()]).toEqual([2, 0])
 })
 
 test.each([
@@ -84,4 +84,27 @@ test('commits that fail one after another are retried in one request, and only a
   await fake.requests[2]!.respond({ error: kafkaError(12) }, {})
   const topics = [{ topic: 't', partitions: [{ partition: 1, offset: 1 }] }]
   expect([fake.events.committed.mock.calls, fake.a.committed, fake.b.committed]).toEqual([[[{ topics }]], 0n, 1n])
+})
+
+test.each([
+  [6, {}, 0],
+  [7, {}, 1],
+  [7, { error: kafkaError(12) }, 0],
+])('only the success of a commit that has warned allows the next warning (%#)', async (failures, result, times) => {
+  const fake = fakeRun()
+  void commit(fake, 1)
+  for (let i = 0; i < failures; i++) await refuse(fake, 16)
+  await fake.requests.at(-1)!.respond(result)
+  expect(fake.reporter.forget).toHaveBeenCalledTimes(times)
+})
+
+test('auto commits that were merged into one report its error once', async () => {
+  const { commits, a, requests, crash } = fakeRun()
+  for (const position of [1n, 2n, 3n]) {
+    commits.resolve(a, position)
+    commits.autoCommit()
+  }
+  await requests[0]!.respond()
+  await requests[1]!.respond({ error: kafkaError(12) })
+  expect(crash).toHaveBeenCalledTimes(1)
 })

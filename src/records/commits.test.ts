@@ -226,3 +226,15 @@ test('without autoCommit, a seek to where reading began leaves nothing uncommitt
   fake.commits.moved(fake.a)
   expect(uncommitted(fake)).toEqual(['0@0'])
 })
+
+test("a partition's first commit, still pending, is not overwritten at a release, but withdrawn if it is cut off", async () => {
+  const fake = fakeRun()
+  const { commits, a, requests, sentCommits } = fake
+  Object.assign(a, { committed: -1n, position: 3n })
+  void commit(fake, 9)
+  void commits.flush([a])
+  expect(await durationOf(commits.waitBriefly(a, 'sent'))).toBe(0)
+  commits.withdrawIf(a, offset => offset > 5n, true)
+  await requests[0]!.respond()
+  expect(sentCommits()).toEqual(['0@9', '0@3'])
+})

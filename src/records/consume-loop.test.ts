@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import { Partition } from '../group/partitions'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { ConsumeLoop } from './consume-loop'
@@ -41,10 +41,12 @@ test('a partition that is gone frees its records, and its seek does not stay pen
 test('only a pass over all partitions looks at the age of the metadata', async () => {
   const { loop, state, cluster } = start()
   loop.start()
-  await pass()
+  await pass(5)
+  expect(cluster.refreshIfOld).toHaveBeenCalled()
+  cluster.refreshIfOld.mockClear()
   loop.run.wake(state)
-  await pass()
-  expect(cluster.refreshIfOld).toHaveBeenCalledTimes(1)
+  await pass(5)
+  expect(cluster.refreshIfOld).not.toHaveBeenCalled()
 })
 
 test('a stop closes the fetch connections and commits at once, and waits for the running handlers', async () => {
@@ -60,4 +62,31 @@ test('a stop closes the fetch connections and commits at once, and waits for the
     membership.changed.notify()
   }, 70)
   expect(await durationOf(stopped)).toBe(70)
+})
+
+test('with many partitions, a change of one does not make the fetcher look at all', async () => {
+  const { loop, state, leaders } = start()
+  leaders.push(...Array(30).fill(1))
+  loop.assigned(leaders.map((_, id) => new Partition('many', id)))
+  loop.start()
+  await pass(5)
+  const brokerOf = jest.spyOn(loop.run, 'brokerOf')
+  loop.run.wake(state)
+  await pass()
+  expect(brokerOf.mock.calls).toEqual([[state]])
+})
+
+test('a partition whose handler keeps failing no longer counts once it is gone', async () => {
+  const { loop, state } = start({ eachBatch: () => Promise.reject(new Error('no')) })
+  Object.assign(state, { lookup: null, awaitsEvents: false }).moveTo(0n)
+  loop.start()
+  for (const _ of [1, 2]) {
+    state.buffer.add(records(0, 1))
+    loop.run.wake()
+    await pass(150)
+  }
+  expect(loop.keepsFailing()).toBe(true)
+  state.partition.phase = 'gone'
+  loop.phasesChanged()
+  expect([loop.keepsFailing(), await durationOf(loop.flush([state.partition]))]).toEqual([false, 0])
 })

@@ -4,7 +4,7 @@ import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { Positions } from './positions'
 import type { PartitionState } from './state'
-import { fakeRun, kafkaError, type Options, pass, records } from './testing/fake-run'
+import { commit, fakeRun, kafkaError, type Options, pass, records } from './testing/fake-run'
 
 withFakeTimers()
 
@@ -197,4 +197,23 @@ test('a broker that hangs up at OffsetForLeaderEpoch twice in a row is no longer
     outcomes.push(asked ? (a.lookup ? 'failed' : 'checked') : 'not asked')
   }
   expect(outcomes).toEqual(['failed', 'checked', 'checked', 'failed', 'failed', 'not asked'])
+})
+
+test('a rewind goes to a pending commit rather than to the stored one, and asks once', async () => {
+  const setting = start('rewind', { autoCommit: false })
+  const { a, update, requests } = setting
+  a.delivering(0n, 6n)
+  a.moveTo(6n)
+  update()
+  update()
+  void commit(setting, 2)
+  await requests[0]!.respond({ offset: '30' })
+  expect([a.position, requests.length]).toEqual([2n, 2])
+})
+
+test('a commit that is cut off together with the position is withdrawn to the new position', async () => {
+  const { a, lookUp, sentCommits } = start('range', { autoCommit: false })
+  Object.assign(a, { committed: 20n, position: 20n }).delivering(4n, 20n)
+  await lookUp(0, 9, 9)
+  expect(sentCommits()).toEqual(['0@9'])
 })

@@ -101,3 +101,12 @@ test.each([22, 25, 27])('the group error %i from a handler is retried, and does 
   expect(fake.retries.errorOf(fake.a)).toMatchObject({ name: 'Error', retriable: true })
   expect(fake.retries.keepsFailing).toBe(false)
 })
+
+test('during a back-off, a further error uses up no retry, and the partition can be given up', () => {
+  const { retries, a } = fakeRun()
+  const second = new Error('again')
+  for (const each of [error, second]) retries.failed(a, each)
+  expect([retries.errorOf(a), retries.isBackingOff(a)]).toEqual([second, true])
+  retries.endStreak(a)
+  expect([retries.errorOf(a), retries.isBackingOff(a)]).toEqual([undefined, false])
+})

@@ -61,5 +61,5 @@ test.each<[string, ((fake: FakeRun) => unknown)[], number]>([
   const again = fake.assign(0)
   fake.seeks.roundEnded()
   fake.seeks.update(again)
-  expect([again.position, again.lookup]).toEqual([BigInt(position), null])
+  expect([again.position, again.lookup, fake.seeks.has(again)]).toEqual([BigInt(position), null, false])
 })

@@ -169,3 +169,49 @@ test.each([
   await pass(3010)
   expect([a.position, a.buffer.fetchOffset, events.handlerFailed.mock.calls]).toEqual([at, at, []])
 })
+
+test('records that are resolved while they are being decoded are not delivered', async () => {
+  const { a, update, events } = start()
+  update(a)
+  a.position = 1n
+  await pass()
+  expect(events.batchStarted).not.toHaveBeenCalled()
+})
+
+test('a running handler keeps its buffer, and a seek that it has made is committed instead of its batch', async () => {
+  const { a, update, seeks, sentCommits } = start({ eachBatch: () => sleep(10) })
+  update(a)
+  await pass()
+  a.position = 1n
+  update(a)
+  expect(a.buffer.isEmpty).toBe(false)
+  seeks.request(a.name, 2n)
+  await pass(10)
+  expect(sentCommits()).toEqual(['0@2'])
+})
+
+test('an accepted commit does not wake the loop for a partition without records', async () => {
+  const { a, update, requests, passes } = start()
+  update(a)
+  await pass(5)
+  await requests[0]!.respond()
+  await pass(5)
+  expect(passes).toEqual([[0]])
+})
+
+test('a batch of control records is skipped without a call of eachBatch', async () => {
+  const eachBatch = jest.fn()
+  const { a, update } = start({ eachBatch })
+  a.moveTo(0n)
+  a.buffer.add(records(0, 1, { records: Buffer.alloc(1) }))
+  update(a)
+  await pass(5)
+  expect([a.position, eachBatch.mock.calls]).toEqual([1n, []])
+})
+
+test('without autoCommit, a handler that throws goes on after what it has resolved', async () => {
+  const { a, update } = start({ ...failingAfter('0'), autoCommit: false })
+  update(a)
+  await pass()
+  expect([a.position, a.buffer.fetchOffset]).toEqual([1n, 1n])
+})
