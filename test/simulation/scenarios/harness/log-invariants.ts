@@ -11,6 +11,7 @@ interface Truncation {
   readonly epoch: number
   readonly from: number
   readonly to: number
+  readonly hasSameLeader: boolean
   /** The offsets whose new record a handler has finished. */
   readonly handled: Set<number>
   /** By member: when it last began a call of its handler before the truncation. */
@@ -31,11 +32,12 @@ export class LogInvariants {
   truncate(partition: Partition, records: number, leader: number) {
     const { cluster } = this.sim
     const { key, end: to } = partition
+    const hasSameLeader = partition.leader === leader
     if (this.truncations.has(key) || !cluster.mayLead(partition, leader)) return
     cluster.truncate(partition, Math.max(0, to - records), leader)
     const { epoch, end: from } = partition
     const calledAt = new Map(this.calledAt.get(key))
-    this.truncations.set(key, { partition, epoch, from, to, handled: new Set(), calledAt })
+    this.truncations.set(key, { partition, epoch, from, to, hasSameLeader, handled: new Set(), calledAt })
   }
 
   finished(call: { topic: string; partition: number; member: string; calledAt: number }, message: KafkaMessage) {
@@ -49,8 +51,10 @@ export class LogInvariants {
   /** The first new record of each truncated partition that had to be handled, and was not. */
   skipped(isRead: (partition: Partition) => boolean): string[] {
     return [...this.truncations.values()].flatMap(truncation => {
-      const { partition, from, to, handled } = truncation
+      const { partition, from, to, hasSameLeader, handled } = truncation
       if (!isRead(partition) || this.couldGoUnnoticed(truncation)) return []
+      // With the same leader and the same end, no response differs from before until one more record is produced.
+      if (hasSameLeader && partition.end === to) return []
       for (let offset = from; offset < Math.min(to, partition.end); offset++)
         if (!handled.has(offset)) return [`${partition.key}@${offset}`]
       return []

@@ -96,7 +96,8 @@ export class MoveInvariants {
         const wasDeleted = !partition || (before && before.partition !== partition)
         if (wasDeleted || (!hasLedBefore && (cannotTell || wasCutShort || wasAdded))) unknowable++
         // A member that has missed a round does not know whether others have had its partitions meanwhile.
-        else if (wasAdded || cannotTell) unknowableToOwner++
+        // And its metadata may be older than a partition that was added before the group began to read the topic.
+        else if (wasAdded || cannotTell || (before && this.isBeyondFirstSize(partition))) unknowableToOwner++
         this.owners.set(key, { pod, id, knows, partition, wasAdded })
       }
       this.named.add(name)
@@ -114,6 +115,10 @@ export class MoveInvariants {
     })
   }
 
+  private isBeyondFirstSize({ topic, id }: Partition) {
+    return this.sim.config.topics.some(([name, size]) => name === topic && id >= size)
+  }
+
   private podOf(memberId: string) {
     return this.sim.members.find(({ name }) => name === this.sim.group.clientIds.get(memberId))!
   }
@@ -122,9 +127,9 @@ export class MoveInvariants {
   private subscriptionOf(memberId: string) {
     const { all, protocol } = this.sim.group
     const { metadata } = all.find(({ id }) => id === memberId)!.protocols.find(({ name }) => name === protocol)!
-    const { released, incoming, warming } = claimsOf(decodeSubscription(metadata), protocol!)
+    const { released, generation, incoming, warming } = claimsOf(decodeSubscription(metadata), protocol!)
     const notReady = new Set(keysIn(warming))
-    return { released: keysIn(released), readyFor: keysIn(incoming).filter(key => !notReady.has(key)) }
+    return { released: keysIn(released), generation, readyFor: keysIn(incoming).filter(key => !notReady.has(key)) }
   }
 
   private find(generation: number) {
@@ -177,12 +182,14 @@ export class MoveInvariants {
   private inherit(memberId: string) {
     const heir = this.podOf(memberId)
     const dead = this.predecessors.get(heir)
-    const keys = dead ? this.subscriptionOf(memberId).released : []
-    if (!dead || keys.length === 0) return
+    if (!dead) return
+    const { released: keys, generation: noted } = this.subscriptionOf(memberId)
+    if (keys.length === 0) return
     this.established.add(heir)
     this.named.add(heir.name)
     for (const owner of keys.map(key => this.owners.get(key))) if (owner && dead.includes(owner.pod)) owner.pod = heir
-    for (const { received } of this.history) if (dead.some(pod => received.has(pod))) received.add(heir)
+    for (const { generation, received } of this.history)
+      if (generation <= noted! && dead.some(pod => received.has(pod))) received.add(heir)
   }
 
   /** Call it when all members have stopped. */

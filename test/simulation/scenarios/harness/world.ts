@@ -30,6 +30,8 @@ export class PodFacts {
   /** Whether the pod is deleted. After its hook it calls handOver(), and is told to stop when that has resolved. */
   isHandingOver = false
   hasHandedOver = false
+  /** Until when it may be waiting for a response that was lost silently. */
+  unansweredUntil = -1
   /** When its current part in a hand-over began. */
   handOverSince = -1
   /** The partitions for which its onWarmUp has finished. */
@@ -178,7 +180,9 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
     // A member that hands over asks for a session of 6 s.
     const sessionMs = Math.min(config.sessionTimeout, member.isHandingOver ? 6000 : Infinity)
     if (ms <= Math.min(sessionMs, config.rebalanceTimeout) / 2) return
-    member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, clock.now + ms + config.sessionTimeout)
+    // The wait for a lost response begins anew afterwards, and the responses read late have doubled its limit.
+    const waitMs = clock.now < member.unansweredUntil ? 2 * ms : 0
+    member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, clock.now + ms + waitMs + config.sessionTimeout)
     clock.at(member.mayBeEvictedUntil, null, 11, () => {
       if (clock.now >= member.mayBeEvictedUntil) this.recorder.note('noticed', member)
     })
@@ -188,11 +192,15 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
   lostRequest(member: PodFacts, api: string, { silently }: Loss) {
     const { clock, config } = this
     let ms = silently ? 6000 : 1000
-    if (silently && ['JoinGroup', 'SyncGroup'].includes(api)) ms = Math.max(ms, config.sessionTimeout / 2)
+    const isInRound = silently && ['JoinGroup', 'SyncGroup'].includes(api)
+    if (isInRound) ms = Math.max(ms, config.sessionTimeout / 2)
     this.faultAt = Math.max(this.faultAt, clock.now + ms)
     // A commit gets 6 s, and heartbeats wait behind it. So a session of under 8 s may expire: see docs/operations.md.
-    if (member.usesStockLoop || config.sessionTimeout < 8000) this.silence(member, ms)
+    const mayExpire = member.usesStockLoop || config.sessionTimeout < 8000
+    // A request of a round is repeated after half of the round's time, so a second loss uses up the rest.
+    if (mayExpire || (isInRound && clock.now < member.unansweredUntil)) this.silence(member, ms)
     else this.trouble(member, ms)
+    if (silently) member.unansweredUntil = clock.now + ms
   }
 
   /** Notes that the member has lost its session, which needs a cause: see `silence()`. */
