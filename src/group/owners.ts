@@ -1,7 +1,6 @@
 import { listsOf } from '../planner/claims'
 import type { ClaimedPartitions, Plan, PlanMember } from '../planner/types'
 import type { Work } from '../planner/work'
-import type { PartitionList } from '../protocol'
 import type { OwnerChanges } from '../report/rebalance-report'
 import { subtract } from '../report/topics'
 
@@ -9,8 +8,6 @@ import { subtract } from '../report/topics'
 export interface MemberHistory extends PlanMember {
   /** The generation of the last assignment that it has received, even an empty one. Null if this is its first round. */
   readonly lastGeneration: number | null
-  /** The partitions that its last assignment took from it. They have had no owner since. */
-  readonly revoked?: readonly PartitionList[]
 }
 
 interface Owner {

@@ -23,6 +23,8 @@ export interface Claims {
   readonly ownerMustWait: Uint8Array
   /** Maps a partition to an earlier owner that rejoined with an outdated claim. `restoreFormerOwners` may return it. */
   readonly former: ReadonlyMap<number, number>
+  /** The partitions that an earlier round has taken from their owner, which still holds them. */
+  readonly revoking: ReadonlySet<number>
   readonly rejected: readonly RejectedClaims[]
 }
 
@@ -97,7 +99,16 @@ export function* readClaims(group: NumberedGroup, specs: PlanRequest['topics'], 
   for (const p of disputed) owner[p] = nobody
   for (const [p, holderGeneration] of unsubscribedHolders)
     if (owner[p] !== nobody && holderGeneration > generation[owner[p]!]!) ownerMustWait[p] = 1
-  return { owner, holder, ownerMustWait, former, rejected: rejections.list() }
+  const revoking = new Set<number>()
+  yield* forEach(members, ({ revoked }, m) => {
+    for (const { topic, partitions } of listsOf(revoked)) {
+      const t = find(topic)
+      const exists = (id: number) => t >= 0 && Number.isInteger(id) && id >= 0 && id < start[t + 1]! - start[t]!
+      for (const p of partitions.filter(exists).map(id => start[t]! + id))
+        if (owner[p] === m && holder[p] === m) revoking.add(p)
+    }
+  })
+  return { owner, holder, ownerMustWait, former, revoking, rejected: rejections.list() }
 }
 
 /** Calls `act` with each topic in claims of either form, and with whatever the member gave as its partition ids. */

@@ -44,6 +44,7 @@ export function fold(request: PlanRequest, together: CoPartitioning): PlanReques
     ),
     owned: foldClaims(member.owned),
     released: foldClaims(member.released),
+    revoked: foldClaims(member.revoked),
     incoming: foldClaims(member.incoming),
     warming: foldClaims(member.warming),
   }))

@@ -2,6 +2,7 @@ import { type Claims, listsOf, nobody } from './claims'
 import { finderOf, generationOf, type NumberedGroup, topicsByPartition } from './numbered-group'
 import { isOffRack, type Racks } from './racks'
 import type { Input, Outcome } from './report'
+import { standByRevocations } from './revocations'
 import { planAmong } from './sticky'
 import type { ClaimedPartitions, PlanMember } from './types'
 import type { Work } from './work'
@@ -22,7 +23,10 @@ export function* planHandOvers({ group, claims, racks }: Input): Work<Outcome> {
   yield
   const { planned, successors, waiting, leaving } = planSuccession(group, racks, owner)
   yield
-  const target = yield* planAmong(planned, { group, claims: { ...claims, owner }, racks })
+  // A revoked partition that was announced to another member counts as that member's already.
+  const revoking = new Set([...claims.revoking].filter(p => owner[p] === claims.owner[p]))
+  const input = { group, claims: { ...claims, owner, revoking }, racks }
+  const target = standByRevocations(input, yield* planAmong(planned, input))
 
   // A successor has to confirm its partitions even if it needs no warm-up. If it missed this round's SyncGroup while
   // the owner revoked them, the next round could not tell whom they were meant for.

@@ -7,6 +7,7 @@ import { NumberedPlan } from './numbered-plan'
 import { type Racks, readRacks } from './racks'
 import { range } from './range'
 import { type Input, type Outcome, reportOn } from './report'
+import { standByRevocations } from './revocations'
 import { roundRobin } from './roundrobin'
 import { planSticky } from './sticky'
 import type { Plan, PlanRequest } from './types'
@@ -64,7 +65,7 @@ function* planStickily(request: PlanRequest): Work<NumberedPlan> {
   let outcome: Outcome =
     request.strategy === 'cooperative-sticky' && input.group.members.some(affectsHandOvers)
       ? yield* planHandOvers(input)
-      : { ...input, owners: yield* planSticky(input.group, input.claims, input.racks) }
+      : { ...input, owners: standByRevocations(input, yield* planSticky(input.group, input.claims, input.racks)) }
   if (together.size > 0) outcome = unfold(outcome, yield* read(request), together)
   return new NumberedPlan(yield* reportOn(request.strategy, outcome, true), outcome)
 }

@@ -76,7 +76,7 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
     minimumMoves: isOptimal ? moved + withheld : plan.length - mostKept(before, after),
     balance: underWay?.balance ?? rangeOf(group, after),
     balanceBefore: rangeOf(group, before),
-    spread: { sumOfSquares, proven: isOptimal && !handOvers },
+    spread: { sumOfSquares, proven: isOptimal && !handOvers && claims.revoking.size === 0 },
     rackMismatches,
     rejectedClaims: claims.rejected,
     missingTopics: group.missingTopics,

@@ -32,6 +32,7 @@ const member = json.objectOf('a member', {
   topics: json.optional(topicNames),
   owned: claims,
   released: claims,
+  revoked: claims,
   generation: json.optional(json.integer('an integer or null')),
   instanceId: name,
   rackId: name,

@@ -3,6 +3,7 @@ import { partitionKey } from '../../../support/history'
 import type { Partition } from '../../kafka/cluster'
 import { partitionsOf } from '../../kafka/protocol'
 import type { GroupMember } from '../../kafka/roster'
+import { subscriptionOf } from './subscriptions'
 import type { PodFacts, World } from './world'
 
 /** A name that survives a member's restart if possible: a static member's instance id, otherwise the member id. */
@@ -204,7 +205,8 @@ export class GroupInvariants {
   private snapshot() {
     const { clock, cluster, group } = this.sim
     const [members, partitions] = [group.all.map(nameOf), cluster.partitions.length]
-    return { at: clock.now, members, partitions, owners: this.owners(), leader: group.leader }
+    const revoking = new Set(group.all.flatMap(member => subscriptionOf(member, group.protocol!).revoking))
+    return { at: clock.now, members, partitions, owners: this.owners(), leader: group.leader, revoking }
   }
 
   /**
@@ -247,7 +249,8 @@ export class GroupInvariants {
       id => !this.sim.members.some(m => m.isHandingOver && id.startsWith(`${m.name}-`)),
     )
     const moved = [...now.owners].filter(([key, id]) => {
-      const owner = before.owners.get(key)
+      // A partition that is assigned back during its release is released all the same, and then has no claim on it.
+      const owner = before.revoking.has(key) ? undefined : before.owners.get(key)
       return owner && id !== owner && staying.includes(owner) && !isForgotten(owner) && !isForgotten(id)
     })
     if (moved.length) this.sim.fail('unnecessary moves', `${moved.length} partitions: ${moved.map(([key]) => key)}`)

@@ -1,10 +1,11 @@
 // Checks the number of moves in the log and in the metrics against the changes of owner at the coordinator. What the
 // members cannot know is excused; docs/observability.md lists the same cases.
 import type { RebalanceMetrics, RebalanceReport } from '../../../../src'
-import { claimsOf, decodeSubscription, type PartitionList } from '../../../../src/protocol'
 import { keysOf } from '../../driver/callbacks'
 import type { Partition } from '../../kafka/cluster'
 import { partitionsOf } from '../../kafka/protocol'
+import type { GroupMember } from '../../kafka/roster'
+import { subscriptionOf } from './subscriptions'
 import type { PodFacts, World } from './world'
 
 /** An assignment that the coordinator has stored. */
@@ -41,8 +42,6 @@ type LogFields = { predecessor?: string } & Partial<
 
 const countedProtocols = ['cooperative-sticky', 'sticky', 'range', 'roundrobin']
 const topicOf = (key: string) => key.slice(0, key.lastIndexOf('-'))
-const keysIn = (lists: readonly PartitionList[] = []) =>
-  lists.flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`))
 
 export class MoveInvariants {
   private readonly history: Stored[] = []
@@ -68,9 +67,9 @@ export class MoveInvariants {
     // When a static member takes its former place, the same assignment is stored again.
     if (group.state === 'empty' || previous?.generation === generation) return
     const pods = group.all.map(({ id }) => this.podOf(id))
-    for (const { id } of group.all) this.inherit(id)
+    for (const member of group.all) this.inherit(member)
     const hasBrokenOff = previous !== undefined && generation > previous.generation + 1
-    const awaited = new Set(hasBrokenOff ? group.all.flatMap(({ id }) => this.subscriptionOf(id).readyFor) : [])
+    const awaited = new Set(hasBrokenOff ? group.all.flatMap(m => subscriptionOf(m, group.protocol!).readyFor) : [])
     const leader = this.podOf(group.leader!)
     const hasLedBefore = previous?.leader === leader && previous.received.has(leader)
     // If no member remembers reading a topic, the group was empty as far as that topic is concerned.
@@ -123,15 +122,6 @@ export class MoveInvariants {
     return this.sim.members.find(({ name }) => name === this.sim.group.clientIds.get(memberId))!
   }
 
-  /** What a member has said in its last JoinGroup. */
-  private subscriptionOf(memberId: string) {
-    const { all, protocol } = this.sim.group
-    const { metadata } = all.find(({ id }) => id === memberId)!.protocols.find(({ name }) => name === protocol)!
-    const { released, generation, incoming, warming } = claimsOf(decodeSubscription(metadata), protocol!)
-    const notReady = new Set(keysIn(warming))
-    return { released: keysIn(released), generation, readyFor: keysIn(incoming).filter(key => !notReady.has(key)) }
-  }
-
   private find(generation: number) {
     return this.history.findLast(each => each.generation === generation)!
   }
@@ -179,11 +169,11 @@ export class MoveInvariants {
    * A restarted process is the same owner of what it claims from its predecessor, and knows the same. Only its JoinGroup
    * tells what that is: the note may be a round behind, or come too late from a slow disk.
    */
-  private inherit(memberId: string) {
-    const heir = this.podOf(memberId)
+  private inherit(member: GroupMember) {
+    const heir = this.podOf(member.id)
     const dead = this.predecessors.get(heir)
     if (!dead) return
-    const { released: keys, generation: noted } = this.subscriptionOf(memberId)
+    const { released: keys, generation: noted } = subscriptionOf(member, this.sim.group.protocol!)
     if (keys.length === 0) return
     this.established.add(heir)
     this.named.add(heir.name)

@@ -1,0 +1,36 @@
+import { append, topicsByPartition } from './numbered-group'
+import { isOffRack } from './racks'
+import type { Input } from './report'
+
+/**
+ * Changes `plan` so that a member which has to give up partitions gives up those that it is revoking already. Their
+ * release cannot be called off, so any other would pause in addition, and might move as well. Each swap keeps the
+ * balance and the number of moves, and adds no rack mismatch. Only the spread of the topics can suffer.
+ */
+export function standByRevocations({ group, claims, racks }: Input, plan: Int32Array): Int32Array {
+  const { owner, revoking } = claims
+  /** For each member, the partitions that it is revoking, and that the plan would leave with it. */
+  const kept = new Map<number, number[]>()
+  for (const p of revoking) if (plan[p] === owner[p]) append(kept, owner[p]!, p)
+  if (kept.size === 0) return plan
+  const topicOf = topicsByPartition(group)
+  const topicsOf = new Map<number, ReadonlySet<number>>()
+  for (const { topics, members } of group.classes) {
+    const subscribed = new Set(topics)
+    for (const m of members) topicsOf.set(m, subscribed)
+  }
+  const mismatch = (m: number, p: number) => Number(racks !== undefined && isOffRack(racks, m, p))
+  for (let p = 0; p < plan.length; p++) {
+    const [from, to] = [owner[p]!, plan[p]!]
+    const candidates = from === to || revoking.has(p) ? [] : (kept.get(from) ?? [])
+    const i = candidates.findIndex(
+      other =>
+        topicsOf.get(to)!.has(topicOf[other]!) &&
+        mismatch(from, p) + mismatch(to, other) <= mismatch(to, p) + mismatch(from, other),
+    )
+    if (i < 0) continue
+    plan[candidates.splice(i, 1)[0]!] = to
+    plan[p] = from
+  }
+  return plan
+}
