@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import { plan } from './index'
 import type { PlanMember, PlanRequest } from './types'
 
-/** Plans for `a`, which holds everything and is revoking t-2 and u-0, and for two new members. Returns what `a` keeps. */
+/** Plans for `a`, which holds everything and is revoking t-2 and u-0, and two new members. Returns what `a` keeps. */
 function kept(newMember: Partial<PlanMember> = {}, more: Partial<PlanRequest> = {}, a: Partial<PlanMember> = {}) {
   const topics = ['t', 'u']
   const members = [
