@@ -166,8 +166,8 @@ export class MoveInvariants {
   }
 
   /**
-   * A restarted process is the same owner of what it claims from its predecessor, and knows the same. Only its JoinGroup
-   * tells what that is: the note may be a round behind, or come too late from a slow disk.
+   * A restarted process is the same owner of what it claims from its predecessor, and knows the same. Only its
+   * JoinGroup tells what that is: the note may be a round behind, or come too late from a slow disk.
    */
   private inherit(member: GroupMember) {
     const heir = this.podOf(member.id)
