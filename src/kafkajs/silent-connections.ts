@@ -54,6 +54,9 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
     const inFlight: ProtocolRequest[] = []
     let timer: NodeJS.Timeout | undefined
     let oldestSince = 0
+    /** From when `timer` is very late, and when it last was. The time of a response then says nothing of the broker. */
+    let lateAt = Number.POSITIVE_INFINITY
+    let blockedAt = Number.NEGATIVE_INFINITY
     const learned = byBroker.get(connection.broker) ?? new LearnedTimeouts()
     byBroker.set(connection.broker, learned)
     const hasCommit = () => inFlight.some(({ request }) => request.apiName === 'OffsetCommit')
@@ -67,12 +70,15 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       const bytesRead = socket?.bytesRead
       const limitMs = Math.max(hasCommit() ? commitMs : usualMs(), learned.longestAt(oldestSince))
       const dueAt = silentSince + limitMs + mayWaitMs(oldest)
+      lateAt = dueAt + limitMs / 4
       const check = () => {
         if (timer !== thisTimer) return
+        const isLate = now() > lateAt
+        if (isLate) blockedAt = now()
         const wasThrottled = connection.requestQueue.throttledUntil > Date.now() - limitMs - mayWaitMs(oldest)
         // The timeout restarts if bytes have arrived, the broker has throttled this client, or the timer fired very
         // late. A late timer means that this process was blocked or suspended, perhaps before it even sent the request.
-        if (socket?.bytesRead !== bytesRead || wasThrottled || now() - dueAt > limitMs / 4) return watchOldest()
+        if (socket?.bytesRead !== bytesRead || wasThrottled || isLate) return watchOldest()
         // An OffsetCommit was sent after this timer started. The timer is set again with the longer timeout `commitMs`.
         if (limitMs < commitMs && hasCommit()) return watchOldest(silentSince)
         learned.timedOut(oldest.request.apiName, limitMs)
@@ -95,7 +101,8 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       }
       try {
         const response = await send(request)
-        learned.responded(request.request.apiName, now() - oldestSince - mayWaitMs(request), usualMs())
+        if (now() <= lateAt && blockedAt <= oldestSince)
+          learned.responded(request.request.apiName, now() - oldestSince - mayWaitMs(request), usualMs())
         return response
       } finally {
         inFlight.splice(inFlight.indexOf(request), 1)

@@ -180,8 +180,8 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
     // A member that hands over asks for a session of 6 s.
     const sessionMs = Math.min(config.sessionTimeout, member.isHandingOver ? 6000 : Infinity)
     if (ms <= Math.min(sessionMs, config.rebalanceTimeout) / 2) return
-    // The wait for a lost response begins anew afterwards, and the responses read late have doubled its limit.
-    const waitMs = clock.now < member.unansweredUntil ? 2 * ms : 0
+    // The wait for a lost response, at most 6 s, begins anew afterwards.
+    const waitMs = clock.now < member.unansweredUntil ? 6000 : 0
     member.mayBeEvictedUntil = Math.max(member.mayBeEvictedUntil, clock.now + ms + waitMs + config.sessionTimeout)
     clock.at(member.mayBeEvictedUntil, null, 11, () => {
       if (clock.now >= member.mayBeEvictedUntil) this.recorder.note('noticed', member)
