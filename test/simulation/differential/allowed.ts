@@ -105,11 +105,12 @@ export const delays: Allowance<Delay>[] = [
     reason: 'a moving partition waits for a second round, and may have less than minBytes left for its new owner',
     when: ({ spec, phase }) => phase === 'backlog' && spec.second,
     ceiling: delay => {
-      const { assigner, consumer, cluster } = delay.spec
+      const { assigner, consumer, cluster, callbacks } = delay.spec
       // Members learn of a round from a heartbeat, after a quarter of the time since the last one. Stock learns of it
       // seconds later, so it may finish the backlog first, and its time then lacks a round that the package's includes.
       const hasMoreRounds = assigner === 'cooperative' || delay.ours.rounds > delay.stock.rounds
-      const heartbeatMs = hasMoreRounds ? Math.min(1000, delay.ours.ms / 4) : 0
+      // The time between two rounds includes onPartitionsRevoked, which the measured durations leave out.
+      const heartbeatMs = hasMoreRounds ? Math.min(1000, (delay.ours.ms + (callbacks.revoked ?? 0)) / 4) : 0
       const fetchMs = consumer.minBytes ? consumer.maxWaitTimeInMs : 0
       return idleFor(heartbeatMs + fetchMs + 25 + 16 * cluster.latency, delay)
     },
