@@ -20,7 +20,7 @@ jobs:
           - name: new seeds
             run: npm run simulate -- --suite --seed "$SEED" --runs 20000 --jobs 4
           - name: new mutants
-            run: npm run mutate -- --seed "$SEED" --jobs 4 --at-least 0.6
+            run: npm run mutate -- --seed "$SEED" --jobs 4 --at-least 0.8
           - name: large deploy
             run: npm run simulate -- --scenario test/simulation/large-deploy.json
           - name: chaos
