@@ -36,3 +36,30 @@ test('a plan whose SyncGroup failed is not reported with the next round', async 
   expect(reports).toMatchObject([{ role: 'follower', plan: null, finished: null }])
   expect(assigned).toEqual(['a'])
 })
+
+test('a new leader reports that the former one has left, but not after a restart', async () => {
+  const { reporter, reports } = new ReportedGroup('sticky')
+  const group = createGroup(new Cluster(null as never, 1000), reporter)
+  group.callbacks.configure({ onRebalance: report => void reports.push(report) })
+  group.topics.read = async () => ({ found: new Map([['orders', [[], []]]]), failed: new Map() })
+  const stockMember = new StockMember(group, () => {})
+  let leaderId = ''
+  const coordinator = stockMember.observe({
+    joinGroup: async () => ({ memberId: 'a', leaderId, groupProtocol: 'sticky' }) as JoinGroupResponse,
+    syncGroup: async () => ({ memberAssignment }),
+    leaveGroup: async () => {},
+  } as unknown as Broker)
+  async function roundLedBy(leader: string) {
+    leaderId = leader
+    await coordinator.joinGroup({ groupProtocols: [], sessionTimeout: 1000 } as unknown as JoinGroupRequest)
+    if (leader === 'a') await stockMember.assign([{ memberId: 'a', memberMetadata }])
+    await coordinator.syncGroup({ memberId: 'a', generationId: reports.length + 1 } as SyncGroupRequest)
+    return reports.at(-1)
+  }
+
+  await roundLedBy('b')
+  expect(await roundLedBy('a')).toMatchObject({ reason: 'the group is rebalancing', finished: { left: ['b'] } })
+  await roundLedBy('c')
+  await coordinator.leaveGroup({} as never)
+  expect(await roundLedBy('a')).toMatchObject({ reason: 'first join', finished: { left: [] } })
+})

@@ -25,6 +25,8 @@ export class StockMember {
   private since = 0
   private wasLost = false
   private hasJoined = false
+  /** The leader of this member's last round; empty before its first. */
+  private leaderId = ''
   private splitUnit: string | null = null
   private joined!: JoinGroupResponse & { startedAt: number; joinMs: number; sessionMs: number }
   private plan: GroupPlan | null = null
@@ -81,7 +83,8 @@ export class StockMember {
     // Open this package's own connections just for the plan, which needs the metadata of all members' topics.
     cluster.open([])
     coordinator.open(null)
-    this.plan = await leader.plan(strategy, members, { protocol: groupProtocol }).finally(() => this.closeConnections())
+    const previous = { leaderId: this.leaderId, protocol: groupProtocol }
+    this.plan = await leader.plan(strategy, members, previous).finally(() => this.closeConnections())
     // An exception would end the consumer. So without a plan nobody gets a partition, until the next round.
     this.mustPlanAgain = !this.plan
     return (this.plan ?? noPlan(members)).assignments
@@ -132,7 +135,7 @@ export class StockMember {
     const synced = reporter.synced({
       generation: request.generationId,
       protocol: groupProtocol,
-      reason: 'kafkajs joined by itself',
+      reason: this.leaderId ? 'the group is rebalancing' : 'first join',
       stableAt: 0,
       sessionMs: 0,
       plan: plan?.report ?? null,
@@ -157,6 +160,7 @@ export class StockMember {
     this.splitUnit = reportSplitUnit(subscription.coPartitioned, partitions, this.group)
     this.wasLost = false
     this.hasJoined = true
+    this.leaderId = leaderId
     this.enter('consuming')
     await this.callService('onPartitionsAssigned')
     // Some group leaders list a topic twice in one assignment, and kafkajs would keep only the second entry. So kafkajs
@@ -171,6 +175,7 @@ export class StockMember {
 
   private end(): Promise<void> {
     this.hasJoined = false
+    this.leaderId = ''
     this.closeConnections()
     return this.release('out')
   }
