@@ -4,7 +4,7 @@
 // examples/cache.js
 const { appendFile, readFile } = require('node:fs/promises')
 const { createServer } = require('node:http')
-const { tmpdir } = require('node:os')
+const { hostname, tmpdir } = require('node:os')
 const { join } = require('node:path')
 const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
@@ -62,7 +62,8 @@ const assignor = cooperativeStickyAssignor({
   onPartitionsLost: ({ partitions }) => drop(owned, partitions),
 })
 
-const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
+const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
+const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 const consumer = kafka.consumer({ groupId: 'with-cache', partitionAssigners: [assignor] })
 
 const probes = { '/live': 'healthy', '/ready': 'ready' }

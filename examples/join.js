@@ -2,6 +2,7 @@
 // Joins each order with its payment in memory. Both have the same key, so they are in the same partition of their
 // topics, and `coPartitioned` keeps those two partitions in one process.
 // Run it with: BROKERS=host:port node examples/join.js
+const { hostname } = require('node:os')
 const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
@@ -15,7 +16,8 @@ const assignor = cooperativeStickyAssignor({
     for (const partition of partitions.orders ?? []) unmatched.set(partition, new Map())
   },
 })
-const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
+const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
+const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 const consumer = kafka.consumer({ groupId: 'join', partitionAssigners: [assignor], sessionTimeout: 10_000 })
 
 async function eachMessage({ topic, partition, message }) {

@@ -1,11 +1,13 @@
 'use strict'
 // The smallest example: a plain kafkajs consumer with this package's assignor in `partitionAssigners`.
 // Run it with: BROKERS=host:port node examples/minimal.js
+const { hostname } = require('node:os')
 const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
 const assignor = cooperativeStickyAssignor()
-const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
+const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
+const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 const consumer = kafka.consumer({ groupId: 'minimal', partitionAssigners: [assignor] })
 
 async function main() {

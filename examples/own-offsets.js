@@ -2,7 +2,7 @@
 // A service that stores each offset together with its result, so that no record counts twice, even after a crash.
 // Here the store is a file per partition, in a folder all members share. A real service uses a database transaction.
 const { mkdir, readFile, rename, writeFile } = require('node:fs/promises')
-const { tmpdir } = require('node:os')
+const { hostname, tmpdir } = require('node:os')
 const { join } = require('node:path')
 const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
@@ -32,7 +32,8 @@ async function onPartitionsAssigned({ partitions }) {
     for (const partition of ids) consumer.seek({ topic, partition, offset: (await load(topic, partition)).offset })
 }
 
-const kafka = new Kafka({ brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
+const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
+const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 // Nothing is committed to Kafka. Without the second option, a GROUP_JOIN listener would rewind the kept partitions.
 const assignor = cooperativeStickyAssignor({ onPartitionsAssigned, serviceKeepsUncommittedRecords: true })
 const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor] })

@@ -1,6 +1,7 @@
 'use strict'
 // Writes the log lines of this package and those of kafkajs to one pino logger.
 // Run it with: BROKERS=host:port node examples/pino.js
+const { hostname } = require('node:os')
 const { Kafka } = require('kafkajs')
 const pino = require('pino')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
@@ -8,6 +9,7 @@ const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 const logger = pino({ base: { service: 'orders' } })
 const kafkajsLogger = logger.child({ from: 'kafkajs' })
 const kafka = new Kafka({
+  clientId: `${hostname()}-${process.pid}`,
   brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(','),
   // kafkajs' level labels are pino's method names in upper case. pino writes its own timestamp.
   logCreator:
