@@ -76,16 +76,7 @@ export class Owners {
   ): Work<Table> {
     const established = members.filter(({ lastGeneration }) => lastGeneration !== null)
     const isOutdated = established.some(({ lastGeneration }) => lastGeneration! > this.generation)
-    const table: Table = new Map()
-    for (const [topic, size] of sizes) {
-      const known = isOutdated ? [] : (this.byTopic.get(topic) ?? [])
-      // A topic that has shrunk was deleted and created again.
-      table.set(
-        topic,
-        Array.from({ length: size }, (_, id) => (known.length <= size ? known[id] : undefined)),
-      )
-      yield
-    }
+    const table: Table = new Map([...sizes].map(([topic, size]) => [topic, new Array(size).fill(undefined)]))
     for (const member of members) {
       const [id, since] = [idOf(member), member.generation ?? member.lastGeneration ?? -1]
       claim(table, member.owned, { id, since })
@@ -96,7 +87,7 @@ export class Owners {
         claim(table, subtract(listsOf(member.incoming), listsOf(member.warming)), { ...departed, id })
       yield
     }
-    if (!isOutdated) return table
+    if (!isOutdated) return yield* this.recall(table)
     // In a topic that the group has been reading, an unclaimed partition is that of a departed member, or it is new.
     const consumed = new Set([...new Set(established.map(({ topics }) => topics))].flat())
     for (const [topic, owners] of table) {
@@ -107,12 +98,27 @@ export class Owners {
     }
     return table
   }
+
+  /**
+   * Enters the remembered owners among the claims, unless a claim is at least as new. So a member that is back under a
+   * new id, or has taken over the claims of its dead predecessor, is still the owner if nobody has got them since.
+   */
+  private *recall(table: Table): Work<Table> {
+    for (const [topic, owners] of table) {
+      const remembered = this.byTopic.get(topic) ?? []
+      // A topic that has shrunk was deleted and created again.
+      if (remembered.length > owners.length) continue
+      remembered.forEach((known, id) => {
+        const claimed = owners[id]
+        if (known && (!claimed || claimed.id === known.id || claimed.since < known.since)) owners[id] = known
+      })
+      yield
+    }
+    return table
+  }
 }
 
-/**
- * Enters `owner` for the claimed partitions, except those that another member has got since. So a member that is back
- * under a new id, or has taken over the claims of its dead predecessor, is still their owner.
- */
+/** Enters `owner` for the claimed partitions, except those on which another member has a newer claim. */
 function claim(table: Table, claimed: ClaimedPartitions | undefined, owner: Owner): void {
   for (const { topic, partitions } of listsOf(claimed)) {
     const owners = table.get(topic) ?? []
