@@ -206,7 +206,8 @@ export class GroupInvariants {
     const { clock, cluster, group } = this.sim
     const [members, partitions] = [group.all.map(nameOf), cluster.partitions.length]
     const revoking = new Set(group.all.flatMap(member => subscriptionOf(member, group.protocol!).revoking))
-    return { at: clock.now, members, partitions, owners: this.owners(), leader: group.leader, revoking }
+    const waiting = group.all.filter(member => subscriptionOf(member, group.protocol!).waiting).map(nameOf)
+    return { at: clock.now, members, partitions, owners: this.owners(), leader: group.leader, revoking, waiting }
   }
 
   /**
@@ -238,6 +239,8 @@ export class GroupInvariants {
     // Skip the check if racks may explain the moves: to keep partitions in their consumer's rack, the planner may swap
     // them when a member leaves, or when a broker returns and its rack is in the metadata again.
     if (config.racks && (now.members.length < before.members.length || cluster.hasBrokerReturned)) return
+    // A new member that waits for a hand-over enters the plan only when its wait ends, and may then fit a rack better.
+    if (config.racks && before.waiting.some(id => !now.waiting.includes(id))) return
     // A move is excused if the leader cannot know which partitions the old or new owner had. That happens if the member
     // was removed from the group meanwhile. It also happens if a static member restarted and the leader changed: the
     // new process does not know its former partitions, and only the previous leader remembered them.

@@ -8,10 +8,12 @@ const keysIn = (lists: readonly PartitionList[] = []) =>
 
 export function subscriptionOf({ protocols }: GroupMember, protocol: string) {
   const metadata = protocols.find(({ name }) => name === protocol)?.metadata ?? noBytes
-  const { owned, released, revoked, generation, incoming, warming } = claimsOf(decodeSubscription(metadata), protocol)
+  const claims = claimsOf(decodeSubscription(metadata), protocol)
+  const { owned, released, revoked, generation, incoming, warming, waiting } = claims
   const [held, notReady] = [new Set(keysIn(owned)), new Set(keysIn(warming))]
   return {
     generation,
+    waiting,
     released: keysIn(released),
     revoking: keysIn(revoked).filter(key => held.has(key)),
     readyFor: keysIn(incoming).filter(key => !notReady.has(key)),
