@@ -5,8 +5,10 @@ import type { Group } from './membership'
 import { type DeadNote, StateDirectory } from './state-directory'
 import type { Subscription } from './subscription'
 
-/** How long a start or a stop waits for files and for the removal of dead members. Both go on in the background. */
+/** How long a start or a stop waits for files. The work goes on in the background. */
 const patienceMs = 500
+/** How long a start waits for the removal of the dead that it has found. An earlier JoinGroup lacks their claims. */
+const removalMs = 2000
 /** How long the removal waits for the new id. A coordinator that issues none makes JoinGroup wait for the dead. */
 const memberIdMs = 1000
 
@@ -65,7 +67,9 @@ export class Predecessors {
       return
     }
     const replacing = found.then(dead => this.removeAndInherit(dead))
-    await within(replacing, patienceMs)
+    // The JoinGroup has to wait for the id in any case, so the limits count from then.
+    await hasId.catch(() => {})
+    if ((await within(found, patienceMs))?.length) await within(replacing, removalMs)
   }
 
   /** Deletes the note of a member that has stopped. Never rejects. */
