@@ -3,7 +3,7 @@ import { isOurs, type Result, type Task } from './tasks'
 /** Adds up the results of many runs. `toString()` lists each kind of violation, with the seeds that reproduce it. */
 export class Summary {
   runs = 0
-  total = { hours: 0, events: 0, records: 0, removals: 0 }
+  total = { hours: 0, events: 0, records: 0, removals: 0, moves: 0, excusedMoves: 0 }
   /** `violations[kind][seed]` is the message of the first violation of that kind in the run with that seed. */
   violations: Record<string, Record<string, string>> = {}
   /** How many runs showed each allowed difference from stock kafkajs. */
@@ -11,7 +11,7 @@ export class Summary {
 
   add({ seed }: Task, result: Result) {
     this.runs++
-    for (const key of ['hours', 'events', 'records', 'removals'] as const) this.total[key] += result[key] ?? 0
+    for (const key of Object.keys(this.total) as (keyof Summary['total'])[]) this.total[key] += result[key] ?? 0
     for (const name of result.allowed ?? []) this.allowed[name] = (this.allowed[name] ?? 0) + 1
     for (const { kind, text } of result.violations) (this.violations[kind] ??= {})[seed] ??= text
   }
@@ -21,8 +21,9 @@ export class Summary {
   }
 
   toString() {
-    const { hours, events, records, removals } = this.total
+    const { hours, events, records, removals, moves, excusedMoves } = this.total
     const lines = [`${this.runs} runs, ${hours.toFixed(2)} virtual hours, ${events} events, ${records} records`]
+    if (moves > 0) lines[0] += `, ${moves} moves (the log is off by ${excusedMoves})`
     if (removals > 0) lines[0] += `, ${removals} dead members removed`
     const allowed = Object.entries(this.allowed).map(([name, runs]) => `${name} ${runs}`)
     if (allowed.length > 0) lines.push(`  allowed differences: ${allowed.sort().join(', ')}`)

@@ -17,6 +17,9 @@ export interface Result {
   records: number
   /** Of a scenario: how many dead members were removed by members that started on their host. */
   removals?: number
+  /** Of a scenario: the changes of owner, and by how many the log differs from them. */
+  moves?: number
+  excusedMoves?: number
   /** Of a differential test: what both sides measured, and the allowed differences that it showed. */
   figures?: string
   allowed?: string[]

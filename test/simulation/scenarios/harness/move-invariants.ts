@@ -182,6 +182,15 @@ export class MoveInvariants {
       if (generation <= noted! && dead.some(pod => received.has(pod))) received.add(heir)
   }
 
+  /** The changes of owner, and by how many the log is off where it is excused. The summary of the runs prints both. */
+  get totals() {
+    const counted = this.history.filter(({ isCounted }) => isCounted)
+    return {
+      moves: counted.reduce((sum, { moves }) => sum + moves.length, 0),
+      excusedMoves: counted.reduce((sum, { moves, logged }) => sum + Math.abs(logged - moves.length), 0),
+    }
+  }
+
   /** Call it when all members have stopped. */
   check() {
     const { sim, counted } = this

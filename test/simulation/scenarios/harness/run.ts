@@ -158,5 +158,5 @@ export async function runScenario(scenario: Scenario, modules: Modules, trace?: 
   process.off('unhandledRejection', onRejection)
   for (const [name, listener] of Object.entries(channels)) unsubscribe(name, listener)
   const totals = { records: recorder.count, events: clock.events, hours: clock.now / 3.6e6 }
-  return { violations, hash: clock.hash, removals: sim.restarts.removals, ...totals }
+  return { violations, hash: clock.hash, removals: sim.restarts.removals, ...sim.moves.totals, ...totals }
 }
