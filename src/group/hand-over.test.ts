@@ -17,7 +17,12 @@ function start() {
   const reporter = { log() {}, stateChanged() {}, handOverTimedOut() {} }
   const options = { handOverTimeoutMs: 1000, version: '2', onWarmUp: () => new Promise(() => {}) }
   const partitions = new Partitions()
-  const group = { reporter, partitions, subscription: { isCooperative: true }, coordinator: { instanceId: null } }
+  const group = {
+    reporter,
+    partitions,
+    subscription: { isCooperative: true, revoked: [] },
+    coordinator: { instanceId: null },
+  }
   const membership = { options, rejoin, isActive: true, isLeader: true, handOver: null, lastRound: { leaderId: 'a' } }
   const handOver = new HandOver(membership as unknown as Membership, group as unknown as Group, () => false)
   const round = (told: Partial<AssignmentExtension>) =>

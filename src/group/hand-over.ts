@@ -230,7 +230,9 @@ export class HandOver {
     const names = new Set(held.map(({ name }) => name))
     departure.handedOver = [...departure.handedOver, ...departure.remaining].filter(({ name }) => !names.has(name))
     departure.remaining = held
-    if (held.length === 0) departure.end('complete')
+    // What was released during this round was still withheld in it. If the member left before the next one, a new
+    // leader could not tell whether those moves have been logged.
+    if (held.length + this.group.subscription.revoked.length === 0) departure.end('complete')
   }
 
   /** Called when the membership is lost. The leader plans without this member then, so what it announced is void. */
