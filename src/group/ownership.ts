@@ -20,6 +20,8 @@ export class Ownership {
   releasedAt = 0
   /** Resolves when the callbacks up to the latest loss have finished. */
   private afterLoss: Promise<unknown> = Promise.resolve()
+  /** The revoked partitions that are committed. The next call of `onPartitionsRevoked` is about all of them. */
+  private readonly awaitingCallback: Partition[] = []
 
   constructor(
     private readonly membership: Membership,
@@ -42,11 +44,16 @@ export class Ownership {
   async accept(gained: readonly Partition[]): Promise<void> {
     if (gained.length === 0) return
     const { partitions, callbacks } = this.group
-    for (const partition of gained) partition.isAnnounced = true
     const change = this.changeOf(gained)
+    // The service does not hear of a partition that has been taken away again by the time of the call.
+    const announce = () => {
+      const kept = gained.filter(({ phase, isReleasing }) => phase !== 'gone' && !isReleasing)
+      for (const partition of kept) partition.isAnnounced = true
+      return { ...change, partitions: listOf(kept) }
+    }
     // `onPartitionsLost` may discard all that the service has buffered. So no record is handled until it has finished,
     // even if there is no `onPartitionsAssigned` to queue behind it.
-    await Promise.all([callbacks.partitions('onPartitionsAssigned', this.callbackMs, () => change), this.afterLoss])
+    await Promise.all([callbacks.partitions('onPartitionsAssigned', this.callbackMs, announce), this.afterLoss])
     for (const partition of gained) partitions.activate(partition)
     this.changed()
   }
@@ -67,11 +74,13 @@ export class Ownership {
     this.releasedAt = now()
     for (const partition of revoked) partition.isReleasing = true
     const committed = this.listener.releasing().then(() => this.commit(revoked))
+    // A partition that was never active may have a callback before it in the queue, and must not overtake that.
+    const isDue = committed.then(() => this.awaitingCallback.push(...revoked.filter(each => each.wasActivated)))
     // The membership can be lost at each step. `lose` has then taken over the partitions.
     const stillHeld = () => revoked.filter(({ phase }) => phase !== 'gone')
     await this.group.callbacks.partitions('onPartitionsRevoked', this.callbackMs, async () => {
-      await committed
-      return this.endOf(stillHeld())
+      await isDue
+      return this.endOf([...new Set([...revoked, ...this.awaitingCallback.splice(0)])])
     })
     // Commit again, because `onPartitionsRevoked` may have started a commit without awaiting it.
     if (await committed) await this.commit(stillHeld())
