@@ -195,8 +195,9 @@ export class World<Pod extends PodFacts = PodFacts> extends Simulation {
     const isInRound = silently && ['JoinGroup', 'SyncGroup'].includes(api)
     if (isInRound) ms = Math.max(ms, config.sessionTimeout / 2)
     this.faultAt = Math.max(this.faultAt, clock.now + ms)
-    // A commit gets 6 s, and heartbeats wait behind it. So a session of under 8 s may expire: see docs/operations.md.
-    const mayExpire = member.usesStockLoop || config.sessionTimeout < 8000
+    // A commit gets 6 s, and heartbeats wait behind it. So a session of under 8 s may expire, as may the short one of
+    // a hand-over: see docs/operations.md.
+    const mayExpire = member.usesStockLoop || config.sessionTimeout < 8000 || (silently && member.isHandingOver)
     // A request of a round is repeated after half of the round's time, so a second loss uses up the rest.
     if (mayExpire || (isInRound && clock.now < member.unansweredUntil)) this.silence(member, ms)
     else this.trouble(member, ms)
