@@ -72,8 +72,11 @@ export class MoveInvariants {
     const awaited = new Set(hasBrokenOff ? group.all.flatMap(m => subscriptionOf(m, group.protocol!).readyFor) : [])
     const leader = this.podOf(group.leader!)
     const hasLedBefore = previous?.leader === leader && previous.received.has(leader)
+    // A static member that has stopped is in the round with its last JoinGroup, which may predate its first assignment.
+    const remembers = (pod: PodFacts, i: number) =>
+      this.established.has(pod) && !(pod.gone && subscriptionOf(group.all[i]!, group.protocol!).generation === null)
     // If no member remembers reading a topic, the group was empty as far as that topic is concerned.
-    const known = new Set(pods.filter(pod => hasLedBefore || this.established.has(pod)).flatMap(pod => pod.topics))
+    const known = new Set(pods.filter((pod, i) => hasLedBefore || remembers(pod, i)).flatMap(pod => pod.topics))
     for (const key of this.owners.keys()) if (!known.has(topicOf(key))) this.owners.delete(key)
     const partitions = new Map(cluster.partitions.map(partition => [partition.key, partition]))
     const moves: PodFacts[] = []
