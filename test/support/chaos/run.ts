@@ -4,7 +4,7 @@
  * recovered by themselves. Otherwise a later fault could restart a stuck member and hide the bug.
  */
 
-import { check } from '../checker'
+import { check, type Violation } from '../checker'
 import { GroupDriver } from '../driver'
 import type { RunningKafka } from '../kafka'
 import { toleranceMs } from '../ledger'
@@ -101,7 +101,10 @@ async function judge(kafka: RunningKafka, service: Service): Promise<GroupResult
   const log = await readOffsetsLog(kafka, groupId)
   // Under these faults, any commit may fail.
   const history = { acknowledged, handlings: ledger.handlings, log, toleranceMs, mayLeaveUncommitted: () => true }
-  return { service, history, violations: check(history) }
+  // Java's client can store an older commit after a newer one of its own. That says nothing about this package.
+  const isJavasOwn = ({ rule, members }: Violation) =>
+    rule === 'commitWentBack' && members.length === 2 && members.every(name => service.isJava(name))
+  return { service, history, violations: check(history).filter(each => !isJavasOwn(each)) }
 }
 
 async function repeat(fault: (context: FaultContext) => Promise<void>, context: FaultContext): Promise<void> {

@@ -74,8 +74,11 @@ export class Service {
       },
       ...workloads[name],
     }
-    const isJava = name === 'java' && !withStock && !javaMissing
-    await this.group.addWith(name, config, isJava ? await javaMember() : undefined)
+    await this.group.addWith(name, config, this.isJava(name) ? await javaMember() : undefined)
+  }
+
+  isJava(name: string): boolean {
+    return name === 'java' && !this.settings.withStock && !javaMissing
   }
 
   async restartDeadPods(): Promise<void> {
