@@ -69,7 +69,8 @@ class Pods {
 
   async start(name: string, version: string, timeoutMs = 120_000) {
     const env = { NAME: name, VERSION: version, BROKERS: sharedKafka.brokers.join(','), TOPIC: topic, GROUP: groupId }
-    const more = { METRICS_PORT: String(this.ports.get(name)), HAND_OVER_TIMEOUT_MS: String(timeoutMs) }
+    const ms = String(timeoutMs)
+    const more = { METRICS_PORT: String(this.ports.get(name)), HAND_OVER_TIMEOUT_MS: ms, WAIT_MS: ms }
     const program = startProgram('orders/consumer.js', { ...env, ...more }, line => this.lines.push(line))
     processes.push(program)
     this.running.set(name, program)
@@ -110,7 +111,7 @@ class Pods {
 testWithPrometheus('the dashboard is exact although pods exit unscraped (needs Prometheus)', async () => {
   await createTopics(sharedAdmin, { [topic]: 12 })
   const ports = new Map<string, number>()
-  for (const name of 'ABCDEFGH') ports.set(name, await freePort())
+  for (const name of 'ABCDEFGHI') ports.set(name, await freePort())
   const pods = new Pods(ports)
   const start = Date.now()
   const { query, watch } = await startPrometheus([...ports.values()])
@@ -141,8 +142,7 @@ testWithPrometheus('the dashboard is exact although pods exit unscraped (needs P
 
   await watch('the answers of the other panels', async () => {
     expect(await shown('Moved', beforeLastDeploy)).toBe(12 + 4)
-    expect(await shown('Hand-over timeouts')).toBe(1)
-    expect(await shown('Hand-over timeouts', beforeLastDeploy)).toBe(0)
+    expect(await shown('Hand-over timeouts')).toBe(0)
     expect(await shown('Longest pause', beforeLastDeploy)).toBeGreaterThan(0)
     for (const { expr } of panels.flatMap(panel => panel.targets ?? [])) await query(expr, start)
   })
@@ -156,6 +156,10 @@ testWithPrometheus('the dashboard is exact although pods exit unscraped (needs P
     await watch(`${crashes} crashes on the dashboard`, async () => expect(await shown('Crashes')).toBe(crashes))
   }
   await showsAllMoves()
+
+  // No old pod stops for this one, so it takes its share when its time is up.
+  await pods.start('I', 'v4', 500)
+  await watch('a timeout on the dashboard', async () => expect(await shown('Hand-over timeouts')).toBe(1))
 })
 
 testWithPrometheus('the alerts fire as expected, and the configuration is valid (needs Prometheus)', async () => {

@@ -7,7 +7,7 @@ const assignors = require('kafkajs-sticky-assignor')
 const { prometheusMetrics } = require('kafkajs-sticky-assignor/metrics')
 const { groupId, kafka, logger, timeouts, topic } = require('./settings')
 
-const { ASSIGNOR = 'cooperative-sticky', VERSION, HAND_OVER_TIMEOUT_MS, METRICS_PORT } = process.env
+const { ASSIGNOR = 'cooperative-sticky', VERSION, HAND_OVER_TIMEOUT_MS, WAIT_MS = 120_000, METRICS_PORT } = process.env
 const timeoutMs = HAND_OVER_TIMEOUT_MS ? Number(HAND_OVER_TIMEOUT_MS) : undefined
 const choices = {
   sticky: assignors.stickyAssignor,
@@ -21,7 +21,7 @@ const assignor = choices[ASSIGNOR]({
   logger,
   version: VERSION,
   // How long a new version waits for an old one to stop. In the walkthrough, that is up to whoever is typing.
-  handOverTimeoutMs: 120_000,
+  handOverTimeoutMs: Number(WAIT_MS),
   metrics: prometheusMetrics({ client }),
 })
 const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor], ...timeouts })

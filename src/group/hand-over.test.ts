@@ -96,9 +96,9 @@ test('what a member tells its leader', () => {
   const { handOver, handler, round, membership, group } = running()
   expect(handOver.announce()).toEqual({ ...noHandOver, version: '2', waiting: true })
   handler.isFailing = true
-  round({ incoming, watch: ['c'] })
-  round({ incoming, watch: ['c'] }, { generation: 3 })
-  expect(handOver.announce()).toEqual({ ...noHandOver, waiting: true, waitingSince: 2, incoming: t(2), watched: ['c'] })
+  round({ incoming })
+  round({ incoming }, { generation: 3 })
+  expect(handOver.announce()).toEqual({ ...noHandOver, waiting: true, waitingSince: 2, incoming: t(2) })
   expect(membership.rejoinReason).toEqual(saying('is ready'))
   round({})
   expect(handOver.announce()).toEqual(noHandOver)
@@ -130,19 +130,16 @@ test('a new member says once that it waits, and warns when it has waited in vain
   ])
 })
 
-test.each(['lost', 'stop'] as const)('%s() ends waits, warm-ups and watches, and publishes that once', async method => {
+test.each(['lost', 'stop'] as const)('%s() ends waits and warm-ups, and publishes that once', async method => {
   const { handOver, round, membership, reporter, lines } = running({ onWarmUp: never })
   const stateChanged = jest.spyOn(reporter, 'stateChanged')
   round({ waiting: true })
-  round({ waiting: true, incoming, watch: ['c'] })
+  round({ waiting: true, incoming })
   handOver[method]()
   handOver[method]()
   expect(stateChanged.mock.calls).toEqual(['waiting', 'warming-up', 'none'].map(state => ['hand-over', state]))
   if (method === 'stop') round({ waiting: true, incoming })
-  expect([handOver.announce(), jest.getTimerCount()]).toMatchObject([
-    { incoming: [], watched: [] },
-    method === 'stop' ? 0 : 1,
-  ])
+  expect([handOver.announce(), jest.getTimerCount()]).toMatchObject([{ incoming: [] }, method === 'stop' ? 0 : 1])
   await timed(after(2000))
   expect([membership.handOver, membership.rejoinReason, lines.length]).toEqual([null, null, 1])
 })
@@ -154,15 +151,6 @@ test('a member leaves no timer once it has its place, and is no longer warming u
   expect(membership.handOver).toBeNull()
   round({})
   expect(jest.getTimerCount()).toBe(0)
-})
-
-test.each([true, false])('a witness counts missing members only in a cooperative round: %s', isCooperative => {
-  const handOverTimedOut = jest.fn()
-  const metrics = { rebalanced() {}, ended() {}, callbackFailed() {}, stormed() {}, handOverTimedOut }
-  const { round } = running({ metrics })
-  round({ watch: ['c', 'd', 'e'] })
-  round({ stillThere: 1 }, { isCooperative })
-  expect(handOverTimedOut.mock.calls.map(([, wait]) => wait)).toEqual(isCooperative ? ['successor', 'successor'] : [])
 })
 
 test('a leaving member announces itself, and reports what is left when its time is up', async () => {

@@ -6,7 +6,6 @@ import { listOf, type Partition } from './partitions'
 import type { Reporter, Round } from './reporter'
 import { cooperativeName, type HandOverFields } from './subscription'
 import { WarmUps } from './warm-up'
-import { Witness } from './witness'
 
 /** How long a leaving member tries to find its leader with DescribeGroups. Without an answer, the next round tells. */
 const describeMs = 500
@@ -60,7 +59,6 @@ interface Departure {
  */
 export class HandOver {
   private readonly warmUps: WarmUps
-  private readonly witness = new Witness()
   private readonly reporter: Reporter
   /**
    * True until the member has got its place in the group, or has waited for `handOverTimeoutMs`. A consumer that
@@ -102,7 +100,6 @@ export class HandOver {
       waitingSince: this.waitingSince,
       warmsUp: options.onWarmUp !== undefined,
       ...this.warmUps.lists,
-      watched: this.witness.watched,
     }
   }
 
@@ -127,8 +124,6 @@ export class HandOver {
     if (this.isStopped || handOverTimeoutMs === 0) return
     const arrived = this.warmUps.update(told.incoming, gained)
     if (arrived.length > 0) this.reporter.tookOver(round, arrived)
-    const timedOut = this.witness.update(told)
-    if (round.isCooperative) this.reporter.witnessedTimeouts(timedOut)
     this.keepWaiting(told.waiting, round)
     if (told.leaving && this.departure) this.keepLeaving(this.departure)
     else if (this.departure?.isAnnounced) this.departure.end(round.isCooperative ? 'unsupported-leader' : 'eager')
@@ -238,7 +233,6 @@ export class HandOver {
   /** Called when the membership is lost. The leader plans without this member then, so what it announced is void. */
   lost(): void {
     this.warmUps.update([], [])
-    this.witness.watched = []
     this.departure?.end('stopped')
     this.isWaiting = false
     this.publishState()

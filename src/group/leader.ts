@@ -20,7 +20,6 @@ import type { Reporter } from './reporter'
 import { toBuffer } from './subscription'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 import { UnitWarnings } from './units'
-import { appointWitness } from './witness'
 
 /** Publishes the start and end of each plan, from which a tracer can build a span. */
 const planChannel = tracingChannel('kafkajs-sticky-assignor:plan')
@@ -120,7 +119,7 @@ export class Leader {
       const counting = this.owners.after(plan, generation, group.members, current.topics, this.gains.isNew)
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
       return {
-        assignments: await runInSlices(this.encode(plan, strategy, group.members), yieldToEventLoop),
+        assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
         report: {
           ...plan.report,
           ...ownerChanges,
@@ -179,11 +178,10 @@ export class Leader {
     return { members, unreadable, topics: allTopics }
   }
 
-  private *encode(plan: Plan, strategy: Strategy, members: readonly PlanMember[]): Work<MemberAssignment[]> {
+  private *encode(plan: Plan, strategy: Strategy): Work<MemberAssignment[]> {
     const entries: MemberAssignment[] = []
     const waiting = new Set(plan.report.handOver?.waiting)
     const leaving = new Set(plan.report.handOver?.leaving)
-    const ordersFor = appointWitness(members, plan.report)
     for (const memberId of plan.memberIds) {
       const assigned = plan.assignment(memberId)
       // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from
@@ -191,7 +189,7 @@ export class Leader {
       const added = partitionsWhere(strategy === 'sticky' ? [] : assigned, (topic, id) =>
         this.cluster.wasAdded(topic, id),
       )
-      const roles = { waiting: waiting.has(memberId), leaving: leaving.has(memberId), ...ordersFor(memberId) }
+      const roles = { waiting: waiting.has(memberId), leaving: leaving.has(memberId) }
       entries.push(entryOf(memberId, { partitions: assigned, added, ...roles, incoming: plan.incoming(memberId) }))
       yield
     }

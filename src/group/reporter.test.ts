@@ -192,7 +192,7 @@ test('a rolling deploy of 20 members triggers no storm warning', () => {
   expect(group.reports.length).toBeGreaterThan(50)
 })
 
-test('a member counts its timeouts for a predecessor and a warm-up, and leaves that for a successor to its witness', () => {
+test('a member counts its timeouts for a predecessor and a warm-up, but only logs that for a successor', () => {
   const counted: string[] = []
   const required = { rebalanced() {}, ended() {}, callbackFailed() {}, stormed() {} }
   const handOverTimedOut = (_labels: unknown, wait: string) => counted.push(wait)
@@ -299,7 +299,6 @@ test('metrics may lack the optional methods, and those that throw are logged onc
   const { reporter, lines } = new ReportedGroup('sticky', { metrics: required })
   reporter.tookOver({ memberId: a } as Round, [{ from: b, announcedAt: now, readyAt: now, revokedAt: now }])
   reporter.handOverTimedOut('warm-up', 1, '')
-  reporter.witnessedTimeouts(1)
   reporter.predecessorsDied({ event: 'predecessor-died', message: '' }, 1)
   expect(lines.map(({ level }) => level)).toEqual(['info', 'warn', 'warn'])
   required.callbackFailed.mockImplementation(() => {

@@ -175,15 +175,10 @@ export class Reporter {
     if (typeof ms === 'number') this.measure(metrics => metrics.paused?.(this.labels, ms))
   }
 
-  handOverTimedOut(waitingFor: HandOverWait, timeoutMs: number, advice: string): void {
+  handOverTimedOut(waitingFor: HandOverWait | 'successor', timeoutMs: number, advice: string): void {
     this.warn('hand-over-timeout', { waitingFor, timeoutMs }, `Waited ${timeoutMs} ms in vain. ${advice}`)
-    // A member that has waited for a successor exits next, so its witness counts that timeout.
+    // A member that has waited for a successor exits next, before its metrics are scraped.
     if (waitingFor !== 'successor') this.measure(metrics => metrics.handOverTimedOut?.(this.labels, waitingFor))
-  }
-
-  /** Counts the hand-overs of other members that have ended before a successor took their partitions. */
-  witnessedTimeouts(count: number): void {
-    for (let i = 0; i < count; i++) this.measure(metrics => metrics.handOverTimedOut?.(this.labels, 'successor'))
   }
 
   /** Logs that one of the user's callbacks has failed. `what` completes the sentence, as in "threw Error: no". */

@@ -54,20 +54,8 @@ test('a member names its revoked partitions and the co-partitioned lists that it
     ['t', 'u'],
     ['u', 'v'],
   ]
-  const { version, waiting, leaving, warmsUp, incoming, warming, watched, coPartitioned } = claims(
-    subscription,
-    'cooperative-sticky',
-  )
-  expect([version, waiting, leaving, warmsUp, incoming, warming, watched]).toEqual([
-    null,
-    false,
-    false,
-    false,
-    [],
-    [],
-    [],
-  ])
-  expect(coPartitioned).toEqual([['t', 'u']])
+  const noRole = { version: null, waiting: false, leaving: false, warmsUp: false, incoming: [], warming: [] }
+  expect(claims(subscription, 'cooperative-sticky')).toMatchObject({ ...noRole, coPartitioned: [['t', 'u']] })
   // Other clients read the bytes before the extension: a generation, or an empty list of previous partitions.
   const head = () => [...sent(subscription, 'sticky').userData!.subarray(0, 4)]
   expect(head()).toEqual([255, 255, 255, 255])

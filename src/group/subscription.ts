@@ -25,7 +25,6 @@ export const noHandOver: HandOverFields = {
   incoming: [],
   warming: [],
   waitingSince: null,
-  watched: [],
 }
 
 /** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions it asks to keep). */

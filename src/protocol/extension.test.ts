@@ -19,7 +19,6 @@ const extension = {
   coPartitioned: [['t', 'u']],
   waitingSince: 6,
   revoked: [{ topic: 't', partitions: [3] }],
-  watched: ['a'],
 }
 const userData = extendUserData(encodeCooperativeUserData(7), extension)
 const subscriptionWith = (bytes: Uint8Array) =>
@@ -28,25 +27,19 @@ const read = (bytes: Uint8Array, strategy = 'cooperative-sticky') =>
   claimsOf(decodeSubscription(subscriptionWith(bytes)), strategy)
 
 const lists = '00000001 000174 00000002 00000001 00000002 00000001 000174 00000001 00000002'
-const fieldsOfVersion0 = `0005 00027632 ${lists} 00000001 00000002 000174 000175`
 
 test('the extension of a subscription follows the standard userData, in the documented layout', () => {
-  const appended = '00000006 00000001 000174 00000001 00000003 00000001 000161'
-  expect(userData).toEqual(bytesOf(`00000007 0002 ${fieldsOfVersion0} ${appended} 00000052 4b4a5341`))
+  const fields = `0005 00027632 ${lists} 00000001 00000002 000174 000175 00000006 00000001 000174 00000001 00000003`
+  expect(userData).toEqual(bytesOf(`00000007 0000 ${fields} 0000004b 4b4a5341`))
   expect(strictSubscription(subscriptionWith(userData))?.ownedPartitions).toEqual(owned)
   expect(read(userData)).toEqual({ owned, released: [], generation: 7, problem: null, ...extension })
   const sticky = extendUserData(encodeStickyUserData(owned, 7), extension)
   expect(read(sticky, 'sticky')).toMatchObject({ released: owned, ...extension })
 })
 
-test('an extension of version 0 is read, without the fields that were appended since', () => {
-  const earlier = bytesOf(`00000007 0000 ${fieldsOfVersion0} 00000038 4b4a5341`)
-  expect(read(earlier)).toMatchObject({ problem: null, ...extension, waitingSince: null, revoked: [], watched: null })
-})
-
 test('fields that a later version appends are ignored', () => {
-  const later = Buffer.concat([userData.subarray(0, -8), Buffer.from('abcd000000544b4a5341', 'hex')])
-  later.writeInt16BE(3, 4)
+  const later = Buffer.concat([userData.subarray(0, -8), Buffer.from('abcd0000004d4b4a5341', 'hex')])
+  later.writeInt16BE(1, 4)
   expect(read(later)).toMatchObject({ problem: null, ...extension })
 })
 
@@ -73,20 +66,20 @@ test('lists that name a topic twice are refused, because merging thousands of th
 })
 
 test('an assignment has userData only while there is something to tell, and survives a corrupted one', () => {
-  const nothing = { added: [], waiting: false, leaving: false, incoming: [], watch: [], stillThere: 0 }
+  const nothing = { added: [], waiting: false, leaving: false, incoming: [] }
   expect(strictAssignment(encodeAssignment({ partitions: owned, ...nothing }))?.userData).toBeNull()
   const incoming = [{ topic: 't', partitions: [1], from: 'a', isRevoked: true }]
-  const told = { ...nothing, leaving: true, incoming, watch: ['b'], stillThere: 2 }
+  const told = { ...nothing, leaving: true, incoming }
   const bytes = encodeAssignment({ partitions: owned, ...told })
   expect(decodeAssignment(bytes)).toEqual({ partitions: owned, extension: told, problem: null })
-  bytes[bytes.length - 19] = 0x7f
+  bytes[bytes.length - 8] = 0x7f
   const problem = expect.objectContaining({ reason: 'oversized' })
   expect(decodeAssignment(bytes)).toEqual({ partitions: owned, problem })
 })
 
-test('an assignment of version 0 is read, and makes the member no witness', () => {
-  const earlier = assignmentBytes(owned, bytesOf('4b4a5341 0000 0001 00000000 00000000'))
-  expect(decodeAssignment(earlier).extension).toMatchObject({ waiting: true, watch: [], stillThere: 0 })
+test('fields that a later version appends to an assignment are ignored', () => {
+  const later = assignmentBytes(owned, bytesOf('4b4a5341 0001 0001 00000000 00000000 abcd'))
+  expect(decodeAssignment(later)).toMatchObject({ problem: null, extension: { waiting: true } })
 })
 
 test("added partitions alone make an extension, and another client's userData is not mistaken for one", () => {

@@ -9,8 +9,7 @@ import { Writer } from './writer'
 
 /** The ASCII bytes "KJSA". They tell this package's userData from that of other clients. */
 const marker = 0x4b4a5341
-const subscriptionVersion = 2
-const assignmentVersion = 1
+const extensionVersion = 0
 
 /** What a member tells the leader of hand-overs and co-partitioning. The planner's `PlanMember` explains the fields. */
 export interface SubscriptionExtension {
@@ -24,8 +23,6 @@ export interface SubscriptionExtension {
   readonly waitingSince: number | null
   /** The partitions that the last round took from the member. The leader uses them only to count moves. */
   readonly revoked: readonly PartitionList[]
-  /** The last `watch` of an assignment. Null from a member that is too old to be a witness. */
-  readonly watched: readonly string[] | null
 }
 
 /** What the leader tells a member beside its partitions. */
@@ -37,10 +34,6 @@ export interface AssignmentExtension {
   /** The leader has understood that the member is leaving, and looks for a successor. */
   readonly leaving: boolean
   readonly incoming: readonly (PartitionList & { readonly from: string; readonly isRevoked: boolean })[]
-  /** The ids of the leaving members that still have partitions, if this member is their witness. */
-  readonly watch: readonly string[]
-  /** How many of the member's `watched` are still in the group. */
-  readonly stillThere: number
 }
 
 export const noAssignmentExtension: AssignmentExtension = {
@@ -48,8 +41,6 @@ export const noAssignmentExtension: AssignmentExtension = {
   waiting: false,
   leaving: false,
   incoming: [],
-  watch: [],
-  stillThere: 0,
 }
 
 /**
@@ -58,7 +49,7 @@ export const noAssignmentExtension: AssignmentExtension = {
  */
 export function extendUserData(standard: Uint8Array, extension: SubscriptionExtension): Uint8Array {
   const writer = new Writer()
-  writer.int16(subscriptionVersion)
+  writer.int16(extensionVersion)
   writer.int16(flagsOf(extension.waiting, extension.leaving, extension.warmsUp))
   writer.nullableString(extension.version && isWritable(extension.version) ? extension.version : null)
   writer.topicPartitions(canonicalPartitions(extension.incoming))
@@ -67,7 +58,6 @@ export function extendUserData(standard: Uint8Array, extension: SubscriptionExte
   for (const topics of extension.coPartitioned) writer.strings(canonicalTopics(topics))
   writer.int32(extension.waitingSince ?? -1)
   writer.topicPartitions(canonicalPartitions(extension.revoked))
-  writer.strings(extension.watched ?? [])
   writer.int32(writer.written.length)
   writer.int32(marker)
   return Uint8Array.from([...standard, ...writer.written])
@@ -88,7 +78,7 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
   const oversized: Problem = { field: 'extension', reason: 'oversized', offset: end }
   if (length < 0 || length > end) return { standard: userData, extension: null, problem: oversized }
   const reader = new Reader(userData.subarray(end - length, end), names)
-  const version = reader.int16('extension.version')
+  reader.int16('extension.version')
   const flags = reader.int16('extension.flags')
   const extension: SubscriptionExtension = {
     waiting: (flags & 1) !== 0,
@@ -98,9 +88,8 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
     incoming: reader.topicPartitions('extension.incoming'),
     warming: reader.topicPartitions('extension.warming'),
     coPartitioned: reader.array('extension.coPartitioned', 4, () => stringsOf(reader, 'extension.coPartitioned')),
-    waitingSince: version >= 1 ? generationOrNull(reader.int32('extension.waitingSince')) : null,
-    revoked: version >= 2 ? reader.topicPartitions('extension.revoked') : [],
-    watched: version >= 2 ? stringsOf(reader, 'extension.watched') : null,
+    waitingSince: generationOrNull(reader.int32('extension.waitingSince')),
+    revoked: reader.topicPartitions('extension.revoked'),
   }
   const listed = extension.coPartitioned.flat()
   if (new Set(listed).size < listed.length) reader.fail('extension.coPartitioned', 'repeated', end - length)
@@ -110,11 +99,11 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
 
 /** Encodes an assignment's userData, or null if there is nothing to say: Kafka converts only such groups to KIP-848. */
 export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>): Uint8Array | null {
-  const { added, waiting, leaving, incoming, watch, stillThere } = { ...noAssignmentExtension, ...extension }
-  if (added.length + incoming.length + watch.length + stillThere === 0 && !waiting && !leaving) return null
+  const { added, waiting, leaving, incoming } = { ...noAssignmentExtension, ...extension }
+  if (added.length + incoming.length === 0 && !waiting && !leaving) return null
   const writer = new Writer()
   writer.int32(marker)
-  writer.int16(assignmentVersion)
+  writer.int16(extensionVersion)
   writer.int16(flagsOf(waiting, leaving))
   writer.topicPartitions(canonicalPartitions(added))
   writer.int32(incoming.length)
@@ -123,8 +112,6 @@ export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>
     writer.int16(flagsOf(each.isRevoked))
     writer.topicPartitions([each])
   }
-  writer.strings(watch)
-  writer.int32(stillThere)
   return writer.written
 }
 
@@ -132,7 +119,7 @@ export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>
 export function decodeAssignmentUserData(userData: Uint8Array | null, names: NameTable) {
   const reader = new Reader(userData, names)
   if (reader.int32('extension') !== marker) return { extension: null, problem: null }
-  const version = reader.int16('extension.version')
+  reader.int16('extension.version')
   const flags = reader.int16('extension.flags')
   const added = reader.topicPartitions('extension.added')
   const incoming = reader.array('extension.incoming', 8, () => {
@@ -145,8 +132,6 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
     waiting: (flags & 1) !== 0,
     leaving: (flags & 2) !== 0,
     incoming: incoming.flat(),
-    watch: version >= 1 ? stringsOf(reader, 'extension.watch') : [],
-    stillThere: version >= 1 ? reader.int32('extension.stillThere') : 0,
   }
   return { extension: reader.problem ? null : extension, problem: reader.problem }
 }

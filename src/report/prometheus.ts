@@ -41,7 +41,7 @@ export interface PrometheusOptions {
 }
 
 const callbacks = ['onRebalance', 'onPartitionsRevoked', 'onPartitionsAssigned', 'onPartitionsLost', 'onWarmUp']
-const handOverWaits: readonly HandOverWait[] = ['predecessor', 'warm-up', 'successor']
+const handOverWaits: readonly HandOverWait[] = ['predecessor', 'warm-up']
 
 /** The histogram buckets for rounds and pauses, in seconds, from a fast cooperative round to a session timeout. */
 const buckets = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120]
@@ -98,7 +98,7 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
     lost: counter('kafka_consumer_partitions_lost_total', 'Partitions lost without a chance to commit'),
     handOverTimeouts: counter(
       'kafka_consumer_hand_over_timeouts_total',
-      'Waits in a hand-over that timed out',
+      'Waits of a new member in a hand-over that timed out',
       'waiting_for',
     ),
     callbackErrors: counter('kafka_consumer_callback_errors_total', 'Callbacks that threw or timed out', 'callback'),

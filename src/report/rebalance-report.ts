@@ -17,8 +17,8 @@ export type Role =
  */
 export type HandOverState = 'waiting' | 'warming-up' | 'leaving'
 
-/** What a member was waiting for when its time ran out. */
-export type HandOverWait = 'predecessor' | 'warm-up' | 'successor'
+/** What the next owner of partitions was waiting for when its `handOverTimeoutMs` ran out. */
+export type HandOverWait = 'predecessor' | 'warm-up'
 
 /** One round of a rebalance as one member saw it. Log lines, metrics and `onRebalance` all use this value. */
 export interface RebalanceReport {
@@ -162,7 +162,7 @@ export interface RebalanceMetrics {
   stormed(labels: ConsumerLabels): void
   /** Called on one member for each move of partitions, with an upper bound in ms on how long they had no reader. */
   paused?(labels: ConsumerLabels, ms: number): void
-  /** Called once in the group for each wait that has timed out. For a `successor`, a member that stays is called. */
+  /** Called when this member has waited for `handOverTimeoutMs` in vain. */
   handOverTimedOut?(labels: ConsumerLabels, waitingFor: HandOverWait): void
   /** Called when a starting consumer has removed `count` members from the group whose processes have died. */
   deadMembersRemoved?(labels: ConsumerLabels, count: number): void

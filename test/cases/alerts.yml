@@ -20,13 +20,13 @@ tests:
   # An event counts although its series was never seen at 0. An old one does not, even after a failed scrape.
   - interval: 1m
     input_series:
-      - series: 'kafka_consumer_hand_over_timeouts_total{group_id="new-pod",waiting_for="successor"}'
+      - series: 'kafka_consumer_hand_over_timeouts_total{group_id="new-pod",waiting_for="predecessor"}'
         values: "_x25 1x5"
-      - series: 'kafka_consumer_hand_over_timeouts_total{group_id="long-ago",waiting_for="successor"}'
+      - series: 'kafka_consumer_hand_over_timeouts_total{group_id="long-ago",waiting_for="predecessor"}'
         values: "1x14 stale 1x14"
     alert_rule_test:
       - alertname: ConsumerHandOverTimesOut
         eval_time: 30m
         exp_alerts:
-          - exp_labels: { severity: info, group_id: new-pod, waiting_for: successor }
-            exp_annotations: { summary: Members of new-pod have waited in vain for a successor }
+          - exp_labels: { severity: info, group_id: new-pod, waiting_for: predecessor }
+            exp_annotations: { summary: Members of new-pod have waited in vain for a predecessor }

@@ -55,7 +55,6 @@ export class MoveInvariants {
   private readonly predecessors = new Map<PodFacts, readonly PodFacts[]>()
   /** The sum of all members' metrics. */
   private counted = 0
-  private successorTimeouts = 0
 
   constructor(private readonly sim: World) {}
 
@@ -133,10 +132,6 @@ export class MoveInvariants {
   metricsOf(pod: PodFacts): RebalanceMetrics {
     return {
       rebalanced: (_consumer, _labels, report) => this.reported(pod, report),
-      handOverTimedOut: (_labels, waitingFor) => {
-        this.sim.log(`${pod.name} counts a timeout of a wait for a ${waitingFor}`)
-        if (waitingFor === 'successor') this.successorTimeouts++
-      },
       ended() {},
       callbackFailed() {},
       stormed() {},
@@ -213,8 +208,5 @@ export class MoveInvariants {
     }
     if (counted < least || counted > most)
       sim.fail('wrong number of moves in the metrics', `${counted} instead of ${least} to ${most}`)
-    const unfinished = sim.members.filter(pod => pod.isHandingOver && !pod.hasHandedOver).length
-    if (this.successorTimeouts > unfinished)
-      sim.fail('too many hand-over timeouts in the metrics', `${this.successorTimeouts} instead of ${unfinished}`)
   }
 }

@@ -286,7 +286,6 @@ export class Pod extends PodFacts {
       const result = await this.service.assignor?.handOver({ timeoutMs })
       const { outcome, remaining } = result ?? { outcome: 'stock', remaining: {} }
       this.log(`handOver(): ${outcome}`)
-      this.hasHandedOver = outcome === 'complete'
       if (clock.now > Math.max(dueAt, this.troubledUntil) + 2 * (config.cost?.[1] ?? 1))
         this.sim.fail('handOver() returns late', `${this.name}, due at ${Math.round(dueAt)}`)
       if (config.movesOnce && (outcome !== 'complete' || Object.keys(remaining).length > 0))

@@ -29,7 +29,6 @@ export class PodFacts {
   killedAt = -1
   /** Whether the pod is deleted. After its hook it calls handOver(), and is told to stop when that has resolved. */
   isHandingOver = false
-  hasHandedOver = false
   /** Until when it may be waiting for a response that was lost silently. */
   unansweredUntil = -1
   /** When its current part in a hand-over began. */
