@@ -64,7 +64,8 @@ export interface AssignorOptions {
   readonly stormWatch?: StormLimits | false | undefined
   /**
    * Time between background heartbeats in ms, at least 20. A member learns of a rebalance from its next heartbeat.
-   * By default it follows the consumer's `heartbeatInterval`, up to 1000. Capped at a third of `sessionTimeout`.
+   * By default it follows the consumer's `heartbeatInterval`, up to 1000. Capped at a third of `sessionTimeout`
+   * and of `rebalanceTimeout`.
    */
   readonly heartbeatIntervalMs?: number | undefined
   /**

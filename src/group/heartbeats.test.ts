@@ -56,6 +56,7 @@ test.each<[string, keyof typeof states, string[]]>([
 test.each([
   ['at the configured interval', {}, [1000, 2000]],
   ['three times in a short session', { sessionMs: 900 }, [300, 600]],
+  ['three times in a short rebalanceTimeout', { config: { rebalanceTimeout: 900 } }, [300, 600]],
   ['sooner after a round', { syncedAt: 0 }, [20, 45]],
   ['no more often than every 20 ms', { sessionMs: 3 }, [20, 40]],
 ])('heartbeats are sent %s', async (_, state, expected) => {

@@ -80,8 +80,8 @@ export class Heartbeats {
    * cooperative rebalance is often followed by a second one at once, and the member learns of it only from a heartbeat.
    */
   private get intervalMs(): number {
-    const { syncedAt, options, sessionMs } = this.membership
+    const { syncedAt, options, leaseMs } = this.membership
     const afterRound = minHeartbeatMs + (now() - syncedAt) / 4
-    return Math.max(minHeartbeatMs, Math.min(afterRound, options.heartbeatIntervalMs, sessionMs / 3))
+    return Math.max(minHeartbeatMs, Math.min(afterRound, options.heartbeatIntervalMs, leaseMs / 3))
   }
 }

@@ -45,6 +45,8 @@ test.each([
   [6000, 6000, 4000, { hasSession: true, mayConsume: true, mayCommit: true }],
   [6000, 6000, 4001, { hasSession: true, mayConsume: false, mayCommit: false }],
   [6000, 6001, 0, { hasSession: false, mayConsume: false, mayCommit: true }],
+  [90_000, 60_000, 0, { hasLease: true, mayConsume: true }],
+  [90_000, 60_001, 0, { hasLease: false, mayConsume: false, hasSession: true }],
   [6000, 30_000, 0, { mayCommit: true }],
   [6000, 30_001, 0, { mayCommit: false }],
 ])(

@@ -54,7 +54,7 @@ test('a stop closes the fetch connections and commits at once, and waits for the
   loop.start()
   await pass()
   loop.commits.resolve(state, 5n)
-  loop.run.turns.set(state.name, { state, progressAt: 0, pendingCommits: 0 })
+  loop.run.turns.set(state.name, { state, progressAt: 0, pendingCommits: 0, pendingHeartbeats: 0 })
   const stopped = loop.stop()
   expect([close.mock.calls.length, sentCommits()]).toEqual([4, ['0@5']])
   setTimeout(() => {

@@ -85,7 +85,7 @@ test.each<[string, (fake: FakeRun) => unknown, number]>([
   ['a revocation', revoke, 1],
   ['a rebalance event', ({ a }) => (a.awaitsEvents = true), 1],
   ['a lookup', ({ a }) => (a.lookup = 'bounds'), 1],
-  ['the end of the session', ({ membership }) => (membership.mayConsume = false), 1],
+  ['the end of the lease', ({ membership }) => (membership.mayConsume = false), 1],
 ])('eachMessage gets no further message after %s', async (_, change, position) => {
   const eachMessage = jest.fn(() => [jest.advanceTimersByTime(1), change(fake)])
   const fake = await start({ eachMessage })
@@ -93,7 +93,7 @@ test.each<[string, (fake: FakeRun) => unknown, number]>([
   expect([eachMessage.mock.calls.length, fake.a.position]).toEqual([1, BigInt(position)])
 })
 
-test('eachMessage waits for the commit that autoCommitThreshold calls for, and stops if the session ends', async () => {
+test('eachMessage waits for the commit that autoCommitThreshold calls for, and stops if the lease ends', async () => {
   const { turn, open, a, requests, membership, sentCommits } = await start({ eachMessage() {}, autoCommitThreshold: 2 })
   const ended = turn.eachMessage(open, () => false)
   await pass()
@@ -164,6 +164,42 @@ test.each<[string, boolean, ((fake: InBatch) => unknown)[], boolean[]]>([
   },
 )
 
+test.each<[string, (fake: InBatch) => unknown, string]>([
+  ['nothing changes', () => {}, 'waits'],
+  ['the partition is revoked', revoke, 'waits'],
+  ['it is renewed', ({ membership }) => Object.assign(membership, { hasLease: true, mayConsume: true }), 'returns'],
+  ['the partition is lost', lose, 'rejects'],
+  ['the consumer is stopped', ({ run }) => run.stop(), 'rejects'],
+])('what heartbeat() does after the end of the lease if %s', async (_, change, expected) => {
+  const fake = await inBatch()
+  const { membership, turn } = fake
+  Object.assign(membership, { hasLease: false, mayConsume: false })
+  let outcome = 'waits'
+  fake.payload.heartbeat().then(
+    () => (outcome = 'returns'),
+    () => (outcome = 'rejects'),
+  )
+  await pass(600_000)
+  expect([outcome, turn.pendingHeartbeats]).toEqual(['waits', 1])
+  change(fake)
+  if (fake.run.isRunning) membership.changed.notify()
+  await pass()
+  const hasEnded = expected !== 'waits'
+  expect([outcome, turn.pendingHeartbeats === 0, turn.progressAt === now()]).toEqual([expected, hasEnded, hasEnded])
+})
+
+test('heartbeat() waits while no broker responds, but lets a stopping handler finish within the lease', async () => {
+  const { membership, payload, run } = await inBatch()
+  membership.mayConsume = false
+  const returned = jest.fn()
+  void payload.heartbeat().then(returned)
+  await pass(1000)
+  expect(returned).not.toHaveBeenCalled()
+  run.stop()
+  await pass()
+  expect(returned).toHaveBeenCalled()
+})
+
 test('resolveOffset() counts as progress, and works after the handler has returned, while there is a position', async () => {
   const fake = await inBatch()
   const { payload, run, a, turn, passes } = fake
@@ -216,7 +252,7 @@ test("a seek during a batch's last message leaves that message unresolved", asyn
   expect(fake.a.position).toBe(4n)
 })
 
-test('a fast handler has the session checked once per ms, not for each message', async () => {
+test('a fast handler has the lease checked once per ms, not for each message', async () => {
   const { turn, open, membership } = await start({ eachMessage() {} })
   const get = jest.fn(() => true)
   Object.defineProperty(membership, 'mayConsume', { get })

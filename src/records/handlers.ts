@@ -21,9 +21,10 @@ const graceMs = 3000
 export class HandlerTurn implements Turn {
   progressAt = now()
   pendingCommits = 0
+  pendingHeartbeats = 0
   /**
-   * True once the handler's `heartbeat()` has rejected because the partition is revoked or lost. An error that the
-   * handler throws after that is expected, so it is neither logged nor counted as a retry.
+   * True once the handler's `heartbeat()` has rejected. An error that the handler throws after that is expected, so it
+   * is neither logged nor counted as a retry.
    */
   wasInterrupted = false
   /**
@@ -150,18 +151,33 @@ export class HandlerTurn implements Turn {
 
   /**
    * The handler's `heartbeat()`. It sends no request, because heartbeats are sent in the background. It records that
-   * the handler is making progress, and rejects with REBALANCE_IN_PROGRESS if the handler should stop.
+   * the handler is making progress, and rejects with REBALANCE_IN_PROGRESS if the handler should stop. It does not
+   * return while the member may not consume, because the handler would go on to its next record.
    */
   private readonly heartbeat = async (): Promise<void> => {
     this.progressAt = now()
     if (this.progressAt - this.yieldedAt >= yieldMs) await this.yield()
-    if (this.run.turns.get(this.state.name) !== this || !this.shouldInterrupt()) return
+    const hasLease = this.run.membership.mayConsume || (await this.awaitContact())
+    if (this.run.turns.get(this.state.name) !== this || (hasLease && !this.shouldInterrupt())) return
     // A handler may catch the error below and return normally. If it has resolved offsets, it has probably stopped
     // early, so the rest of its batch must not be auto-resolved. If it has resolved none, it probably calls
     // `heartbeat()` from a timer, ignores the error, and finishes the batch.
     this.tellToReturn(this.hasResolved)
     this.wasInterrupted = true
     throw this.run.service.rebalanceError()
+  }
+
+  /** Waits until the member may consume, has lost the partition, or is stopped. Returns whether it has its lease then. */
+  private async awaitContact(): Promise<boolean> {
+    const { run, state } = this
+    const { membership } = run
+    this.pendingHeartbeats++
+    // After a jump of the wall clock the lease only seems to be over. Even a stop has time for the heartbeat that shows it.
+    await membership.catchUpHeartbeat()
+    await membership.changed.until(() => membership.mayConsume || !run.isRunning || state.partition.phase === 'gone')
+    this.pendingHeartbeats--
+    this.progressAt = now()
+    return membership.hasLease
   }
 
   /**

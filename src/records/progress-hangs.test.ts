@@ -43,6 +43,7 @@ test.each<[number, number, Change[], boolean]>([
   [60_000, 1, [limited], false],
   [60_001, 1, [limited], true],
   [60_001, 1, [limited, committing], false],
+  [60_001, 1, [limited, ({ run }) => run.turns.get('t-0')!.pendingHeartbeats++], false],
   [30_001, 1, [stoppedFor(30_001)], true],
   [30_001, 1, [stoppedFor(30_000)], false],
   [30_000, 1, [stoppedFor(30_001)], false],

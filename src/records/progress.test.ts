@@ -16,7 +16,7 @@ function start() {
   Object.assign(state, { awaitsEvents: false, lookup: null })
   state.buffer.hasBacklog = false
   const [partitions, turns] = [new Map([[state.name, state]]), new Map<string, Partial<Turn>>()]
-  const membership = { hasSession: true, mayConsume: true }
+  const membership = { hasLease: true, mayConsume: true }
   const run = { partitions, turns, service, membership, brokerOf: (): number | undefined => 7 }
   const retries = { errorOf: (): unknown => undefined }
   return { state, run, retries, progress: new Progress(run as unknown as RunState, retries as unknown as Retries) }
@@ -28,6 +28,7 @@ const withBacklog = ({ state }: Setting) => (state.buffer.hasBacklog = true)
 const failing = ({ retries }: Setting) => (retries.errorOf = () => error)
 const refused = ({ state }: Setting) => (state.backoff.error = error)
 const handling = (pendingCommits: number) => (each: Setting) => each.run.turns.set('t-0', { pendingCommits })
+const withoutLease = ({ run }: Setting) => (run.membership = { hasLease: false, mayConsume: false })
 const lookingUp = (lookup: PartitionState['lookup']) => (each: Setting) => (each.state.lookup = lookup)
 
 test.each<[string | undefined, ((setting: Setting) => unknown)[]]>([
@@ -37,7 +38,8 @@ test.each<[string | undefined, ((setting: Setting) => unknown)[]]>([
   ['its handler waits for a commit', [handling(1)]],
   ['its handler makes no progress', [handling(0)]],
   ['its handler fails: Error: no', [handling(0), withBacklog, failing]],
-  ['the coordinator does not respond', [({ run }) => (run.membership.hasSession = false)]],
+  ['the coordinator does not respond', [withoutLease]],
+  ['the coordinator does not respond', [withoutLease, ({ run }) => run.turns.set('t-0', { pendingHeartbeats: 1 })]],
   ['no broker responds', [({ run }) => (run.membership.mayConsume = false)]],
   ['onPartitionsAssigned has not returned', [({ state }) => (state.partition.phase = 'waiting')]],
   ['its revocation waits', [({ state }) => (state.partition.phase = 'draining')]],

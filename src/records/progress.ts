@@ -87,18 +87,22 @@ export class Progress {
     // Ignore the handler's last error if no records are left. A `seek()` may have skipped the failing record.
     const error = state.buffer.mayHaveRecords && this.retries.errorOf(state)
     if (turn?.pendingCommits) return { reason: 'its handler waits for a commit', progress: turn.progressAt }
+    if (turn?.pendingHeartbeats) return { reason: this.whyNoRecordStarts, progress: state.position }
     if (turn && !error) return { reason: 'its handler makes no progress', progress: turn.progressAt }
     if (this.run.service.isPaused(state.partition)) return null
     const reason = error ? `its handler fails: ${describeError(error)}` : this.whyNotRead(state)
     return reason === null ? null : { reason, progress: state.position }
   }
 
+  private get whyNoRecordStarts(): string {
+    return this.run.membership.hasLease ? 'no broker responds' : 'the coordinator does not respond'
+  }
+
   private whyNotRead(state: PartitionState): string | null {
     const { partition, backoff, buffer, lookup } = state
     const cause = backoff.error ? `: ${describeError(backoff.error)}` : ''
     const broker = this.run.brokerOf(state)
-    if (!this.run.membership.hasSession) return 'the coordinator does not respond'
-    if (!this.run.membership.mayConsume) return 'no broker responds'
+    if (!this.run.membership.mayConsume) return this.whyNoRecordStarts
     if (partition.phase === 'waiting') return 'onPartitionsAssigned has not returned'
     if (partition.phase === 'draining')
       return 'its revocation waits for other handlers, a commit or onPartitionsRevoked'
@@ -111,5 +115,6 @@ export class Progress {
   }
 }
 
-/** The ms since a handler's last progress. It is 0 during a manual commit, so a slow one does not look like a hang. */
-const silenceOf = ({ progressAt, pendingCommits }: Turn): number => (pendingCommits > 0 ? 0 : now() - progressAt)
+/** The ms since a handler's last progress. It is 0 while it waits for Kafka, so an outage does not look like a hang. */
+const silenceOf = ({ progressAt, pendingCommits, pendingHeartbeats }: Turn): number =>
+  pendingCommits + pendingHeartbeats > 0 ? 0 : now() - progressAt

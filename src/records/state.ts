@@ -105,6 +105,8 @@ export interface Turn {
   progressAt: number
   /** How many manual commits of this partition are pending. A handler that waits for one does not count as stuck. */
   pendingCommits: number
+  /** How many calls of `heartbeat()` wait until the member may consume again. That does not count as stuck either. */
+  pendingHeartbeats: number
 }
 
 /** The state that all parts of the consume loop (fetcher, workers, commits and so on) share in one `consumer.run()`. */
@@ -209,5 +211,6 @@ export class RunState {
     this.isRunning = false
     this.stoppedAt = now()
     timers.clearTimeout(this.timer)
+    this.membership.changed.notify()
   }
 }

@@ -44,7 +44,7 @@ export class Workers {
       started.push(state)
       void this.work(state)
     }
-    // After a jump of the wall clock the session only seems to be over, and one heartbeat shows that.
+    // After a jump of the wall clock the lease only seems to be over, and one heartbeat shows that.
     if (run.idleWorkers > 0 && waiting.next && run.membership.isHeartbeatLate) void run.membership.catchUpHeartbeat()
     return started
   }

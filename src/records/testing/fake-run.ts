@@ -132,7 +132,7 @@ export function fakeRun(options: Options = {}) {
     options: { maxPollIntervalMs: 60_000, isMaxPollIntervalSet: false },
     mayConsume: true,
     mayCommit: true,
-    hasSession: true,
+    hasLease: true,
     isAlive: true,
     isHeartbeatLate: false,
     catchUpHeartbeat: jest.fn(async () => {}),
@@ -178,7 +178,7 @@ export function fakeRun(options: Options = {}) {
   }
   /** Lets a handler of the partition seem to run, without progress since `progressAt`. */
   const occupy = (state: PartitionState, progressAt = performance.now()) => {
-    const turn = { state, progressAt, pendingCommits: 0 }
+    const turn = { state, progressAt, pendingCommits: 0, pendingHeartbeats: 0 }
     run.turns.set(state.name, turn)
     return turn
   }

@@ -3,6 +3,7 @@ import brokers from './brokers'
 import commits from './commits'
 import failures from './failures'
 import handlers from './handlers'
+import lease from './lease'
 import lifecycle from './lifecycle'
 import listeners from './listeners'
 import liveness from './liveness'
@@ -25,6 +26,7 @@ export const scripts: Scripts = {
   ...listeners,
   ...sinks,
   ...liveness,
+  ...lease,
   ...stops,
   ...positions,
   ...logs,
