@@ -53,6 +53,21 @@ test('a static member that restarts before its first generation does not expire 
   assert.equal(back.last.generation, 2)
 })
 
+test('a leader stays the leader, and any member can succeed it, a newcomer too', async () => {
+  const successors = new Set<string>()
+  for (let seed = 1; seed <= 20; seed++) {
+    group = new Coordinator({ clock, random: createRandom(seed), log: () => {}, initialDelay: 0 })
+    const [a, b] = [join('a', offer('x')), join('b', offer('x'))]
+    await advance(10)
+    assert.equal(b.last.leader, a.last.memberId)
+    join('c', offer('x'))
+    group.leave({ memberId: a.last.memberId, instanceId: null })
+    join('b', offer('x'), { memberId: b.last.memberId })
+    successors.add(group.clientIds.get(group.leader!)!)
+  }
+  assert.deepEqual([...successors].sort(), ['b', 'c'])
+})
+
 test('the group uses the protocol that all members offer and most put first', async () => {
   const members = [
     join('a', offer('cooperative-sticky', 'RoundRobinAssigner')),

@@ -187,9 +187,9 @@ export abstract class Membership {
     const [{ id }, { leader }] = [member, this]
     this.log(`${id} takes the place of ${old.id}`)
     this.refuse(old.id, errors.fencedInstanceId)
+    if (leader === old.id) this.leader = id
     this.drop(old.id)
     this.enter(member)
-    if (leader === old.id) this.leader = id
     if (this.state === 'stable' && preferredProtocol(this.all) === this.protocol) {
       this.save()
       // If the replaced member was the leader, the response names its old id as the leader and lists no members, so the
@@ -225,7 +225,12 @@ export abstract class Membership {
     if (!hasLeft && this.members.has(id)) this.observer?.expelled(id)
     this.deadlines.clear(id)
     for (const list of [this.members, this.issuedIds, this.pendingSync, this.joins, this.syncs]) list.delete(id)
-    if (this.leader === id) this.leader = this.all[0]?.id ?? null
+    if (this.leader === id) this.leader = this.anyOf([...this.members.keys()])
+  }
+
+  /** Kafka takes the first entry of a hash table for a new leader, so it can be any member, a newcomer too. */
+  private anyOf(ids: string[]) {
+    return ids.length > 1 ? this.options.random.pick(ids) : (ids[0] ?? null)
   }
 
   /** Starts a rebalance unless JoinGroups are being collected already, and ends the collection if none is missing. */
@@ -261,7 +266,8 @@ export abstract class Membership {
       this.drop(id)
     }
     const ids = [...this.members.keys()]
-    const leader = [this.leader, ...ids].find(id => id && this.joins.has(id)) ?? null
+    const joined = ids.filter(id => this.joins.has(id))
+    const leader = joined.find(id => id === this.leader) ?? this.anyOf(joined)
     if (!leader && ids.length > 0) return this.limitPhase(() => this.nextGeneration())
     this.generation++
     this.leader = leader

@@ -40,6 +40,8 @@ export class Network {
    * name such as `m0` to cut that process off from all brokers, or `m0-b1` to cut it off from broker 1 only.
    */
   readonly cuts = new Map<string, number>()
+  /** By process name: the virtual time until which its new connections are refused. The open ones go on working. */
+  readonly refusals = new Map<string, number>()
   /** The probability that a packet has a latency spike, and takes 20 times as long as usual. */
   spikeProbability = 0.01
   constructor(
@@ -109,7 +111,8 @@ export class Link {
       // A broker whose host is down never completes the TCP handshake. For a frozen broker the kernel still completes
       // it, so the client connects, but gets no responses.
       if (server?.isSilent) return server.isFrozen ? this.toClient(() => this.socket.connected()) : undefined
-      if (!server?.up || !server.accept) return this.toClient(() => this.socket.fail('ECONNREFUSED'))
+      const isRefused = network.clock.now < (network.refusals.get(process.name) ?? 0)
+      if (!server?.up || !server.accept || isRefused) return this.toClient(() => this.socket.fail('ECONNREFUSED'))
       this.peer = server.accept(this)
       this.toClient(() => this.socket.connected())
     })

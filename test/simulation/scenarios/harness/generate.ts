@@ -2,6 +2,7 @@
 // a broker. The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
 import { someCallbacks, someListeners } from '../../driver/hooks'
 import type { Assigner } from '../../driver/service'
+import type { Loss } from '../../runtime/network'
 import { createRandom, mix, type Random } from '../../runtime/random'
 import { Config, type PodSpec } from './config'
 import type { Scenario } from './scenario'
@@ -28,7 +29,7 @@ const membershipSteps: Drawn[] = ['start', 'start', 'stop', 'stop', 'restart']
 /** The steps that call `consumer.pause()` and `consumer.seek()`. They also occur in scenarios without faults. */
 const apiSteps: Drawn[] = ['pause', 'seek']
 const frequentFaults: Drawn[] = ['kill', 'freeze', 'brokerStop', 'coordinator', 'leader', 'truncate', 'lose', 'lose']
-const rareFaults: Drawn[] = ['reset', 'cut', 'grow', 'throw', 'deleteTopic', 'describe', 'omitOffsets']
+const rareFaults: Drawn[] = ['reset', 'cut', 'grow', 'throw', 'deleteTopic', 'describe', 'omitOffsets', 'refuse']
 const crashSteps: Drawn[] = ['killAndRestart', 'killAndRestart', 'killAndRestart', 'killAndRestart', 'kill', 'freeze']
 const faultSteps = [...frequentFaults, ...frequentFaults, ...rareFaults]
 /** The requests that `lose` picks from. Those of a round count double, because a member sends few of them. */
@@ -76,12 +77,14 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   const steps: Step[] = []
   let count = 0
   const subscriptionsDiffer = !hasStock && !units && config.topics.length > 1 && random.chance(0.2)
+  const someTopics = () => {
+    const topics = config.topics.map(([name]) => name).filter(() => random.chance(0.6))
+    return topics.length > 0 ? { topics } : {}
+  }
   const start = (at: number) => {
     const more: PodSpec = { who: count++ }
     // The first member subscribes to all topics, so that each has a consumer at the start.
-    if (subscriptionsDiffer && more.who > 0)
-      more.topics = config.topics.map(([name]) => name).filter(() => random.chance(0.6))
-    if (more.topics?.length === 0) delete more.topics
+    if (subscriptionsDiffer && more.who > 0) Object.assign(more, someTopics())
     if (assigner === 'mixed') more.assigners = mixed(random)
     // 'changeover' simulates a migration to the package or a rollback: each member is stock kafkajs or cooperative.
     if (assigner === 'changeover') more.assigners = [random.pick<Assigner>(['stock', 'cooperative'])]
@@ -105,6 +108,8 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
     if (kind === 'start') start(at)
     else steps.push(...draw(kind, Math.round(at), random, config, () => count++))
   }
+  for (const step of subscriptionsDiffer ? steps : [])
+    if ((step.do === 'restart' || step.do === 'killAndRestart') && random.chance(0.5)) Object.assign(step, someTopics())
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
   // The name is a command line: with these options and `--seed`, simulate.ts generates the same scenario again.
   const flags = Object.entries({ [`ms ${ms}`]: ms, statics, deploy, units, crashes }).flatMap(([flag, isSet]) =>
@@ -202,6 +207,11 @@ function mixed(random: Random): Assigner[] {
   return list.toSpliced(random.int(0, list.length), 0, 'stock')
 }
 
+const someLoss = ({ pick, chance }: Random): Loss => ({
+  what: pick(['request', 'response'] as const),
+  silently: chance(0.4),
+})
+
 /** Draws a step's parameters. `nextMember` returns the number for a new member. */
 function draw(kind: Drawn, at: number, random: Random, config: Config, nextMember: () => number): Step[] {
   const { sessionTimeout, brokers } = config
@@ -226,10 +236,11 @@ function draw(kind: Drawn, at: number, random: Random, config: Config, nextMembe
       return [{ at, do: kind, who, ms: logUniform(1, 10_000), hangs: chance(0.5) }]
     case 'cut':
       return [{ at, do: kind, who, broker: int(0, brokers), ms: logUniform(50, 2 * sessionTimeout) }]
+    case 'refuse':
+      return [{ at, do: kind, who, ms: logUniform(10, sessionTimeout) }]
     case 'lose': {
-      const what = random.pick(['request', 'response'] as const)
       const skip = chance(0.5) ? 0 : int(1, 3)
-      return [{ at, do: kind, who, request: random.pick(requests), skip, what, silently: chance(0.4) }]
+      return [{ at, do: kind, who, request: random.pick(requests), skip, ...someLoss(random) }]
     }
     case 'coordinator':
       return [{ at, do: kind, broker, loseMs }]

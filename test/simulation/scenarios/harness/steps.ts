@@ -1,7 +1,7 @@
 // Carries out the steps of a scenario. `{ at: 5000, do: 'freeze', who: 1, ms: 200 }` calls `steps.freeze` at the
 // virtual time `at`. The function may return how long its effect lasts, in ms. Except in `start`, the parameters `who`,
-// `part` and `topic` are indexes into the running members, the partitions and the topics, and wrap around. `as` is the
-// number of a new member.
+// `part` and `topic` are indexes into the running members, the partitions and the topics, and wrap around; -1 is the
+// last. `as` is the number of a new member.
 import type { Callbacks } from '../../driver/callbacks'
 import type { StopOptions } from '../../kafka/cluster'
 import { place } from '../../runtime/host'
@@ -40,7 +40,7 @@ export function takeStep<Kind extends StepKind>(sim: Stage, step: StepParameters
   sim.faultAt = Math.max(sim.faultAt, sim.clock.now + (typeof lasts === 'number' ? lasts : 0))
 }
 
-const at = <T>(list: T[], index: number) => list[index % list.length]
+const at = <T>(list: T[], index: number) => list.at(index % list.length)
 /** Makes a step act on the running member `who`. Without running members it does nothing. */
 function onMember<More>(act: (sim: Stage, member: Pod, step: More) => unknown): Action<NoInfer<More> & Numbers<'who'>> {
   return (sim, step) => {
@@ -65,16 +65,19 @@ function startMember(sim: Stage, spec: PodSpec) {
 
 const start = (sim: Stage, spec: PodSpec) => sim.live().length < sim.config.maxMembers && startMember(sim, spec)
 
-/** Ends a member, waits at least `ms` and until it is gone, and starts the member `as` with the same settings. */
+/**
+ * Ends a member, waits at least `ms` and until it is gone, and starts the member `as` with the same settings. With
+ * `topics`, that one subscribes to those instead.
+ */
 const replace = (how: 'stop' | 'kill') =>
-  onMember<Numbers<'ms' | 'as'>>((sim, old, { ms, as }) => {
+  onMember<Numbers<'ms' | 'as'> & Pick<PodSpec, 'topics'>>((sim, old, { ms, as, topics }) => {
     const { clock } = sim
-    const onStarted = sim.groupInvariants.expectNoRebalance(old)
+    const onStarted = topics ? null : sim.groupInvariants.expectNoRebalance(old)
     old[how]()
     const startNext = () => {
       sim.faultAt = Math.max(sim.faultAt, clock.now + 100)
       if (!old.gone) return void clock.at(clock.now + 100, null, 3, startNext)
-      start(sim, { ...old.spec, who: as })
+      start(sim, { ...old.spec, who: as, ...(topics && { topics }) })
       onStarted?.(sim.members.at(-1)!)
     }
     clock.at(clock.now + ms, null, 3, startNext)
@@ -141,6 +144,13 @@ const steps = {
     const name = broker ? `${member.name}-b${broker}` : member.name
     sim.log(`${name} is cut off for ${ms.toFixed()} ms`)
     sim.network.cuts.set(name, sim.clock.now + ms)
+    sim.silence(member, ms)
+    return ms
+  }),
+  /** For `ms`, the member's new connections are refused, as at a broker's limit. Its open ones go on working. */
+  refuse: onMember((sim, member, { ms }: Numbers<'ms'>) => {
+    member.log(`has its new connections refused for ${ms.toFixed()} ms`)
+    sim.network.refusals.set(member.name, sim.clock.now + ms)
     sim.silence(member, ms)
     return ms
   }),
