@@ -109,13 +109,21 @@ export class Ownership {
     return hasEnded
   }
 
-  /** Drops all partitions and calls `onPartitionsLost`. Commits nothing, because other members may already own them. */
+  /**
+   * Drops all partitions, and commits nothing, because other members may already own them. `onPartitionsLost` waits for
+   * their running handlers, which could otherwise add a record to a buffer that the callback has just discarded.
+   */
   lose(): void {
     const { partitions, callbacks } = this.group
     const { held } = partitions
     const change = this.endOf(held)
     this.giveUp(held)
-    void callbacks.partitions('onPartitionsLost', this.callbackMs, () => change)
+    const isIdle = () => !held.some(partition => this.consumer.isBusy(partition))
+    const deadline = now() + this.callbackMs
+    void callbacks.partitions('onPartitionsLost', this.callbackMs, async () => {
+      if (change.partitions.length > 0) await this.membership.changed.until(isIdle, deadline)
+      return change
+    })
     this.afterLoss = callbacks.finished()
   }
 

@@ -167,12 +167,12 @@ export class HandlerTurn implements Turn {
     throw this.run.service.rebalanceError()
   }
 
-  /** Waits until the member may consume, has lost the partition, or is stopped. Returns whether it has its lease then. */
+  /** Waits until the member may consume, has lost the partition, or is stopped. Returns whether it has its lease. */
   private async awaitContact(): Promise<boolean> {
     const { run, state } = this
     const { membership } = run
     this.pendingHeartbeats++
-    // After a jump of the wall clock the lease only seems to be over. Even a stop has time for the heartbeat that shows it.
+    // After a jump of the wall clock the lease only seems to be over. Even a stop waits for a heartbeat to show that.
     await membership.catchUpHeartbeat()
     await membership.changed.until(() => membership.mayConsume || !run.isRunning || state.partition.phase === 'gone')
     this.pendingHeartbeats--

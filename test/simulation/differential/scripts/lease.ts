@@ -20,7 +20,7 @@ const batchWithHeartbeats =
     return { eachBatch, eachBatchAutoResolve: !resolves }
   }
 
-/** Builds a test in which the owner of a backlog is cut off from Kafka for three minutes, and another member takes over. */
+/** Builds a test in which the owner of a backlog is cut off for three minutes, and another member takes over. */
 function cutOffInABatch(handler: Handler): Script {
   return async testbed => {
     const sim = testbed({ partitions: 1 })
@@ -45,7 +45,7 @@ function cutOffInABatch(handler: Handler): Script {
   }
 }
 
-/** Builds a test in which only the coordinator stops answering a member's heartbeats, so that its other requests succeed. */
+/** Builds a test in which a member's heartbeats get lost, while its other requests succeed. */
 function stopsWithin(leaseMs: number, options: ServiceOptions, handler: Handler): Script {
   return withoutStock(async testbed => {
     const sim = testbed({ partitions: 2 })

@@ -3,7 +3,7 @@
 import type { EachBatch, Service, ServiceOptions } from '../../driver/service'
 import { createRandom } from '../../runtime/random'
 import { at, atMost, joinsInTraffic, quick, range, sleep, topic } from '../helpers'
-import type { Script, Scripts } from '../script'
+import { type Script, type Scripts, withoutStock } from '../script'
 import type { Expectations, Setup, Testbed } from '../testbed'
 
 interface Sink {
@@ -110,6 +110,53 @@ function writesAtRebalancing(assigner: 'cooperative' | 'sticky') {
   return losesNothing(joinsInTraffic, { listener: 'flushes', writeMs: 100 }, test)
 }
 
+/**
+ * Builds a test of the buffering service of docs/differences.md, whose member the coordinator removes during a handler
+ * call. If that call takes `slowCallMs`, it awaits `heartbeat()` before it adds its record, as the docs advise.
+ */
+function lostDuringACall(slowCallMs = 0): Script {
+  return withoutStock(async testbed => {
+    const why = 'the checker takes a buffered record for a handled one'
+    const sim = testbed({ partitions: 1, breaks: { lost: why, foreignCommit: why } })
+    let buffer: number[] = []
+    let isSlow = false
+    const written = new Set<number>()
+    const flush = async () => {
+      const rows = buffer.splice(0)
+      for (const row of rows) written.add(row)
+      if (rows.length > 0) await service.consumer.commitOffsets([at(rows.at(-1)! + 1)]).catch(() => {})
+    }
+    const service: Service = sim.service({
+      assignor: {
+        serviceKeepsUncommittedRecords: true,
+        onPartitionsAssigned: () => sleep(3000),
+        onPartitionsRevoked: flush,
+        onPartitionsLost: () => void (buffer = []),
+      },
+    })
+    await service.start({
+      autoCommit: false,
+      async eachMessage({ message, heartbeat }) {
+        await sleep(100)
+        if (isSlow) {
+          isSlow = false
+          await sleep(slowCallMs).then(heartbeat)
+        }
+        buffer.push(Number(message.offset))
+      },
+    })
+    setInterval(flush, 5000)
+    sim.send(0, 200)
+    await sleep(8250)
+    isSlow = slowCallMs > 0
+    const { id } = sim.group.all[0]!
+    sim.recorder.expelled(id)
+    sim.group.leave({ memberId: id, instanceId: null })
+    await sleep(120_000)
+    sim.check('neverWritten', 200 - written.size, 0)
+  })
+}
+
 const slowly = { flushMs: 40_000 }
 const inBatches = { isBatch: true, recordMs: 30 }
 const discards = (sink?: Sink, beforeJoin?: BeforeJoin) => repeatsNoMore(joinsEarly(beforeJoin), { ...slowly, ...sink })
@@ -186,6 +233,9 @@ export default {
     sim.fill(100)
     for (const _ of range(4)) await Promise.any([start().then(() => sleep(800)), sleep(800)])
   }, slowly),
+
+  'a sink that discards in onPartitionsLost loses nothing of a call that is running': lostDuringACall(),
+  'a sink loses nothing of a call that outlasts onPartitionsLost and awaits heartbeat()': lostDuringACall(21_500),
 
   // As with stock kafkajs, the new owner of the other three partitions starts at their end.
   'a sink without fromBeginning and without a commit gets the records of its kept partitions again': losesNothing(
