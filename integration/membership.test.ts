@@ -9,7 +9,7 @@ test.each(['sticky', 'cooperative-sticky'] as const)(
     // The handlers take their time, so that many rebalances meet one that is running.
     const group = await startGroup({ topics: { [`membership-${name}`]: 12 }, assigner: name, handlerDelayMs: 20 })
     async function expectMoved(moved: number): Promise<void> {
-      const rebalance = { members: group.running.length, moved, kept: 12 - moved, minimumMoves: moved }
+      const rebalance = { members: group.running.length, moved, kept: 12 - moved }
       expect(await group.settled()).toMatchObject({ moved, rebalance })
     }
     const [a] = await group.add('a')

@@ -119,7 +119,7 @@ testWithPrometheus('the dashboard is exact although pods exit unscraped (needs P
     query(panels.find(each => each.title === title)!.targets![0]!.expr, since)
   const showsAllMoves = () =>
     watch(`${pods.moves} moves on the dashboard`, async () => {
-      expect([await shown('Moved'), await shown('Least possible')]).toEqual([pods.moves, pods.moves])
+      expect(await shown('Moved')).toBe(pods.moves)
       expect(await shown('Partitions by client')).toBe(12)
     })
 

@@ -25,7 +25,6 @@ export type {
   GroupPlanReport,
   HandOverState,
   HandOverWait,
-  MoveCounts,
   OwnerChanges,
   RebalanceMetrics,
   RebalanceReport,

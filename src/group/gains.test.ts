@@ -15,17 +15,13 @@ function member(protocol: string) {
   }
   const cluster = { partitions: () => new Array<PartitionMetadata>(known.size), wasAdded: () => known.isGrowthRecent }
   const gains = new Gains(subscription, cluster)
-  expect(gains.count(protocol, t(0, 1)).moved).toBe(0)
+  expect(gains.count(protocol, t(0, 1))).toBe(0)
   subscription.last = { generation: 1, partitions: t(0, 1) }
   return { known, gains, count: (...ids: number[]) => gains.count(protocol, t(...ids)) }
 }
 
 test('a member counts what it gains, but not a revoked partition that returns', () => {
-  expect(member('cooperative-sticky').count(1, 2, 3)).toEqual({ moved: 1, minimumMoves: 1 })
-})
-
-test('under range, a partition that only replaces another was no necessary move', () => {
-  expect(member('range').count(1, 3)).toEqual({ moved: 1, minimumMoves: 0 })
+  expect(member('cooperative-sticky').count(1, 2, 3)).toBe(1)
 })
 
 test.each([
@@ -35,17 +31,16 @@ test.each([
 ])('a member tells a move from a first assignment if the partition %s', (_, now, moved) => {
   const { known, count } = member('cooperative-sticky')
   Object.assign(known, now)
-  expect(count(0, 1, 5).moved).toBe(moved)
+  expect(count(0, 1, 5)).toBe(moved)
 })
 
 test.each([
-  ['sticky', [1, 3], 1, 1],
-  ['range', [0, 1, 3], 1, 1],
-  ['range', [0, 1, 2], 0, 0],
-  ['range', [3], 1, 0],
-  [stockName, [0, 1, 3], 0, 0],
-])('under %s, the assignment %j has %d moves, of which %d were necessary', (protocol, ids, moved, minimumMoves) => {
-  expect(member(protocol).count(...ids)).toEqual({ moved, minimumMoves })
+  ['sticky', [1, 3], 1],
+  ['range', [0, 1, 2], 0],
+  ['range', [3], 1],
+  [stockName, [0, 1, 3], 0],
+])('under %s, the assignment %j has %d moves', (protocol, ids, moved) => {
+  expect(member(protocol).count(...ids)).toBe(moved)
 })
 
 test('a partition is new only until a round has passed with it, in the metadata or in the assignment', () => {

@@ -1,6 +1,6 @@
 import type { Cluster } from '../cluster/cluster'
 import type { PartitionList } from '../protocol'
-import { type MoveCounts, stockName } from '../report/rebalance-report'
+import { stockName } from '../report/rebalance-report'
 import { partitionsWhere, sizeOf, subtract } from '../report/topics'
 import type { Subscription } from './subscription'
 
@@ -29,7 +29,7 @@ export class Gains {
    *
    * @param last the assignment that this member reported in the round's JoinGroup
    */
-  count(protocol: string, assigned: readonly PartitionList[], last = this.subscription.last): MoveCounts {
+  count(protocol: string, assigned: readonly PartitionList[], last = this.subscription.last): number {
     const { revoked, topics } = this.subscription
     const before = last?.partitions ?? []
     const notNew = partitionsWhere(assigned, (topic, id) => !this.isNew(topic, id))
@@ -38,8 +38,6 @@ export class Gains {
     for (const { topic, partitions } of assigned)
       this.sizes.set(topic, Math.max(this.sizes.get(topic) ?? 0, (partitions.at(-1) ?? -1) + 1))
     // In its first round a member cannot tell a move from the start of the group, so the leader counts for it.
-    const moved = last && protocol !== stockName ? sizeOf(subtract(subtract(notNew, before), revoked)) : 0
-    const raisedBy = Math.max(0, sizeOf(notNew) - sizeOf(before))
-    return { moved, minimumMoves: protocol.endsWith('sticky') ? moved : Math.min(moved, raisedBy) }
+    return last && protocol !== stockName ? sizeOf(subtract(subtract(notNew, before), revoked)) : 0
   }
 }

@@ -49,7 +49,7 @@ test.each([
   const { leader } = createLeader()
   const first = await leader.plan('range', before)
   first!.accepted()
-  expect((await leader.plan('range', after))!.report).toMatchObject({ moved: 0, kept: 4, minimumMoves: 0 })
+  expect((await leader.plan('range', after))!.report).toMatchObject({ unclaimed: 0, kept: 4, minimumMoves: 0 })
 })
 
 test('a leader plans with the last metadata of a topic without a leader, and warns once of one that is gone', async () => {

@@ -118,10 +118,11 @@ export class Leader {
       const { generation } = this.coordinator
       const counting = this.owners.after(plan, generation, group.members, current.topics, this.gains.isNew)
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
+      const { moved: _, ...planReport } = plan.report
       return {
         assignments: await runInSlices(this.encode(plan, strategy), yieldToEventLoop),
         report: {
-          ...plan.report,
+          ...planReport,
           ...ownerChanges,
           planMs: timers.now() - start,
           fallback,

@@ -30,7 +30,7 @@ test('the first assignment does not count as moves', () => {
   const group = new ReportedGroup('sticky')
   group.round([a, b], topics)
   const common = { groupId: 'orders-service', generation: 1 }
-  const counts = { members: 2, partitions: 12, moved: 0, kept: 0, minimumMoves: 0 }
+  const counts = { members: 2, partitions: 12, moved: 0, kept: 0 }
   const rebalance = { event: 'rebalance', ...common, strategy: 'sticky', ...counts }
   expect(group.takeLines().map(Object.values)).toEqual([
     ['info', rebalance, 'First assignment: 12 partitions to 2 members'],
@@ -48,22 +48,34 @@ test('a cooperative rebalance logs one line with the moves of all its rounds', (
   expect(group.takeLines().map(({ fields }) => fields)).toEqual([expect.objectContaining({ assigned: 6, gaveUp: 6 })])
   now += 100
   group.round([a, b], topics, { stableAt: now })
-  const fields = { generation: 3, moved: 6, kept: 6, minimumMoves: 6, noReaderMs: 100, joined: 'orders-2' }
-  const message = 'orders-2 joined: moved 6 of 12 partitions (least possible 6), which paused for at most 0.1 s'
+  const fields = { generation: 3, moved: 6, kept: 6, noReaderMs: 100, joined: 'orders-2' }
+  const message = 'orders-2 joined: moved 6 of 12 partitions, which paused for at most 0.1 s'
   expect(group.takeLines()).toMatchObject([{ level: 'info', fields, message }])
   expect(group.reports.at(-1)!.finished).toMatchObject({ rounds: 2, joined: [b], left: [] })
 })
 
-test('when a member leaves, the pause may include its session timeout', () => {
+test('when a member leaves, only the report has the pause in case it was killed', () => {
   const group = pair()
   const stableAt = now
   now += 700
   group.round([a], topics, { stableAt })
   expect(group.takeLines()[0]).toMatchObject({
     fields: { moved: 6, kept: 6, noReaderMs: 700, left: 'orders-2' },
-    message:
-      'orders-2 left: moved 6 of 12 partitions (least possible 6), which paused for at most 0.7 s, or 10.7 s if a member was killed',
+    message: 'orders-2 left: moved 6 of 12 partitions, which paused for at most 0.7 s',
   })
+  expect(group.reports.at(-1)!.finished!.noReaderMsIfKilled).toBe(10_700)
+})
+
+test.each([
+  ['sticky', 'orders-3 joined: moved 4 of 12 partitions', undefined],
+  ['range', 'orders-3 joined: moved 6 of 12 partitions (least possible 4)', 4],
+] as const)('the least possible moves are logged only if they are fewer: %s', (strategy, message, minimumMoves) => {
+  const group = new ReportedGroup(strategy)
+  group.round([a, b], topics)
+  group.takeLines()
+  group.round([a, b, c], topics)
+  const [line] = group.takeLines()
+  expect([line!.message, line!.fields.minimumMoves]).toEqual([message, minimumMoves])
 })
 
 test('a new version that crashes while it waits is named as it comes and goes', () => {
@@ -80,7 +92,7 @@ test('the moves of a hand-over are put down to the member that hands over', () =
   for (const _ of ['revoked', 'assigned'])
     group.round([a, b, c], topics, { says: { [b]: { leaving: true }, [c]: { incoming } } })
   expect(messagesOf(group)).toEqual([
-    expect.stringMatching(/^orders-3 joined, orders-2 handed over: moved 6 of 12 partitions \(least possible 6\)/),
+    expect.stringMatching(/^orders-3 joined, orders-2 handed over: moved 6 of 12 partitions/),
   ])
 })
 
@@ -117,8 +129,8 @@ test('partitions added to a topic do not count as moved', () => {
   const group = pair()
   group.round([a, b], { orders: 16 }, { stableAt: now })
   expect(group.takeLines()[0]).toMatchObject({
-    fields: { partitions: 16, moved: 0, kept: 12, minimumMoves: 0 },
-    message: 'topics grew: orders: moved 0 of 16 partitions (least possible 0)',
+    fields: { partitions: 16, moved: 0, kept: 12 },
+    message: 'topics grew: orders: moved 0 of 16 partitions',
   })
 })
 
@@ -232,7 +244,7 @@ test.each([
   const group = new ReportedGroup('sticky', { metrics })
   group.round([a], topics, { protocol })
   group.round([a, b], topics, { protocol, stableAt: now - 30 })
-  expect(group.reports[1]!.counts).toEqual({ moved, minimumMoves: moved })
+  expect(group.reports[1]!.countedMoves).toBe(moved)
   expect(metrics.paused.mock.calls).toEqual(moved ? [[labels, 30]] : [])
 })
 

@@ -6,7 +6,7 @@ import { type PlannedRound, RebalanceCauses } from '../report/finished-rebalance
 import type { Arrival, LogFields, LogLine } from '../report/log-lines'
 import { assignmentLine, handOverLine, leftLine, rebalanceLine, roundLine } from '../report/log-lines'
 import type { ConsumerLabels, HandOverWait, RebalanceMetrics } from '../report/rebalance-report'
-import { type MoveCounts, type RebalanceReport, stockName } from '../report/rebalance-report'
+import { type RebalanceReport, stockName } from '../report/rebalance-report'
 import { StormWatch } from '../report/storm-watch'
 import { partitionsByTopic, subtract } from '../report/topics'
 import { now } from '../timing'
@@ -35,7 +35,7 @@ export interface Round extends SyncedRound, Pick<RebalanceReport, 'memberId' | '
   readonly before: readonly PartitionList[]
   readonly assigned: readonly PartitionList[]
   /** The moves to this member that it can count by itself. */
-  readonly gains: MoveCounts
+  readonly gains: number
 }
 
 /** Sends a consumer's events to the log, metrics and diagnostics channels. Never throws. */
@@ -153,7 +153,7 @@ export class Reporter {
       gained: partitionsByTopic(subtract(assigned, afterLoss ? [] : before)),
       gaveUp: partitionsByTopic(subtract(before, afterLoss ? [] : assigned)),
       lostMembership: afterLoss,
-      counts: { moved: gains.moved + forNewcomers, minimumMoves: gains.minimumMoves + forNewcomers },
+      countedMoves: gains + forNewcomers,
       plan,
       finished: round.finished,
     }

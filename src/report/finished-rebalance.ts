@@ -47,7 +47,7 @@ export class RebalanceCauses {
     const unreadSince = withheld.partitions > 0 ? withheld.at : stableAt
     const noReaderMs = moved > 0 && unreadSince > 0 ? now - unreadSince : null
     const mayFollowKill = plan.unclaimed - firstAssigned > withheld.partitions
-    const avoidable = plan.moved + plan.withheld - plan.minimumMoves
+    const avoidable = plan.transferred + plan.unclaimed + plan.withheld - plan.minimumMoves
     return {
       ...causes,
       moved,

@@ -44,17 +44,20 @@ export function rebalanceLine(
     unreadableMembers: list(plan.unreadableMembers.map(({ memberId }) => memberId)),
     fallback: finished.fallback ? 'round robin' : '',
   }
+  const wasAvoidable = minimumMoves < moved
+  const least = wasAvoidable ? ` (least possible ${minimumMoves})` : ''
+  const pause = noReaderMs === null ? '' : `, which paused for at most ${seconds(noReaderMs)}`
   return {
     ...group,
     moved,
     kept,
-    minimumMoves,
+    ...(wasAvoidable && { minimumMoves }),
     ...(noReaderMs !== null && { noReaderMs: Math.round(noReaderMs) }),
     ...unlessEmpty({ joined, left, handedOver, ...problems }),
     message:
       partitions > 0 && moved + kept === 0
         ? `First assignment: ${counted(partitions, 'partition')} to ${counted(members, 'member')}`
-        : `${cause}: moved ${moved} of ${counted(partitions, 'partition')} (least possible ${minimumMoves})${describePause(finished)}`,
+        : `${cause}: moved ${moved} of ${counted(partitions, 'partition')}${least}${pause}`,
   }
 }
 
@@ -158,12 +161,6 @@ export function list(names: readonly string[], limit = 10): string {
 function clients(memberIds: readonly string[]): string {
   const names = memberIds.toSorted().map(id => id.replace(/-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, ''))
   return list(names, 2)
-}
-
-function describePause({ noReaderMs, noReaderMsIfKilled }: FinishedRebalance): string {
-  if (noReaderMs === null || noReaderMsIfKilled === null) return ''
-  const ifKilled = noReaderMsIfKilled > noReaderMs ? `, or ${seconds(noReaderMsIfKilled)} if a member was killed` : ''
-  return `, which paused for at most ${seconds(noReaderMs)}${ifKilled}`
 }
 
 /** Leaves out the fields that are 0 or an empty string. */

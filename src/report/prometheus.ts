@@ -87,7 +87,6 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
   return {
     assigned: metric(client.Gauge, 'kafka_consumer_assigned_partitions', 'Partitions assigned now', ['topic']),
     moved: counter('kafka_assignor_partitions_moved_total', 'Partitions that changed owner; sum over all members'),
-    minimum: counter('kafka_assignor_minimum_moves_total', 'The moves that balancing the group made necessary'),
     pauses: histogram('kafka_assignor_pause_seconds', 'How long moved partitions had no reader', 'process_start'),
     durations: histogram(
       'kafka_consumer_rebalance_duration_seconds',
@@ -127,11 +126,10 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
   }
 
   return {
-    rebalanced(consumer, labels, { durationMs, phasesMs, assigned, gaveUp, lostMembership, counts }) {
+    rebalanced(consumer, labels, { durationMs, phasesMs, assigned, gaveUp, lostMembership, countedMoves }) {
       startAtZero(labels)
       setAssigned(consumer, labels, assigned)
-      add(metrics.moved, labels, counts.moved)
-      add(metrics.minimum, labels, counts.minimumMoves)
+      add(metrics.moved, labels, countedMoves)
       add(metrics.lost, labels, lostMembership ? sizeOf(gaveUp) : 0)
       for (const [phase, ms] of Object.entries({ total: durationMs, ...phasesMs }))
         metrics.durations.observe({ ...labels, phase }, ms / 1000)

@@ -53,19 +53,15 @@ export interface RebalanceReport {
   readonly gaveUp: PartitionsByTopic
   /** Whether the member dropped out of the group since the last round, losing partitions with no chance to commit. */
   readonly lostMembership: boolean
-  /** The moves that this member counts. Summed over all members and rounds, each move of the group occurs once. */
-  readonly counts: MoveCounts
+  /**
+   * This member's part of the group's moves: the partitions it has gained, and on the leader those of new members.
+   * Summed over all members and rounds, each move of the group occurs once.
+   */
+  readonly countedMoves: number
   /** The report on the plan for the whole group. It is null unless this member is the leader. */
   readonly plan: GroupPlanReport | null
   /** What has moved, and why. Null unless this member leads, and the round moves partitions or ends a rebalance. */
   readonly finished: FinishedRebalance | null
-}
-
-/** One member's part of the group's moves: the partitions it has gained, and on the leader those of new members. */
-export interface MoveCounts {
-  readonly moved: number
-  /** Equal to `moved` under the sticky strategies. Otherwise the moves that raised a member's partition count. */
-  readonly minimumMoves: number
 }
 
 /** The moves of one round as the leader saw them, with the causes that it has seen since the rebalance began. */
@@ -109,8 +105,11 @@ export interface OwnerChanges {
   readonly firstAssigned: number
 }
 
-/** The planner's report, plus the changes that the leader saw since its previous plan. */
-export interface GroupPlanReport extends PlanReport, OwnerChanges {
+/**
+ * The planner's report, plus the changes that the leader saw since its previous plan. The planner's `moved` is left
+ * out, because it includes partitions that never had an owner. `FinishedRebalance.moved` has the moves.
+ */
+export interface GroupPlanReport extends Omit<PlanReport, 'moved'>, OwnerChanges {
   /** Milliseconds from decoding subscriptions to encoding assignments, including the topic metadata request. */
   readonly planMs: number
   /** True if planning failed and a plain round robin over the subscriptions was sent instead. */

@@ -55,7 +55,8 @@ export class ReportedGroup {
     const { owners, ...ownerChanges } = runAtOnce(counting)
     this.owners = owners
     const changes = { ...changesSince(this.last, current, ''), ...ownerChanges }
-    const report = { ...planned.report, ...changes, planMs: 1, fallback: false, unreadableMembers: [] }
+    const { moved: _, ...planReport } = planned.report
+    const report = { ...planReport, ...changes, planMs: 1, fallback: false, unreadableMembers: [] }
     const before = this.owned.get(own) ?? []
     this.owned = new Map(memberIds.map(memberId => [memberId, planned.assignment(memberId)]))
     const synced = this.reporter.synced({
@@ -77,7 +78,7 @@ export class ReportedGroup {
       afterLoss,
       before,
       assigned: planned.assignment(own),
-      gains: { moved: 0, minimumMoves: 0 },
+      gains: 0,
     })
     this.reports.push(reported)
     if (leaderId === own) this.last = current

@@ -138,7 +138,7 @@ export class MoveInvariants {
     }
   }
 
-  private reported(pod: PodFacts, { generation, assigned, counts }: RebalanceReport) {
+  private reported(pod: PodFacts, { generation, assigned, countedMoves }: RebalanceReport) {
     const { received, isCounted } = this.find(generation)
     received.add(pod)
     const keys = keysOf(assigned)
@@ -147,9 +147,8 @@ export class MoveInvariants {
       this.predecessors.delete(pod)
     }
     for (const owner of keys.map(key => this.owners.get(key))) if (owner?.pod === pod) owner.knows = true
-    this.counted += counts.moved
-    if (counts.moved > 0) this.sim.quote(`${pod.name} counts ${counts.moved} moves in generation ${generation}`)
-    if (counts.minimumMoves > counts.moved) this.sim.fail('fewer moves than possible', `${pod.name} in ${generation}`)
+    this.counted += countedMoves
+    if (countedMoves > 0) this.sim.quote(`${pod.name} counts ${countedMoves} moves in generation ${generation}`)
   }
 
   /** Called with the fields of each log line. */
