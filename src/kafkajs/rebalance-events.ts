@@ -72,7 +72,7 @@ export class RebalanceEvents {
         !membership.options.serviceKeepsUncommittedRecords &&
         (events.hasListeners('rebalancing') || events.hasListeners('group_join'))
       if (mayDiscard) await rewinds.finishCalls()
-      if (this.isDue) await (mayDiscard ? rewinds.around(() => this.emit()) : this.emit())
+      if (this.records.isRunning) await (mayDiscard ? rewinds.around(() => this.emit()) : this.emit())
     } while (this.isDue)
     rewinds.announced(this.told.partitions)
     this.emitting = undefined

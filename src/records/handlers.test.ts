@@ -145,6 +145,7 @@ test.each<[string, (fake: InBatch) => unknown, bigint]>([
 
 test.each<[string, boolean, ((fake: InBatch) => unknown)[], boolean[]]>([
   ['active', true, [resolveFirst], [false, false, false]],
+  ['active, and waited for by events', true, [({ run }) => (run.eventsDueAt = now())], [false, false, true]],
   ['lost', true, [lose], [true, true, true]],
   ['lost after the handler has returned', true, [lose, ({ run }) => run.turns.clear()], [false, false, false]],
   ['revoked', true, [revoke], [false, false, false]],

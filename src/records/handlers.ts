@@ -11,7 +11,7 @@ import type { PartitionState, RunState, Turn } from './state'
 const turnMs = 100
 /** How often handler calls yield to the event loop, so that a CPU-bound handler cannot block heartbeats and fetches. */
 const yieldMs = 5
-/** How long the handler of a revoked partition gets to finish or commit its work before its `heartbeat()` rejects. */
+/** How long a handler that a rebalance waits for gets to finish or commit its work before its `heartbeat()` rejects. */
 const graceMs = 3000
 
 /**
@@ -181,7 +181,8 @@ export class HandlerTurn implements Turn {
   }
 
   /**
-   * Whether the handler's `heartbeat()` should reject. For a lost partition it always does. For a revoked partition:
+   * Whether the handler's `heartbeat()` should reject. For a lost partition it always does. While rebalance events wait
+   * for the handler, so do all the member's partitions, and it gets `graceMs`. For a revoked partition:
    * - If the handler has resolved no offset, an interruption would waste all its work. So it may finish, except in an
    *   eager rebalance: there the whole group waits for it, so it gets only `graceMs`.
    * - If it has resolved offsets, it gets `graceMs` to commit them. If they are committed already, or `autoCommit` is
@@ -189,6 +190,7 @@ export class HandlerTurn implements Turn {
    */
   private shouldInterrupt(): boolean {
     const { partition, position } = this.state
+    if (this.progressAt - this.run.eventsDueAt >= graceMs) return true
     if (partition.phase !== 'draining') return partition.phase === 'gone'
     if (!this.hasResolved) return now() - this.run.membership.revokedAllAt >= graceMs
     if (this.run.service.autoCommit) return true

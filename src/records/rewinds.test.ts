@@ -27,7 +27,7 @@ test.each<[string, Options, ((fake: FakeRun) => unknown)[], number, string | nul
   ['a commit is pending', {}, [commit], 300, null],
   ['a commit is accepted', {}, [commit, respond], 50, null],
   ['the partition is sought', {}, [seek(0)], 30, null],
-  ['the consumer stops', {}, [({ run }) => run.stop()], 30, 'rewind'],
+  ['the consumer stops', {}, [({ run }) => run.stop()], 25, 'rewind'],
 ])('how long handlers wait for the listeners of a rebalance if %s', async (_, options, steps, ms, lookup) => {
   const fake = start(options)
   for (const [i, step] of steps.entries()) setTimeout(() => step(fake), 25 + 20 * i)
@@ -69,6 +69,17 @@ test('uncommittedOffsets() lists a partition that is to be rewound only during t
   a.lookup = null
   look()
   expect(counts).toEqual([1, 0, 0, 1])
+})
+
+test('handlers are told to hurry only while the events wait for them', async () => {
+  const { rewinds, run, a, occupy, membership } = start()
+  occupy(a)
+  const finished = rewinds.finishCalls()
+  expect(run.eventsDueAt).toBe(now())
+  run.turns.clear()
+  membership.changed.notify()
+  await finished
+  expect(run.eventsDueAt).toBe(Number.POSITIVE_INFINITY)
 })
 
 test('handlers start again only for the partitions that GROUP_JOIN has listed', async () => {

@@ -21,10 +21,16 @@ export class Rewinds {
     private readonly seeks: Seeks,
   ) {}
 
-  /** Lets no further handler call start until `announced()`, and resolves when the running ones have ended. */
-  finishCalls(): Promise<void> {
-    for (const state of this.run.partitions.values()) state.awaitsEvents = true
-    return this.run.handlersReturned()
+  /**
+   * Lets no further handler call start until `announced()`, and resolves when the running ones have ended. Their
+   * `heartbeat()` may interrupt them, so `around()` has to follow: it delivers again what they have rolled back.
+   */
+  async finishCalls(): Promise<void> {
+    const { run } = this
+    for (const state of run.partitions.values()) state.awaitsEvents = true
+    run.eventsDueAt = now()
+    await run.handlersReturned()
+    run.eventsDueAt = Number.POSITIVE_INFINITY
   }
 
   /** Calls `emit`, gives its listeners a moment, and rewinds the partitions they have neither committed nor sought. */

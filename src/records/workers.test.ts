@@ -170,6 +170,20 @@ test.each([
   expect([a.position, a.buffer.fetchOffset, events.handlerFailed.mock.calls]).toEqual([at, at, []])
 })
 
+test('a handler that is interrupted for the events of a kept partition keeps its position for the listeners', async () => {
+  const eachBatch = async (given: object) => {
+    const { resolveOffset, heartbeat } = given as EachBatchPayload
+    resolveOffset('0')
+    a.awaitsEvents = true
+    run.eventsDueAt = 0
+    await heartbeat()
+  }
+  const { a, run, update, events } = start({ eachBatch, autoCommit: false })
+  update(a)
+  await pass(10)
+  expect([a.position, run.turns.size, events.handlerFailed.mock.calls]).toEqual([1n, 0, []])
+})
+
 test('records that are resolved while they are being decoded are not delivered', async () => {
   const { a, update, events } = start()
   update(a)

@@ -113,7 +113,10 @@ export class Workers {
     } catch (thrown) {
       // When a rebalance makes `heartbeat()` reject, the handler may roll back its uncommitted work. So rewind to the
       // last commit: if this member keeps the partition after all, the rolled-back records are delivered again.
-      if (turn.wasInterrupted && !service.autoCommit) this.commits.rewindToCommitted(state, startOffset)
+      // For a kept partition that is left to `Rewinds`, because a listener may still commit those records.
+      const isLeftToEvents = state.awaitsEvents && state.partition.phase === 'active'
+      if (turn.wasInterrupted && !service.autoCommit && !isLeftToEvents)
+        this.commits.rewindToCommitted(state, startOffset)
       // The retry gets freshly fetched records, because the failed handler may have modified the message objects.
       state.refetchFrom(state.position)
       if (turn.wasInterrupted || state.partition.phase === 'gone') return

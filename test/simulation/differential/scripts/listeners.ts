@@ -1,7 +1,7 @@
 // Tests of services whose REBALANCING and GROUP_JOIN listeners rely on when stock kafkajs emits these events.
 import type { Batch } from 'kafkajs'
 import type { EachMessage, RunOptions, Service, ServiceOptions } from '../../driver/service'
-import { at, atMost, joinsInTraffic, quick, sleep, topic } from '../helpers'
+import { after, asStock, at, atMost, joinsInTraffic, oneByOne, quick, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 
 const patient = { ...quick, sessionTimeout: 30_000 }
@@ -49,6 +49,74 @@ function duringLongCall(ahead: number, duplicates: number): Script {
     const waitMs = sim.longestWait(({ partition }) => partition !== 0)
     sim.check('waitMs', waitMs, atMost(1))
     sim.expect({ duplicates: atMost(0, duplicates) })
+  }
+}
+
+/**
+ * Builds a test in which a job of 10 minutes calls `heartbeat()`, and the other partitions have quick records. Then the
+ * other member stops. The job is interrupted and begun again, which must not count as an error: no retry is allowed.
+ */
+function longJob(autoCommit: boolean): Script {
+  return async testbed => {
+    const sim = testbed({ brokers: 3, partitions: 6 })
+    for (const each of sim.cluster.partitions) sim.cluster.moveLeader(each, each.id === 0 ? 1 : 2 + (each.id % 2))
+    await sleep(500)
+    const job = { offset: -1, member: -1, starts: 0 }
+    for (const member of range(2)) {
+      // Its only listener is one for GROUP_JOIN, as in NestJS.
+      const service = sim.service({ retry: { retries: 0 } }, ['REBALANCING'])
+      const eachMessage: EachMessage = async payload => {
+        if (payload.partition === 0 && Number(payload.message.offset) === job.offset) {
+          job.member = member
+          job.starts++
+          for (const _ of range(200)) await sleep(3000).then(payload.heartbeat)
+        }
+        if (!autoCommit) await service.consumer.commitOffsets([after(payload)])
+      }
+      await service.start({ autoCommit, partitionsConsumedConcurrently: 6, eachMessage })
+    }
+    await sleep(20_000)
+    const end = sim.stream(1000)
+    await sleep(10_000)
+    job.offset = sim.partition(0).end
+    await sleep(10_000)
+    void sim.services[1 - job.member]!.consumer.disconnect()
+    await sleep(700_000)
+    end()
+    await sleep(6000)
+    const waitMs = sim.longestWait(({ partition }) => partition !== 0)
+    sim.check('waitMs', waitMs, atMost(1, 5000))
+    sim.check('starts', job.starts, asStock)
+    sim.check('hasLoggedAnError', sim.services[job.member]!.hasLogged(/Error when calling/), false)
+    sim.expect({ unhandled: 0, duplicates: atMost(1), crashes: 0 })
+  }
+}
+
+/**
+ * Builds a test of a long batch that resolves each record without autoCommit, and that a rebalance interrupts. Its
+ * partition stays. Reading must go on at the commit of the REBALANCING listener if that `commits`, else at the start.
+ */
+function interruptedBatch(commits: boolean): Script {
+  return async testbed => {
+    const sim = testbed({ partitions: 2 })
+    let calls = 0
+    const eachBatch = oneByOne(100, ({ heartbeat }) => {
+      calls++
+      return heartbeat()
+    })
+    const service = sim.service(patient)
+    let callsBefore = 0
+    service.on('REBALANCING', () => {
+      callsBefore = calls
+      if (commits) return service.consumer.commitOffsets([at(calls)])
+    })
+    await service.start({ eachBatch, autoCommit: false })
+    sim.send(0, 300)
+    await sleep(2000)
+    await sim.start({ eachBatch, autoCommit: false }, patient)
+    await sleep(60_000)
+    sim.check('wasInterrupted', callsBefore > 0 && callsBefore < 300, true)
+    sim.check('callsAfterwards', calls - (commits ? 0 : callsBefore), 300)
   }
 }
 
@@ -128,6 +196,11 @@ export default {
     0,
     4,
   ),
+
+  'a long job beside a listener holds up no other partition, with autoCommit': longJob(true),
+  'a long job beside a listener holds up no other partition, with manual commits': longJob(false),
+  "a batch that is interrupted for a listener goes on at the listener's commit": interruptedBatch(true),
+  'a batch that is interrupted for a listener is delivered again without a commit': interruptedBatch(false),
 
   'a sink that discards at REBALANCING loses nothing beside two long calls': async testbed => {
     const sim = testbed({ partitions: 4 })
