@@ -30,7 +30,7 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
       delete offsets![id]
       return BigInt(String(offset))
     },
-    retry: attempt => runner.retrier((_bail, retryCount, retryTime) => attempt(retryCount, retryTime)),
+    retry: attempt => runner.retrier((_bail, retryCount) => attempt(retryCount)),
     async decode(topic, fetchOffset, { partition, highWatermark, abortedTransactions, records }) {
       const messages = await decodeRecords(records, modules)
       const batch = new modules.Batch(topic, String(fetchOffset), {

@@ -2,7 +2,6 @@ import { expect, test } from '@jest/globals'
 import { retriableError } from '../cluster/failures'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
-import type { Attempt } from './service'
 import type { PartitionState } from './state'
 import { type FakeRun, fakeRun, kafkaError, pass } from './testing/fake-run'
 
@@ -55,32 +54,28 @@ test.each([({ run }: FakeRun) => run.stop(), ({ a }: FakeRun) => (a.partition.ph
   },
 )
 
-test('the retries of a handler take maxWaitTimeInMs each, of which the first leaves its share to the second', async () => {
+test("a handler gets kafkajs' retries, then as many again, maxWaitTimeInMs apart, and then the consumer crashes", async () => {
   const fake = fakeRun({ maxWaitTime: 500 })
-  const last = new Error('last')
-  for (const ms of [100, 1100, 600]) expect(await backoffOf(fake, fake.a)).toBe(ms)
-  await backoffOf(fake, fake.a, last)
-  expect([fake.crash.mock.calls, fake.retries.errorOf(fake.a)]).toEqual([[[last]], last])
+  for (const ms of [100, 100, 100, 500, 500, 500]) expect(await backoffOf(fake, fake.a)).toBe(ms)
+  expect(fake.crash).not.toHaveBeenCalled()
+  await backoffOf(fake, fake.a)
+  expect(fake.crash.mock.calls).toMatchObject([[{ name: 'KafkaJSNumberOfRetriesExceeded', cause: error }]])
 })
 
-test('partitions that fail together all get the longest back-off that was drawn, until none fails', async () => {
-  const draws = [400, 100, 100]
-  const retry = async (attempt: Attempt) => {
-    const ms = draws.shift()!
-    for (const count of [0, 1, 2])
-      if (
-        await attempt(count, ms).then(
-          () => true,
-          () => false,
-        )
-      )
-        return
-  }
-  const fake = fakeRun({ maxWaitTime: 0, retry })
-  const secondBackoffOf = (state: PartitionState) => backoffOf(fake, state).then(() => backoffOf(fake, state))
-  expect([await secondBackoffOf(fake.a), await secondBackoffOf(fake.b)]).toEqual([50, 300])
-  for (const state of [fake.a, fake.b]) fake.retries.endStreak(state)
-  expect(await secondBackoffOf(fake.a)).toBe(50)
+test.each([0, 2, 3, 5])('an error that is not retriable crashes the consumer at once, after %i others', async count => {
+  const fake = fakeRun({ maxWaitTime: 500 })
+  const cause = new TypeError('a bug')
+  for (let i = 0; i < count; i++) await backoffOf(fake, fake.a)
+  fake.retries.failed(fake.a, cause)
+  await pass()
+  expect(fake.crash.mock.calls).toMatchObject([[{ name: 'KafkaJSNonRetriableError', cause }]])
+})
+
+test('a success in the last attempt averts the crash, and the next error has all retries again', async () => {
+  const fake = fakeRun({ maxWaitTime: 500 })
+  for (let i = 0; i < 6; i++) await backoffOf(fake, fake.a)
+  fake.retries.endStreak(fake.a)
+  expect([await backoffOf(fake, fake.a), fake.crash.mock.calls]).toEqual([100, []])
 })
 
 test('a rebalance resets the retry count, but a handler that throws again keeps failing', async () => {

@@ -23,8 +23,6 @@ export class Retries {
   private readonly streaks = new Map<PartitionState, Streak>()
   /** When the latest back-off after a failed request ends. */
   private retryAt = 0
-  /** By `retryCount`, the longest back-off that the retrier has drawn since no handler was failing. */
-  private longestBackoffsMs: number[] = []
 
   constructor(private readonly run: RunState) {}
 
@@ -71,30 +69,41 @@ export class Retries {
    */
   private beginStreak(state: PartitionState, error: unknown): void {
     const streak = new Streak(error)
-    if (this.streaks.size === 0) this.longestBackoffsMs = []
     this.streaks.set(state, streak)
-    const { longestBackoffsMs } = this
-    const backoffsMs: number[] = []
-    const attempt: Attempt = (retryCount, backoffMs) =>
-      new Promise<void>((resolve, reject) => {
-        backoffsMs[retryCount] = backoffMs
-        longestBackoffsMs[retryCount] = Math.max(backoffMs, longestBackoffsMs[retryCount] ?? 0)
-        if (retryCount === 0) return reject(error)
-        streak.attempt = { resolve, reject }
-        // Stock kafkajs draws one random back-off for all partitions. The shortest of many would end the retries sooner.
-        const shortfallMs = longestBackoffsMs[retryCount - 1]! - backoffsMs[retryCount - 1]!
-        if (retryCount > 1) streak.dueAt = now() + Math.ceil(shortfallMs) + this.fetchWaitMs(retryCount)
-        this.run.wake(state)
-      })
-    this.run.service.retry(attempt).catch(this.run.crash)
+    let retries = 0
+    const attempt: Attempt = retryCount => {
+      retries = retryCount
+      return retryCount === 0 ? Promise.reject(error) : this.attempt(state, streak)
+    }
+    this.run.service.retry(attempt).catch(crash => {
+      if (crash.name === 'KafkaJSNumberOfRetriesExceeded') void this.postpone(crash, retries, state, streak)
+      else this.run.crash(crash)
+    })
   }
 
   /**
-   * In stock kafkajs each retry can wait `maxWaitTimeInMs` for other brokers, and retries must not run out sooner here.
-   * The first retry is spared that wait, as most errors pass at once, and the second makes up for it.
+   * Makes further `attempts`, `maxWaitTimeInMs` apart, before the consumer crashes. In stock kafkajs each retry can wait
+   * that long for the Fetch of an idle broker, and a service must not crash in an outage that it used to outlast.
    */
-  private fetchWaitMs(retryCount: number): number {
-    return (retryCount === 2 ? 2 : 1) * this.run.service.fetch.maxWaitTime
+  private async postpone(crash: unknown, attempts: number, state: PartitionState, streak: Streak): Promise<void> {
+    const { run } = this
+    for (let i = 0; i < attempts; i++) {
+      streak.dueAt = now() + run.service.fetch.maxWaitTime
+      try {
+        return await this.attempt(state, streak)
+      } catch (error) {
+        // The retrier only judges the error here. One that it would not retry crashes the consumer at once.
+        run.service.retry(async retryCount => (retryCount === 0 ? Promise.reject(error) : undefined)).catch(run.crash)
+      }
+    }
+    run.crash(crash)
+  }
+
+  private attempt(state: PartitionState, streak: Streak): Promise<void> {
+    return new Promise((resolve, reject) => {
+      streak.attempt = { resolve, reject }
+      this.run.wake(state)
+    })
   }
 
   /** Called when the partition's handler has succeeded, or the member has given the partition up. */

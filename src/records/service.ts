@@ -67,5 +67,5 @@ export interface BatchSummary {
   readonly highWatermark: bigint
 }
 
-/** One try of `Service.retry`. `retryCount` is 0 for the first, and `backoffMs` will follow if this one rejects. */
-export type Attempt = (retryCount: number, backoffMs: number) => Promise<void>
+/** One try of `Service.retry`. `retryCount` is 0 for the first. */
+export type Attempt = (retryCount: number) => Promise<void>

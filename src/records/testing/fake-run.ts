@@ -10,6 +10,8 @@ import { PartitionState, RunState } from '../state'
 
 export const kafkaError: (code: number) => Error = require('kafkajs/src/protocol/error').createErrorFromCode
 
+const retrier = require('kafkajs/src/retry')({ retries: 3, initialRetryTime: 100, maxRetryTime: 100, factor: 0 })
+
 export const pass = (ms = 0) => jest.advanceTimersByTimeAsync(ms)
 
 /** A partition's part of a Fetch response, with the records from `from` up to `to`. Each has 10 bytes. */
@@ -98,15 +100,7 @@ function fakeService({ maxWaitTime = 5000, minBytes = 1, maxBytes = 1000, isolat
     pause: () => () => {},
     takeTransactionOffset: () => undefined,
     /** Three retries, each after 100 ms. */
-    async retry(attempt: Attempt) {
-      for (let count = 0; count < 3; count++)
-        try {
-          return await attempt(count, 100)
-        } catch {
-          await new Promise(resolve => setTimeout(resolve, 100))
-        }
-      return attempt(3, 100)
-    },
+    retry: (attempt: Attempt) => retrier((_: unknown, retryCount: number) => attempt(retryCount)),
     decode: async (_: string, from: bigint, { records }: FetchedPartition) =>
       batchOf(Array.from({ length: Math.floor(records.length / 10) }, (_, i) => ({ offset: `${from + BigInt(i)}` }))),
     join: (batches: readonly Batch[]) => batchOf(batches.flatMap(({ messages }) => messages)),

@@ -54,11 +54,6 @@ export interface Delay extends Measured<Duration> {
 
 const isReading = (phase: Phase) => ['backlog', 'traffic', 'rewind'].includes(phase)
 const idleFor = (moreMs: number, { spec, stock }: Delay) => ({ idleMs: withNoise(spec, stock.idleMs + moreMs) })
-/** How often the handler throws in the partition in which it throws most. */
-function mostThrows({ incidents }: Spec): number {
-  const keys = incidents.filter(({ action }) => action.includes('throw')).map(({ key }) => key)
-  return Math.max(0, ...keys.map(key => keys.filter(each => each === key).length))
-}
 
 export const delays: Allowance<Delay>[] = [
   {
@@ -114,12 +109,6 @@ export const delays: Allowance<Delay>[] = [
       const fetchMs = consumer.minBytes ? consumer.maxWaitTimeInMs : 0
       return idleFor(heartbeatMs + fetchMs + 25 + 16 * cluster.latency, delay)
     },
-  },
-  {
-    name: 'handler errors',
-    reason: 'the third attempt at a record waits twice maxWaitTimeInMs, and each later one once',
-    when: ({ spec, phase }) => isReading(phase) && mostThrows(spec) > 1,
-    ceiling: delay => idleFor(mostThrows(delay.spec) * delay.spec.consumer.maxWaitTimeInMs, delay),
   },
   {
     name: 'assignment',

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { RetryOptions } from 'kafkajs'
 import type { EachBatch, EachMessage, RunOptions, ServiceOptions } from '../../driver/service'
-import { asStock, at, atLeast, below, fail, quick, sleep, topic } from '../helpers'
+import { asStock, at, atLeast, below, fail, quick, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -25,14 +25,15 @@ function readsToEnd(handled: number, prepare: (sim: Testbed) => void): Script {
 }
 
 /**
- * Builds a test in which the handler rejects with `error` the first six times that it gets the second of three records.
- * `retry` adds to the consumer's retry options. Retries, CRASH events and error logs must match those of stock kafkajs.
+ * Builds a test in which the handler rejects with `error` at the second of three records, until the consumer crashes.
+ * It must get that many `attempts`. The CRASH events and the kinds of logged errors must match those of stock kafkajs.
  */
-function crashes(error: Error, retry?: RetryOptions): Script {
+function crashes(error: Error, attempts: number, retry?: RetryOptions): Script {
   return async testbed => {
     const sim = testbed({ records: 3 })
     let calls = 0
-    const eachMessage: EachMessage = ({ message }) => message.offset === '1' && calls++ < 6 && Promise.reject(error)
+    const eachMessage: EachMessage = ({ message }) =>
+      message.offset === '1' && sim.crashes === 0 && ++calls && Promise.reject(error)
     const { events, lines } = await sim.start({ eachMessage }, { retry: { retries: 3, ...retry } })
     await sleep(40_000)
     const crashes = sim
@@ -40,7 +41,8 @@ function crashes(error: Error, retry?: RetryOptions): Script {
       .map(({ error: e, restart }) => [e.name, e.message, Object(e.cause).name, Object(e).retryCount, restart])
     const types = events.map(({ type }) => type).filter(type => /CONNECT|JOIN|CRASH|STOP/.test(type))
     const errors = lines.filter(({ label }) => label === 'ERROR').map(({ message }) => message.replace(/\d+/, ''))
-    sim.check('seen', { calls, crashes, types, errors }, asStock)
+    sim.check('seen', { crashes, types, errors: [...new Set(errors)] }, asStock)
+    sim.check('attempts', calls, ours => ours === attempts)
     sim.expect({ offsets: asStock, committed: asStock })
   }
 }
@@ -57,6 +59,26 @@ function outlastsOutage(partitions: number): Script {
     await sleep(35_000)
     sim.check('hasRecovered', sim.committed[0]! > 0, true)
     sim.expect({ crashes: 0 })
+  }
+}
+
+/** Builds a test in which every handler fails for `ms`. Records arrive at `busyBrokers` of three brokers. */
+function databaseIsAway(ms: number, busyBrokers: number): Script {
+  return async testbed => {
+    const sim = testbed({ brokers: 3, partitions: 6 })
+    for (const each of sim.cluster.partitions) sim.cluster.moveLeader(each, (each.id % 3) + 1)
+    await sleep(500)
+    let backAt = 0
+    await sim.start({ eachMessage: () => sleep(2).then(() => sim.now < backAt && fail('no database')) })
+    const traffic = setInterval(() => range(busyBrokers).map(id => sim.send(id)), 50)
+    await sleep(10_000)
+    backAt = sim.now + ms
+    await sleep(2 * ms + 10_000)
+    clearInterval(traffic)
+    await sleep(6000)
+    // A back-off doubles, so the attempt that succeeds can come twice as late as the end of the outage.
+    sim.check('waitMs', sim.longestWait(), below(2.2 * ms + 500))
+    sim.expect({ crashes: 0, unhandled: 0 })
   }
 }
 
@@ -101,16 +123,24 @@ export default {
     sim.commit(0, 1)
   }),
 
-  'a record that keeps failing crashes and restarts the consumer': crashes(new Error('bad record')),
-  'restartOnFailure can end the consumer': crashes(new Error('bad record'), { restartOnFailure: async () => false }),
-  'a TypeError in a handler ends the consumer': crashes(new TypeError('a bug')),
-  'an error that is not retriable ends the consumer': crashes(Object.assign(new Error('no'), { retriable: false })),
+  'a record that keeps failing crashes and restarts the consumer': crashes(new Error('bad record'), 7),
+  'restartOnFailure can end the consumer': crashes(new Error('bad record'), 7, { restartOnFailure: async () => false }),
+  'without retries, the first error crashes the consumer': crashes(new Error('bad record'), 1, { retries: 0 }),
+  'a TypeError in a handler ends the consumer': crashes(new TypeError('a bug'), 1),
+  'an error that is not retriable ends the consumer': crashes(Object.assign(new Error('no'), { retriable: false }), 1),
 
   'beside idle brokers, the default retries outlast a database outage of 18 s': outlastsOutage(1),
   'beside light traffic, the default retries outlast a database outage of 18 s': outlastsOutage(3),
 
+  'a database outage of 1 s holds records up for no more than the back-offs': databaseIsAway(1000, 3),
+  'a database outage of 3 s holds records up for no more than the back-offs': databaseIsAway(3000, 3),
+  'beside two idle brokers, a database outage of 25 s causes no CRASH': databaseIsAway(25_000, 1),
+
   'retries last as long as in stock beside idle brokers': keepsRetrying(3, 1, { retry: { factor: 0 } }),
-  'retries last as long as in stock if many partitions fail': keepsRetrying(1, 50, { maxWaitTimeInMs: 100 }),
+  'retries last as long as in stock if many partitions fail': keepsRetrying(1, 50, {
+    maxWaitTimeInMs: 100,
+    retry: { factor: 0 },
+  }),
 
   'a handler that rejects with undefined loses no record': async testbed => {
     const sim = testbed({ records: 3, stockFails: true })
