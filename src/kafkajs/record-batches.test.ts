@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib'
 import { expect, test } from '@jest/globals'
 import fc from 'fast-check'
 import { decodeRecords } from './record-batches'
@@ -17,7 +18,7 @@ const modules = {
 
 async function expectSameAsKafkaJS(bytes: Buffer) {
   const stock = await decodeMessages(new Decoder(new Encoder().writeBytes(bytes).buffer))
-  expect(await decodeRecords(bytes, modules)).toStrictEqual(stock)
+  expect(await decodeRecords('t-0', bytes, modules)).toStrictEqual(stock)
 }
 
 const bytes = fc.option(fc.string({ unit: 'binary', maxLength: 100 }))
@@ -59,4 +60,52 @@ test('record batches are decoded as kafkajs decodes them', () =>
 
 test.each([0, 1])('messages of format %i are decoded as kafkajs decodes them', messageVersion =>
   expectSameAsKafkaJS(MessageSet({ messageVersion, entries: [{ key: 'k', value: 'v' }, { value: 'w' }] }).buffer),
+)
+
+/** A batch at offset 5 with three records of 11 bytes each, which `damage` changes before they are compressed. */
+async function damaged(isCompressed: boolean, count: number, damage: (records: Buffer) => Buffer) {
+  const records = [0, 1, 2].map(offsetDelta => Record({ offsetDelta, value: 'abcd' }))
+  const { buffer } = await RecordBatch({ firstOffset: 5, records })
+  const body = damage(buffer.subarray(61))
+  const bytes = Buffer.concat([buffer.subarray(0, 61), isCompressed ? gzipSync(body) : body])
+  bytes.writeInt32BE(bytes.length - 12, 8)
+  bytes.writeInt16BE(isCompressed ? 1 : 0, 21)
+  bytes.writeInt32BE(count, 57)
+  return bytes
+}
+
+const set = (at: number, byte: number) => (records: Buffer) => records.fill(byte, at, at + 1)
+const intact = (records: Buffer) => records
+
+test.each<[string, number, (records: Buffer) => Buffer]>([
+  ['its last records are zeroed', 3, records => records.fill(0, 11)],
+  ['all its records are zeroed', 3, records => records.fill(0)],
+  ['a record is longer than its fields', 3, set(11, 22)],
+  ['a record is shorter than its fields', 3, set(22, 18)],
+  ['a value is longer than its record', 3, set(11 + 5, 30)],
+  ['a value is shorter than its record', 3, records => set(22 + 6 + 3, 0)(set(22 + 5, 6)(records))],
+  ['a timestamp does not end', 3, records => Buffer.concat([records.subarray(0, 2), Buffer.alloc(2 ** 20, 0xff)])],
+  ['its last record is cut off', 3, records => records.subarray(0, -1)],
+  ['bytes follow its last record', 3, records => Buffer.concat([records, Buffer.alloc(1)])],
+  ['it counts too many records', 4, intact],
+  ['it counts too few records', 2, intact],
+  ['it counts no record', 0, intact],
+  ['its count is negative', -1, intact],
+])('a batch is undecodable, compressed or not, if %s', async (_, count, damage) => {
+  for (const isCompressed of [false, true])
+    await expect(decodeRecords('t-0', await damaged(isCompressed, count, damage), modules)).rejects.toMatchObject({
+      name: 'RangeError',
+      message: expect.stringContaining('at offset 5 of t-0 is damaged'),
+    })
+})
+
+test.each([false, true])(
+  'an intact batch is decoded, and so is its bare header; compressed: %p',
+  async isCompressed => {
+    const bytes = await damaged(isCompressed, 3, intact)
+    expect(await decodeRecords('t-0', bytes, modules)).toHaveLength(3)
+    bytes.writeInt32BE(61 - 12, 8)
+    bytes.writeInt32BE(0, 57)
+    expect(await decodeRecords('t-0', bytes.subarray(0, 61), modules)).toEqual([])
+  },
 )

@@ -8,8 +8,13 @@ const recordsAt = 61
  * Decodes whole record batches into the same objects as kafkajs does, with the compression codecs registered there.
  * kafkajs' decoder parses the batch's first offset and timestamp from strings for each record, which takes most of
  * a consumer's CPU time. It is used only for the message formats before Kafka 0.11.
+ *
+ * @param partition the partition's name, for the error
+ * @throws RangeError if a batch's records do not fill it exactly, or a record's fields do not end where its length
+ *   says. kafkajs does not retry that error. Checksums are not verified, as in kafkajs
  */
 export async function decodeRecords(
+  partition: string,
   bytes: Buffer,
   modules: Pick<Modules, 'Decoder' | 'decodeMessageSet' | 'compression'>,
 ) {
@@ -20,9 +25,17 @@ export async function decodeRecords(
     at += batch.length
     const codec = modules.compression.lookupCodecByAttributes(batch.readInt16BE(21))
     const count = batch.readInt32BE(57)
-    if (count <= 0) continue
-    const records = batch.subarray(recordsAt)
-    readRecords(codec ? await codec.decompress(records) : records, count, contextOf(batch), messages)
+    const context = contextOf(batch)
+    const stored = batch.subarray(recordsAt)
+    // A batch that compaction has emptied is only a header.
+    const records = codec && stored.length > 0 ? await codec.decompress(stored) : stored
+    try {
+      readRecords(records, count, context, messages)
+    } catch (error) {
+      throw new RangeError(
+        `The record batch at offset ${context.firstOffset} of ${partition} is damaged: ${(error as Error).message}`,
+      )
+    }
   }
   return messages
 }
@@ -63,9 +76,10 @@ function readRecords(bytes: Buffer, count: number, batchContext: ReturnType<type
     const key = reader.nullableBytes()
     const value = reader.nullableBytes()
     const headers = reader.headers()
+    if (reader.at !== end) throw new RangeError(`the fields of record ${i} do not end where its length says`)
     into.push({ magicByte, attributes, timestamp, offset, key, value, headers, isControlRecord, batchContext })
-    reader.at = end
   }
+  if (reader.at !== bytes.length) throw new RangeError(`its ${count} records do not fill it`)
 }
 
 /** Reads the fields of records. Their numbers and lengths are zigzag-encoded, with seven bits in each byte. */
@@ -87,6 +101,8 @@ class RecordReader {
       const byte = this.bytes.readUInt8(this.at++)
       zigzag |= BigInt(byte & 0x7f) << shift
       if (byte < 0x80) return (zigzag >> 1n) ^ -(zigzag & 1n)
+      // Damaged bytes could otherwise make up a number of a million digits, which would take minutes.
+      if (shift >= 63n) throw new RangeError('a timestamp has more than 64 bits')
     }
   }
 

@@ -1,3 +1,4 @@
+import { nameOf } from '../cluster/requests'
 import type { RecordEvents, Service } from '../records/service'
 import { withoutAborted } from './aborted'
 import type { KafkaJSBatch, Modules, Runner } from './internals'
@@ -32,7 +33,7 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
     },
     retry: attempt => runner.retrier((_bail, retryCount) => attempt(retryCount)),
     async decode(topic, fetchOffset, { partition, highWatermark, abortedTransactions, records }) {
-      const messages = await decodeRecords(records, modules)
+      const messages = await decodeRecords(nameOf(topic, partition), records, modules)
       const batch = new modules.Batch(topic, String(fetchOffset), {
         partition,
         highWatermark: String(highWatermark),
