@@ -8,6 +8,8 @@ export interface LogBounds {
   readonly highWatermark: bigint
   /** Where the records of `KnownLog.epoch` end in the leader's log (KIP-320). Negative if the leader does not say. */
   readonly epochEnd: bigint
+  /** True if the leader is known to have a later epoch than `KnownLog.epoch`, so that there has been an election. */
+  readonly hasLaterEpoch?: boolean
 }
 
 /**
@@ -65,13 +67,13 @@ export class KnownLog {
 
   /** Where a reader at `position` has to go on. */
   resumeAt(position: bigint, log: LogBounds, fromBeginning: boolean): bigint {
-    const { start, end, highWatermark, epochEnd } = log
+    const { start, end, highWatermark, epochEnd, hasLaterEpoch } = log
     // If retention has deleted the offset, resume at the oldest record even with `fromBeginning: false`. A jump to the
     // end would also skip the records that still exist.
     if (position < start) return start
     if (!this.isCutOff(position, log)) return position
-    // A log that has become shorter may also be that of a recreated topic, in which every record is new.
-    if (position > highWatermark && fromBeginning) return start
+    // Unless an election explains a shorter log, it may be that of a recreated topic, in which every record is new.
+    if (position > highWatermark && fromBeginning && !hasLaterEpoch) return start
     if (epochEnd < 0n || epochEnd >= this.fetchedTo || epochEnd > end) return end
     if (epochEnd < start) return start
     return epochEnd

@@ -136,6 +136,11 @@ export class Positions {
       list(['bounds', 'range'], latest, 0),
     ])
     const epochEnds = await this.fetchEpochEnds(leader, states.filter(isChecked))
+    // A recreated topic can be in the same epoch as the old one, and reports the end of its log as that epoch's end.
+    // Only after an election does the leader know the next epoch too.
+    const mayBeRecreated = ({ name, topic, position, log }: PartitionState) =>
+      service.fromBeginning(topic) && log.hasLost(position, BigInt(epochEnds.get(name)?.offset ?? -1))
+    const nextEpochEnds = await this.fetchEpochEnds(leader, states.filter(mayBeRecreated), 1)
     const boundsOf = (state: PartitionState): LogBounds => {
       const { name, position, lookup, log } = state
       const start = offsetOf(starts, state)
@@ -146,7 +151,9 @@ export class Positions {
       const isWithheld = [ends, highWatermarks].some(results => errorOf(results.get(name)))
       if (!isLost && (isWithheld || offsetOf(highWatermarks, state) < position))
         return { start, end: unbounded, highWatermark: unbounded, epochEnd }
-      return { start, end: offsetOf(ends, state), highWatermark: offsetOf(highWatermarks, state), epochEnd }
+      const hasLaterEpoch = BigInt(nextEpochEnds.get(name)?.offset ?? -1) >= 0n
+      const [end, highWatermark] = [offsetOf(ends, state), offsetOf(highWatermarks, state)]
+      return { start, end, highWatermark, epochEnd, hasLaterEpoch }
     }
     return (state: PartitionState) => {
       if (state.lookup === 'zero') state.lookup = offsetOf(starts, state) === 0n ? 'earliest' : 'latest'
@@ -160,13 +167,13 @@ export class Positions {
    * Asks where each partition's last fetched epoch ends. A broker that refuses to say is read all the same. So is a
    * proxy that offers the request, as its broker does, but hangs up at it or ignores it.
    */
-  private async fetchEpochEnds(leader: Address, states: readonly PartitionState[]) {
+  private async fetchEpochEnds(leader: Address, states: readonly PartitionState[], epochsLater = 0) {
     const { cluster } = this.run
     const { unanswered } = this
     const none = new Map<string, never>()
     const asked = states.filter(({ log }) => log.epoch >= 0)
     if (asked.length === 0 || unanswered >= maxUnanswered) return none
-    const topics = byTopic(asked, ({ partition, log }) => ({ partition: partition.id, epoch: log.epoch }))
+    const topics = byTopic(asked, ({ partition, log }) => ({ partition: partition.id, epoch: log.epoch + epochsLater }))
     try {
       const response = cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics }))
       const results = byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh(asked)))

@@ -5,7 +5,7 @@ import type { RunOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import type { Client, Loss } from '../../runtime/network'
 import { after, at, below, quick, range, sleep, topic } from '../helpers'
-import type { Script, Scripts } from '../script'
+import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
 const breaks = { commitWentBack: 'the commit goes back into the log' }
@@ -57,6 +57,25 @@ function losesTail(election: Election): Script {
     sim.check('newRecords', newRecords.size, 40)
     sim.expect({ committed: [50], crashes: 0 })
   }
+}
+
+/** Builds a test in which an unclean election loses the last 10 of 5,000 handled records, and the log grows slowly. */
+function staysShort(fromBeginning: boolean): Script {
+  return withoutStock(async testbed => {
+    const sim = testbed({ brokers: 2 })
+    sim.cluster.moveLeader(sim.partition(), 2)
+    sim.commit(0, 0)
+    sim.fill(10, { batches: 500 })
+    await sleep(500)
+    await sim.start({}, { fromBeginning })
+    await sleep(14_000)
+    sim.cluster.stop(2, { failOverMs: 100 })
+    sim.cluster.truncate(sim.partition(), 4990, 1)
+    const end = sim.stream(1000)
+    await sleep(40_000)
+    end()
+    sim.check('resumedAt', sim.offsets[5000], 4990)
+  })
 }
 
 /**
@@ -129,6 +148,21 @@ export default {
     fromBeginning: false,
     isLeaderDown: true,
   }),
+
+  'a log that loses its tail is read on from there': staysShort(false),
+  'a log that loses its tail is not read again from its start with fromBeginning': staysShort(true),
+
+  'a topic that is recreated unnoticed is read from its start with fromBeginning': async testbed => {
+    const sim = testbed({ records: 20 })
+    await sim.start({}, quick)
+    await sleep(3000)
+    // The new log has the same leader and epoch as the old one.
+    sim.cluster.truncate(sim.partition(), 0)
+    sim.partition().epoch = 0
+    sim.send(0, 5)
+    await sleep(5000)
+    sim.expect({ offsets: [...range(20), ...range(5)], committed: [5] })
+  },
 
   'prefetched records do not outlive their leader at an old broker': losesTail({ isOldBroker: true }),
 
