@@ -19,6 +19,7 @@ import { metadataMaxAgeOf, settingsOf } from './kafkajs/settings'
 import { StockMember } from './kafkajs/stock-member'
 import { invalidOption } from './option-checks'
 import { type AssignorOptions, memberOptions, mergeOptions } from './options'
+import { environment } from './permissions'
 import type { Strategy } from './planner/types'
 import { stockName } from './report/rebalance-report'
 import { partitionsByTopic } from './report/topics'
@@ -99,7 +100,7 @@ export class Consumer {
 
   private takeOver(cluster: KafkaJSCluster): void {
     try {
-      if (/^(1|true)$/i.test(process.env[plansOnlyVariable] ?? '')) throw new Error(plansOnlyVariable)
+      if (/^(1|true)$/i.test(environment(plansOnlyVariable) ?? '')) throw new Error(plansOnlyVariable)
       assume({ cluster })
       repair(cluster, new ServiceFunctions(() => this.runs.live !== null, this.group.reporter))
       hookRunner(cluster, (runner, modules) => this.start(runner, modules))

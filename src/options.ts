@@ -1,7 +1,8 @@
 import { hostname } from 'node:os'
 import { legalName } from './cluster/requests'
-import { defaultStateDirectory } from './group/state-directory'
+import { defaultStateDirectory } from './group/note-folder'
 import { type Check, describeValue, hasMethods, invalidOption, validateAgainst } from './option-checks'
+import { environment, isGranted } from './permissions'
 import type { FieldsFirstLogger } from './report/log-lines'
 import type { RebalanceMetrics, RebalanceReport } from './report/rebalance-report'
 import type { StormLimits } from './report/storm-watch'
@@ -167,8 +168,9 @@ const deploymentPod = /^(.+-[4-9bcdf]{6,10})(?:-|(?<=^.{58}))[a-z0-9]{5}$/
 
 /** The version that a Deployment's pod has in its name. Some images overwrite HOSTNAME with an address. */
 function podVersion(): string | null {
-  if (!process.env.KUBERNETES_SERVICE_HOST) return null
-  return (deploymentPod.exec(process.env.HOSTNAME ?? '') ?? deploymentPod.exec(hostname()))?.[1] ?? null
+  if (!environment('KUBERNETES_SERVICE_HOST')) return null
+  const host = isGranted({ name: 'sys', kind: 'hostname' }) ? hostname() : ''
+  return (deploymentPod.exec(environment('HOSTNAME') ?? '') ?? deploymentPod.exec(host))?.[1] ?? null
 }
 
 const isLegalName = (value: unknown) => typeof value === 'string' && legalName.test(value)

@@ -115,7 +115,9 @@ test('with stateDirectory false nobody is removed, and a directory that cannot b
   expect(await start(new Set('a'), { stateDirectory: false })).toMatchObject({ asked: [], lines: [] })
   const { lines } = await start(new Set('a'), { stateDirectory: '/dev/null' })
   await started.at(-1)!.replace(Promise.resolve())
-  const message = expect.stringMatching(/^Cannot use .dev.null .+ENOTDIR.+the option stateDirectory/)
+  const message = expect.stringMatching(
+    /^Cannot keep notes in .dev.null .+is no directory.+another directory.+the option stateDirectory/,
+  )
   expect(lines).toMatchObject([{ event: 'state-directory-unusable', stateDirectory: '/dev/null', message }])
 })
 

@@ -2,6 +2,7 @@ import { describeError } from '../errors'
 import { predecessorLine } from '../report/log-lines'
 import { within } from '../timing'
 import type { Group } from './membership'
+import { remedyFor } from './note-folder'
 import { type DeadNote, StateDirectory } from './state-directory'
 import type { Subscription } from './subscription'
 
@@ -38,7 +39,7 @@ export class Predecessors {
       reporter.warnOnce(
         'state-directory-unusable',
         { stateDirectory, error: describeError(error) },
-        `Cannot use ${stateDirectory} (${describeError(error)}), so a restart after a crash waits for sessionTimeout. Set the option stateDirectory to a writable directory, or to false`,
+        `Cannot keep notes in ${stateDirectory} (${describeError(error)}), so a restart after a crash waits for sessionTimeout. ${remedyFor(error)}, or set the option stateDirectory to false`,
       ),
     )
   }

@@ -1,4 +1,5 @@
 /** Runs on the real file system and kernel, with processes and threads that really die. */
+import { createHook } from 'node:async_hooks'
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
@@ -8,7 +9,8 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
 import { timers } from '../timing'
-import { defaultStateDirectory, StateDirectory } from './state-directory'
+import { defaultStateDirectory, remedyFor } from './note-folder'
+import { StateDirectory } from './state-directory'
 
 jest.setTimeout(120_000)
 
@@ -20,7 +22,7 @@ const children: ChildProcess[] = []
 const opened: StateDirectory[] = []
 
 beforeEach(() => {
-  parent = fs.mkdtempSync('/tmp/notes-')
+  parent = fs.realpathSync(fs.mkdtempSync('/tmp/notes-'))
   folder = join(parent, `kafkajs-sticky-${process.geteuid?.()}`)
   errors = []
 })
@@ -32,7 +34,7 @@ afterEach(async () => {
 })
 
 function open(subject = 'orders', path = parent): StateDirectory {
-  opened.push(new StateDirectory(path, subject, error => errors.push(String(error))))
+  opened.push(new StateDirectory(path, subject, error => errors.push(`${error}. ${remedyFor(error)}`)))
   return opened.at(-1)!
 }
 
@@ -55,6 +57,25 @@ async function killed() {
   await exited
 }
 
+const testWithMounts = spawnSync('unshare', ['--mount', 'true']).status === 0 ? test : test.skip
+
+/**
+ * Runs a shell script that has mounts of its own, and an empty /mnt. Returns its output. In it, `$0` is the parent,
+ * `$keeper` runs testing/note-keeper.ts, and `overlay LOWER NAME` mounts a root file system as a container has one.
+ */
+function withMounts(script: string): string {
+  const overlay = `overlay() { mkdir -p /mnt/$2 /mnt/$2-upper /mnt/$2-work
+    mount -t overlay none -o "xino=off,lowerdir=$1,upperdir=/mnt/$2-upper,workdir=/mnt/$2-work" /mnt/$2
+    mount --bind /proc /mnt/$2/proc; }`
+  const setUp = `keeper="$1 $2"; mount -t tmpfs none /mnt; ${overlay}`
+  const command = ['--mount', 'sh', '-ec', `${setUp}\n${script}`, parent, process.execPath, program()]
+  return execFileSync('unshare', command, { encoding: 'utf8', timeout: 60_000, killSignal: 'SIGKILL' })
+}
+
+/** An overlay of / shows no other file system. */
+const isOnRoot = [process.execPath, __dirname, '/tmp'].every(path => fs.statSync(path).dev === fs.statSync('/').dev)
+const testWithRoots = isOnRoot ? testWithMounts : test.skip
+
 describe('a process that is gone leaves the proof behind', () => {
   test('after SIGKILL', async () => {
     await killed()
@@ -75,6 +96,13 @@ describe('a process that is gone leaves the proof behind', () => {
     child.stdin.write('end the worker')
     await once(child.stdout, 'data')
     expect(await dead()).toEqual([how])
+  })
+
+  testWithRoots('to its restarted container, whose root has a new device number (needs the right to mount)', () => {
+    const said = withMounts(`overlay / container; chroot /mnt/container $keeper $0 exit
+      umount -R /mnt/container; overlay / takes-the-number; overlay / container
+      chroot /mnt/container $keeper $0 search`)
+    expect(said).toBe('kept1')
   })
 
   test('but not to another group', async () => {
@@ -157,8 +185,6 @@ describe('a living process is not taken for dead', () => {
     expect(await dead('orders', join(parent, 'copy'))).toEqual([])
   })
 
-  const mayMount = spawnSync('unshare', ['--mount', 'true']).status === 0
-  const testWithMounts = mayMount ? test : test.skip
   testWithMounts('through an overlay mount, where its socket refuses (needs the right to mount)', async () => {
     await start('wait')
     const script = `mount -t tmpfs none /mnt && mkdir /mnt/empty /mnt/view &&
@@ -166,6 +192,14 @@ describe('a living process is not taken for dead', () => {
     const command = ['--mount', 'sh', '-c', script, parent, process.execPath, program()]
     expect(execFileSync('unshare', command, { encoding: 'utf8' })).toBe('0')
   })
+
+  testWithRoots(
+    'by a process of the same hostname whose root is an overlay of / (needs the right to mount)',
+    async () => {
+      await start('wait')
+      expect(withMounts('overlay / sandbox; chroot /mnt/sandbox $keeper $0 search')).toBe('0')
+    },
+  )
 
   test('when its socket was deleted, which it then replaces', async () => {
     const directory = open()
@@ -217,9 +251,56 @@ describe('what cannot be trusted or used proves nothing', () => {
     expect(errors).toEqual(Array(2).fill(expect.stringContaining('mode 0700, and no link')))
   })
 
+  // Whoever may rename the folder can show a dead socket for a moment, and then the note of a living member.
+  test.each([
+    ['all', '', 0o777],
+    ['a group', '', 0o770],
+    ['all', 'private/below', 0o777],
+  ])('a parent that %s may write to without the sticky bit, with the notes in %j', async (_, below, mode) => {
+    const path = join(parent, below)
+    await open('orders', path).keep('before')
+    fs.chmodSync(parent, mode)
+    const files = fs.readdirSync(parent, { recursive: true })
+    await open('orders', path).keep('after')
+    await dead('orders', path)
+    expect(errors).toEqual(Array(2).fill(expect.stringContaining(`other users can rename what is in ${parent}`)))
+    expect(fs.readdirSync(parent, { recursive: true })).toEqual(files)
+  })
+
+  test('a link to such a parent, until that has the sticky bit', async () => {
+    const [shared, link] = [join(parent, 'shared'), join(parent, 'link')]
+    fs.mkdirSync(shared)
+    fs.symlinkSync(shared, link)
+    for (const mode of [0o777, 0o1777]) {
+      fs.chmodSync(shared, mode)
+      await open('orders', link).keep('note')
+    }
+    expect(errors).toEqual([expect.stringContaining(`other users can rename what is in ${shared}`)])
+  })
+
+  asRoot('a parent of another user, even with the sticky bit (needs root)', async () => {
+    await killed()
+    fs.chmodSync(parent, 0o1777)
+    fs.chownSync(parent, 1234, 1234)
+    expect([await dead(), errors]).toEqual([[], [expect.stringContaining('other users can rename')]])
+  })
+
+  testWithMounts('a mount whose source was deleted, and the process still exits (needs the right to mount)', () => {
+    const said = withMounts(`mkdir /mnt/source; mount --bind /mnt/source $0; rmdir /mnt/source
+      exec $keeper $0/below return`)
+    expect(said).toMatch(/ENOENT.*kept$/)
+  })
+
+  testWithMounts('a host without /proc, which no other directory would mend (needs the right to mount)', () => {
+    expect(withMounts('mount -t tmpfs none /proc; $keeper $0 search')).toMatch(/Let the process read .proc/)
+  })
+
   test('a directory that cannot be created', async () => {
     await open('orders', '/dev/null').keep('note')
-    expect([await dead('orders', '/dev/null'), errors]).toEqual([[], Array(2).fill(expect.stringContaining('ENOTDIR'))])
+    expect([await dead('orders', '/dev/null'), errors]).toEqual([
+      [],
+      Array(2).fill(expect.stringContaining('is no directory')),
+    ])
   })
 
   test('a path that is too long for a socket', async () => {
@@ -230,7 +311,7 @@ describe('what cannot be trusted or used proves nothing', () => {
 
   test("Node's permission model", async () => {
     const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission'
-    expect((await start('wait', flag, '--allow-fs-read=*')).said).toContain('ERR_ACCESS_DENIED')
+    expect((await start('wait', flag, '--allow-fs-read=*')).said).toMatch(/Access to this API.*Allow the process/)
   })
 })
 
@@ -248,6 +329,42 @@ test('files of any group that nobody has renewed for ten minutes are deleted, an
   age(11)
   await dead('payments')
   expect(fs.readdirSync(folder).sort()).toEqual(foreign)
+})
+
+test('a start costs no more with the files of 200 other groups than with those of 20, and all go in time', async () => {
+  await dead()
+  const addGroups = (count: number) => {
+    for (let i = 0; i < count; i++) fs.writeFileSync(join(folder, `${String(i).padStart(12, '0')}-01234567.note`), '')
+  }
+  const calls: number[] = []
+  for (const count of [20, 200]) {
+    addGroups(count)
+    let requests = 0
+    const hook = createHook({ init: (_, type) => void (type === 'FSREQPROMISE' && requests++) }).enable()
+    await dead()
+    hook.disable()
+    calls.push(requests)
+  }
+  expect(calls[0]).toBeGreaterThan(0)
+  expect(calls[1]).toBe(calls[0])
+  const [renewed, stale] = [fs.readdirSync(folder).slice(0, 100), fs.readdirSync(folder).slice(100)]
+  for (const name of stale) fs.utimesSync(join(folder, name), 0, 0)
+  while (fs.readdirSync(folder).length > renewed.length) await dead()
+  expect(fs.readdirSync(folder)).toEqual(renewed)
+})
+
+test('under Deno nothing is tried that would ask for a permission, as the prompt blocks the process', async () => {
+  const querySync = ({ name }: { name: string }) => ({ state: name === 'net' ? 'granted' : 'prompt' })
+  Object.assign(globalThis, { Deno: { permissions: { querySync } } })
+  const [tmpdir, hostname] = [jest.spyOn(os, 'tmpdir'), jest.spyOn(os, 'hostname')]
+  try {
+    defaultStateDirectory()
+    await open().keep('note')
+  } finally {
+    Reflect.deleteProperty(globalThis, 'Deno')
+  }
+  expect([errors, fs.readdirSync(parent)]).toEqual([[expect.stringContaining('--allow-all')], []])
+  expect([tmpdir.mock.calls, hostname.mock.calls]).toEqual([[], []])
 })
 
 test('close() leaves no file, also while a note is being written, and nothing is written after it', async () => {

@@ -1,26 +1,20 @@
 import { createHash, randomBytes } from 'node:crypto'
 import * as fs from 'node:fs/promises'
 import { connect, createServer, type Server } from 'node:net'
-import { hostname, platform, tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { platform } from 'node:os'
+import { join } from 'node:path'
 import { timers } from '../timing'
+import { codeOf, openFolder, userId } from './note-folder'
 
 /** A running member renews its files at this interval. Whoever starts deletes files that are `staleMs` old. */
 const renewMs = 60_000
 const staleMs = 10 * renewMs
+/** At how many files of other subjects a start looks. It adds two itself, so stale ones cannot pile up. */
+const sampleSize = 16
 /** The longest path of a Unix socket on macOS; Linux allows four bytes more. Node would silently cut a longer one. */
 const maxSocketPathBytes = 103
 /** SCOPE-RANDOM.KIND. The kind is `sock`, `note`, `new` for a file that is not ready yet, or a label in hex. */
-const fileName = /^(([0-9a-f]{12})-[0-9a-f]{8})\.(sock|note|new|[0-9a-f]{12})$/
-
-/**
- * A directory that outlives a restart. Kubernetes replaces the container, and keeps only its pod's /dev/shm. Docker
- * keeps the container's files, and empties /dev/shm. Windows has no socket files, so there is none.
- */
-export function defaultStateDirectory(): string | false {
-  if (platform() === 'win32') return false
-  return process.env.KUBERNETES_SERVICE_HOST ? '/dev/shm' : tmpdir()
-}
+const fileName = /^[0-9a-f]{12}-[0-9a-f]{8}\.(sock|note|new|[0-9a-f]{12})$/
 
 /** The note of a process that is gone. */
 export interface DeadNote {
@@ -89,18 +83,20 @@ export class StateDirectory {
     })
   }
 
-  /** Returns the notes on this subject whose process is certainly gone, and deletes the stale files of all subjects. */
+  /** Returns the notes on this subject whose process is certainly gone, and deletes stale files, also of others. */
   async findDead(): Promise<DeadNote[]> {
     const dead: DeadNote[] = []
     try {
       const { folder, scope } = await this.open()
-      for (const name of await fs.readdir(folder)) {
-        const [, base, itsScope, kind] = fileName.exec(name) ?? []
+      const names = (await fs.readdir(folder)).filter(name => fileName.test(name))
+      const others = sampleOf(names.filter(name => !name.startsWith(scope)))
+      await Promise.allSettled(others.map(name => removeIfStale(join(folder, name))))
+      for (const name of names.filter(name => name.startsWith(scope))) {
+        const [base, kind] = name.split('.') as [string, string]
         // Other processes rename and delete files meanwhile, and a file may be torn. Such a file proves nothing.
         try {
-          if (!base || !kind || (await removeIfStale(join(folder, name)))) continue
-          if (itsScope === scope && kind !== 'sock' && kind !== 'new')
-            dead.push(...(await readIfDead(join(folder, base), kind)))
+          if (await removeIfStale(join(folder, name))) continue
+          if (kind !== 'sock' && kind !== 'new') dead.push(...(await readIfDead(join(folder, base), kind)))
         } catch {}
       }
     } catch (error) {
@@ -115,14 +111,16 @@ export class StateDirectory {
   }
 
   private async save(): Promise<void> {
-    const { folder, scope } = await this.open()
     if (this.listener && !(await renew(`${this.listener.base}.sock`))) {
       // A cleaner of temporary files has deleted the socket.
       await remove(`${this.listener.base}.note`)
       this.listener.server.close()
       this.listener = undefined
     }
-    this.listener ??= await listen(join(folder, `${scope}-${randomBytes(4).toString('hex')}`))
+    if (!this.listener) {
+      const { folder, scope } = await this.open()
+      this.listener = await listen(join(folder, `${scope}-${randomBytes(4).toString('hex')}`))
+    }
     const { base, inode } = this.listener
     const text = JSON.stringify({ inode, pid: process.pid, content: this.content })
     await remove(`${base}.new`)
@@ -130,25 +128,11 @@ export class StateDirectory {
     await fs.rename(`${base}.new`, `${base}.note`)
   }
 
-  /** Creates this user's folder, and checks that nobody else can write to it: a forged note could expel any member. */
+  /** The `scope` begins the name of each file that is about this subject, and from this place. */
   private async open(): Promise<{ folder: string; scope: string }> {
-    const folder = resolve(this.parent, `kafkajs-sticky-${userId()}`)
-    await fs.mkdir(folder, { recursive: true, mode: 0o700 })
-    const stats = await fs.lstat(folder)
-    if (!stats.isDirectory() || stats.uid !== userId() || (stats.mode & 0o077) !== 0)
-      throw new Error(`${folder} must be a directory of this user with mode 0700, and no link`)
-    return { folder, scope: digest(JSON.stringify([this.subject, ...(await placeOf(stats.dev))])) }
+    const { folder, place } = await openFolder(this.parent)
+    return { folder, scope: digest(JSON.stringify([this.subject, ...place])) }
   }
-}
-
-/**
- * Names the place in which a refused connection is a proof. The socket of a living process refuses too if it is reached
- * from another kernel, or through a second mount of a network or overlay file system, which has another device number.
- * Only the root file system goes by the hostname alone, as a container's gets a new device number at each start.
- */
-async function placeOf(device: number): Promise<unknown[]> {
-  const boot = platform() === 'linux' ? await fs.readFile('/proc/sys/kernel/random/boot_id', 'utf8') : ''
-  return [boot, hostname(), device === (await fs.lstat('/')).dev ? 'root' : device]
 }
 
 /**
@@ -195,7 +179,7 @@ async function readIfDead(base: string, kind: string): Promise<DeadNote[]> {
   return [note]
 }
 
-/** Checks the owner of the open file, as others can swap the folder if its parent is theirs or lacks the sticky bit. */
+/** Follows no link, and does not wait if the file is a pipe. */
 async function readOwnFile(path: string): Promise<string> {
   const file = await fs.open(path, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK)
   try {
@@ -224,6 +208,12 @@ function isUnused(pid: number): boolean {
   }
 }
 
+function sampleOf(names: readonly string[]): readonly string[] {
+  if (names.length <= sampleSize) return names
+  const first = Math.floor(Math.random() * names.length)
+  return [...names, ...names].slice(first, first + sampleSize)
+}
+
 /** Deleting is safe whoever owns the file: without it nothing is proved, and a living owner creates it again. */
 async function removeIfStale(path: string): Promise<boolean> {
   const isStale = Date.now() - (await fs.lstat(path)).mtimeMs > staleMs
@@ -243,5 +233,3 @@ const succeeds = (change: Promise<void>) => ifExists(change).catch(() => false)
 
 const inodeOf = async (path: string) => String((await fs.lstat(path, { bigint: true })).ino)
 const digest = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 12)
-const codeOf = (error: unknown) => (error as NodeJS.ErrnoException).code
-const userId = () => process.geteuid?.() ?? -1

@@ -2,13 +2,15 @@
 import cluster from 'node:cluster'
 import { writeSync } from 'node:fs'
 import { isMainThread, Worker } from 'node:worker_threads'
+import { remedyFor } from '../note-folder'
 import { StateDirectory } from '../state-directory'
 
 const [directory = '', how = '', json] = process.argv.slice(2)
 const say = (text: unknown) => writeSync(1, String(text))
+const complain = (error: unknown) => say(`${error}. ${remedyFor(error)}. `)
 
 async function keepNote(): Promise<void> {
-  await new StateDirectory(directory, 'orders', error => say(Object(error).code)).keep(json ? JSON.parse(json) : how)
+  await new StateDirectory(directory, 'orders', complain).keep(json ? JSON.parse(json) : how)
   say('kept')
   if (how === 'exit') process.exit()
   if (how === 'throw') throw new Error('a bug')
@@ -25,5 +27,5 @@ if (how === 'cluster-worker' && cluster.isPrimary) {
   process.stdin.on('data', () => worker.terminate())
 } else if (how === 'search') {
   // Keeps no note, and prints how many dead ones it finds.
-  void new StateDirectory(directory, 'orders', say).findDead().then(dead => say(dead.length))
+  void new StateDirectory(directory, 'orders', complain).findDead().then(dead => say(dead.length))
 } else void keepNote()

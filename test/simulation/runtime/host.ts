@@ -64,17 +64,19 @@ function find({ files }: Volume, path: string): File {
 const create = (volume: Volume, path: string, content: Partial<File>) =>
   void volume.files.set(path, { ino: ++volume.inodes, mtimeMs: Date.now(), ...content })
 
+/** The directories above the folder of the notes are no `File`, and exist everywhere. */
 const statsOf = (file?: File) => ({ ...file, dev: 1, uid: process.geteuid?.(), mode: 0o700, isDirectory: () => true })
 
 const fs = {
   constants,
   mkdir: call((volume, path: string) => volume.files.has(path) || create(volume, path, {})),
-  lstat: call((volume, path: string) => statsOf(path === '/' ? undefined : find(volume, path))),
+  realpath: call((_, path: string) => path),
+  lstat: call((volume, path: string) => statsOf(path.includes('kafkajs-sticky') ? find(volume, path) : undefined)),
   lutimes: call((volume, path: string) => (find(volume, path).mtimeMs = Date.now())),
   readdir: call(({ files }, path: string) =>
     [...files.keys()].filter(each => dirname(each) === path).map(each => basename(each)),
   ),
-  /** Only the boot id is read by its path. */
+  /** Only /proc is read by its path. No root is an overlay, so the boot id will do for the list of mounts too. */
   readFile: call(() => currentHost().bootId),
   open: call((volume, path: string) => {
     const file = find(volume, path)
@@ -126,10 +128,10 @@ const modules: Record<string, object> = {
   'node:os': { hostname: () => 'localhost', platform: () => 'linux', tmpdir: () => '/tmp' },
 }
 
-/** Gives src/group/state-directory.ts these modules in place of Node's. Call it before the package is loaded. */
+/** Gives the files that keep the notes these modules in place of Node's. Call it before the package is loaded. */
 export function simulateHosts(): void {
   const { require: load } = Module.prototype
   Module.prototype.require = function (this: Module, name: string) {
-    return (this.filename?.endsWith('state-directory.js') && modules[name]) || load.call(this, name)
+    return (/(state-directory|note-folder)\.js$/.test(this.filename) && modules[name]) || load.call(this, name)
   } as typeof load
 }

@@ -1,0 +1,110 @@
+// The folder for this user's notes inside `stateDirectory`, and what makes the files in it trustworthy.
+
+import * as fs from 'node:fs/promises'
+import { hostname, platform, tmpdir } from 'node:os'
+import { basename, dirname, join, resolve } from 'node:path'
+import { environment, isAllGranted, isGranted } from '../permissions'
+
+/** A problem that another `stateDirectory` would not solve. */
+class NotPermitted extends Error {
+  constructor(
+    message: string,
+    readonly remedy: string,
+  ) {
+    super(message)
+  }
+}
+
+/** What the user can do about an error with the notes, as a sentence without its full stop. */
+export function remedyFor(error: unknown): string {
+  if (error instanceof NotPermitted) return error.remedy
+  if (codeOf(error) === 'ERR_ACCESS_DENIED') return 'Allow the process to read and write there, and to read / and /proc'
+  return 'Choose another directory'
+}
+
+/**
+ * A directory that outlives a restart. Kubernetes replaces the container, and keeps only its pod's /dev/shm. Docker
+ * keeps the container's files, and empties /dev/shm. Windows has no socket files, so there is none.
+ */
+export function defaultStateDirectory(): string | false {
+  if (platform() === 'win32') return false
+  if (environment('KUBERNETES_SERVICE_HOST')) return '/dev/shm'
+  return isGranted({ name: 'env' }) ? tmpdir() : '/tmp'
+}
+
+/**
+ * Creates this user's folder in `parent`, and checks that no other user can write to it or put another in its place: a
+ * forged note or socket could expel any member. Rejects if the folder cannot be used.
+ *
+ * @returns the folder's path without links, and the `place` within which its sockets tell the truth.
+ */
+export async function openFolder(parent: string): Promise<{ folder: string; place: unknown[] }> {
+  if (!isAllGranted()) throw new NotPermitted('Deno would ask for permissions', 'Run Deno with --allow-all')
+  const realParent = await realDirectory(resolve(parent))
+  await checkAncestors(realParent)
+  const folder = join(realParent, `kafkajs-sticky-${userId()}`)
+  await makeDirectory(folder)
+  const stats = await fs.lstat(folder)
+  if (!stats.isDirectory() || stats.uid !== userId() || (stats.mode & 0o077) !== 0)
+    throw new Error(`${folder} must be a directory of this user with mode 0700, and no link`)
+  return { folder, place: await placeOf(stats.dev) }
+}
+
+/**
+ * Resolves the links in `path`, and creates the directories that are missing. Node's recursive `mkdir` would try for
+ * ever where a directory exists and yet says ENOENT to a new entry, as a mount whose source was deleted does.
+ */
+async function realDirectory(path: string): Promise<string> {
+  try {
+    return await fs.realpath(path)
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT' || path === dirname(path)) throw error
+  }
+  const created = join(await realDirectory(dirname(path)), basename(path))
+  await makeDirectory(created)
+  return fs.realpath(created)
+}
+
+const makeDirectory = (path: string) =>
+  fs.mkdir(path, 0o700).catch(error => codeOf(error) === 'EEXIST' || Promise.reject(error))
+
+/** Checks, from the root down to `path`, that only this user and root can rename what this user has there. */
+async function checkAncestors(path: string): Promise<void> {
+  if (path !== dirname(path)) await checkAncestors(dirname(path))
+  const stats = await fs.lstat(path)
+  if (!stats.isDirectory()) throw new Error(`${path} is no directory`)
+  const { uid, mode } = stats
+  const isShared = (mode & 0o022) !== 0 && (mode & 0o1000) === 0
+  if (!isShared && (uid === 0 || uid === userId())) return
+  const why = isShared ? 'they may write to it, and it lacks the sticky bit' : `it belongs to user ${uid}`
+  throw new Error(`other users can rename what is in ${path}: ${why}`)
+}
+
+/**
+ * Names the place in which a refused connection is a proof. The socket of a living process refuses too if it is reached
+ * from another kernel, or through a second mount of a network or overlay file system, which has another device number.
+ */
+async function placeOf(device: number): Promise<unknown[]> {
+  if (platform() !== 'linux') return [hostname(), device]
+  return [await readProc('/proc/sys/kernel/random/boot_id'), hostname(), (await containerRootOn(device)) ?? device]
+}
+
+/**
+ * A container's root is an overlay that gets a new device number at each start. So it goes by its upper directory, in
+ * which it keeps its files, and which no two overlays may share. Another directory can have the same path in another
+ * mount namespace, so the time of its creation counts too. Returns null if `device` is no such root.
+ */
+async function containerRootOn(device: number): Promise<unknown[] | null> {
+  const root = await fs.lstat('/')
+  if (root.dev !== device) return null
+  const upper = /^(?:\S+ ){4}\/ .* - overlay .*\bupperdir=([^,\n]+)/m.exec(await readProc('/proc/self/mountinfo'))
+  return upper && [upper[1], root.birthtimeMs]
+}
+
+const readProc = (path: string): Promise<string> =>
+  fs.readFile(path, 'utf8').catch(error => {
+    throw new NotPermitted(`${path} cannot be read: ${codeOf(error)}`, 'Let the process read /proc')
+  })
+
+export const codeOf = (error: unknown) => (error as NodeJS.ErrnoException).code
+export const userId = () => process.geteuid?.() ?? -1
