@@ -5,7 +5,7 @@ import type { Switchable } from './mutants'
 /** A mutant of the lines `from` to `to`. */
 const mutant = (id: string, from: number, to = from): Switchable => {
   const location = { start: { line: from, column: 0 }, end: { line: to, column: 9 } }
-  return { id, file: 'a.ts', location, replacement: '', change: '' }
+  return { id, file: 'a.ts', location, original: '', replacement: '', change: '' }
 }
 
 /** Applies a test that reaches all `mutants`, and fails if `fails` says so of the active ones. */

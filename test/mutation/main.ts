@@ -6,7 +6,7 @@ import { root } from '../support/root'
 import { runMain } from '../support/run-main'
 import { temporaryDirectory } from '../support/watchdog'
 import { Judge } from './judge'
-import { allMutants, build, copyProject, type Mutant, nameOf, type Switchable, sample } from './mutants'
+import { allMutants, build, copyProject, type Mutant, nameOf, onlyRetunes, type Switchable, sample } from './mutants'
 import { Tests } from './tests'
 
 const options = {
@@ -24,7 +24,7 @@ const readJson = (file: string) => JSON.parse(readFileSync(file, 'utf8'))
 const show = ({ file, location, change }: Mutant) => `${file}:${location.start.line + 1}: ${change}`
 /** By file and change: why no test can tell that mutant from the original. */
 const equivalents: Record<string, Record<string, string>> = readJson(join(root, 'test/mutation/equivalent.json'))
-const isEquivalent = ({ file, change }: Mutant) => equivalents[file]?.[change] !== undefined
+const isEquivalent = (mutant: Mutant) => onlyRetunes(mutant) || equivalents[mutant.file]?.[mutant.change] !== undefined
 
 async function runTests(folder: string, mutants: Switchable[], names: RegExp, jobs: number): Promise<Judge> {
   const tests = new Tests(folder)

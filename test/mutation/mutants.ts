@@ -12,6 +12,7 @@ export interface Mutant {
   file: string
   /** Lines and columns count from 0. */
   location: { start: Position; end: Position }
+  original: string
   replacement: string
   /** Such as `if («a && b») return → true`. It has no line number, so it outlasts changes elsewhere in the file. */
   change: string
@@ -20,6 +21,16 @@ export interface Mutant {
 export type Switchable = Mutant & { id: string }
 
 export const nameOf = ({ file, change }: Pick<Mutant, 'file' | 'change'>) => `${file}: ${change}`
+
+/**
+ * Whether a mutant only retunes a timing: it changes `>=` to `>`, or the like, beside a name that ends in `Ms`, and so
+ * moves a limit by a millisecond. Stryker changes no numbers, so the constants themselves have no mutants.
+ */
+export function onlyRetunes({ original, replacement }: Pick<Mutant, 'original' | 'replacement'>): boolean {
+  const strict = (code: string) => code.replace(/ ([<>])= /g, ' $1 ').replace(/\s/g, '')
+  return /\wMs\b/.test(original) && original !== replacement && strict(original) === strict(replacement)
+}
+
 const isBefore = (a: Position, b: Position) => a.line < b.line || (a.line === b.line && a.column < b.column)
 export const overlap = ({ file, location: a }: Mutant, other: Mutant) =>
   file === other.file && isBefore(a.start, other.location.end) && isBefore(other.location.start, a.end)
@@ -86,16 +97,17 @@ async function instrument(folder: string, names: string[], mutate: (file: string
     { plugins: null, excludedMutations: [], ignorers: [], noHeader: true },
   )
   const described = mutants.map(({ id, fileName: file, location, replacement }) => {
-    return { id, file, location, replacement, change: describe(sources.get(file)!, location, replacement) }
+    return { id, file, location, replacement, ...describe(sources.get(file)!, location, replacement) }
   })
   return { files, mutants: described }
 }
 
-function describe(source: string, { start, end }: Mutant['location'], replacement: string): string {
+function describe(source: string, { start, end }: Mutant['location'], replacement: string) {
   const lines = source.split('\n').slice(start.line, end.line + 1)
   const text = lines.join('\n')
   const endsAt = text.length - lines.at(-1)!.length + end.column
   const short = (code: string) => code.replace(/\s+/g, ' ').replace(/^(.{50}).{3,}(.{30})$/, '$1…$2')
   const [before, original, after] = [text.slice(0, start.column), text.slice(start.column, endsAt), text.slice(endsAt)]
-  return `${short(before.trimStart())}«${short(original)}»${short(after)} → ${short(replacement)}`
+  const change = `${short(before.trimStart())}«${short(original)}»${short(after)} → ${short(replacement)}`
+  return { original, change }
 }
