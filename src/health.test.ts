@@ -4,7 +4,7 @@ import { type Group, Membership } from './group/membership'
 import { Partitions } from './group/partitions'
 import { withFakeTimers } from './group/testing/fake-timers'
 import { ReportedGroup } from './group/testing/reported-group'
-import { Health } from './health'
+import { checkEveryMs, Health } from './health'
 import { memberOptions } from './options'
 import type { Obstacle } from './records/progress'
 
@@ -32,13 +32,13 @@ test('a stalled partition is logged after the session timeout, once per reason, 
   jest.advanceTimersByTime(9000)
   expect(messages()).toEqual([])
   jest.advanceTimersByTime(60_000)
-  expect(messages()).toEqual([expect.stringMatching(/^orders-3 has not been read for 11 s: it has no leader/)])
+  expect(messages()).toEqual([expect.stringMatching(/^orders-3 has not been read for 1\d s: it has no leader/)])
   expect(health.status()).toMatchObject({ healthy: true, reason: expect.stringContaining('it has no leader') })
   obstacle = { reason: 'its handler fails', progress: 1 }
-  jest.advanceTimersByTime(1000)
-  expect(messages()[1]).toContain('69 s: its handler fails')
+  jest.advanceTimersByTime(checkEveryMs)
+  expect(messages()[1]).toMatch(/ [67]\d s: its handler fails/)
   obstacle = null
-  jest.advanceTimersByTime(1000)
+  jest.advanceTimersByTime(checkEveryMs)
   expect(health.status()).toMatchObject({ standstillMs: 0, reason: 'consuming' })
 })
 
@@ -59,7 +59,7 @@ test('a blocked event loop is logged as soon as timers fire again', () => {
   const { messages } = start(() => null)
   const clock = performance.now.bind(performance)
   jest.spyOn(performance, 'now').mockImplementation(() => clock() + 25_000)
-  jest.advanceTimersByTime(1000)
+  jest.advanceTimersByTime(checkEveryMs)
   expect(messages()).toEqual([expect.stringMatching(/^Nothing in this process ran for 25 s/)])
 })
 

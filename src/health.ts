@@ -9,7 +9,7 @@ import type { RunState } from './records/state'
 import type { HandOverState } from './report/rebalance-report'
 import { dateOf, now, timers } from './timing'
 
-const checkEveryMs = 1000
+export const checkEveryMs = 1000
 /** The minimum time between two warnings with the same reason. */
 const warnEveryMs = 600_000
 

@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals'
 import { withFakeTimers } from '../group/testing/fake-timers'
-import { Backoff, kindOf } from './failures'
+import { Backoff, backoffMs, deniedMs, kindOf, maxBackoffMs, minBackoffMs } from './failures'
 
 const errors = require('kafkajs/src/errors')
 const { createErrorFromCode } = require('kafkajs/src/protocol/error')
@@ -34,21 +34,26 @@ test.each([
   expect(kindOf(error)).toBe(kind)
 })
 
-test('the back-off grows to about a second, has jitter, and is reset by a success', () => {
-  const backoff = new Backoff()
-  const delays = Array.from({ length: 2000 }, () => backoff.failed(socket('ECONNRESET')))
-  expect(delays[0]).toBeLessThanOrEqual(60)
-  expect(delays.slice(5).filter(ms => !(ms >= 800 && ms <= 1200))).toEqual([])
-  expect(new Set(delays).size).toBeGreaterThan(100)
-  backoff.succeeded()
-  expect(backoff.failed(socket('ECONNRESET'))).toBeLessThanOrEqual(60)
+test('the back-off doubles up to its limit', () => {
+  jest.spyOn(Math, 'random').mockReturnValue(0.5)
+  expect([1, 2, 3, 100].map(backoffMs)).toEqual([minBackoffMs, 2 * minBackoffMs, 4 * minBackoffMs, maxBackoffMs])
 })
 
-test('an authorization error is retried for ten seconds, also with other failures in between', () => {
+test('the back-off has jitter, and is reset by a success', () => {
   const backoff = new Backoff()
-  for (let second = 0; second <= 10; second++) {
-    backoff.failed(second % 2 ? socket('ECONNRESET') : createErrorFromCode(30))
-    jest.advanceTimersByTime(1000)
+  const delays = Array.from({ length: 2000 }, () => backoff.failed(socket('ECONNRESET')))
+  expect(delays[0]).toBeLessThan(1.5 * minBackoffMs)
+  expect(delays.slice(20).filter(ms => !(Math.abs(ms / maxBackoffMs - 1) < 0.5))).toEqual([])
+  expect(new Set(delays).size).toBeGreaterThan(100)
+  backoff.succeeded()
+  expect(backoff.failed(socket('ECONNRESET'))).toBeLessThan(1.5 * minBackoffMs)
+})
+
+test('an authorization error is retried for a limited time, also with other failures in between', () => {
+  const backoff = new Backoff()
+  for (let step = 0; step <= 10; step++) {
+    backoff.failed(step % 2 ? socket('ECONNRESET') : createErrorFromCode(30))
+    jest.advanceTimersByTime(deniedMs / 10)
   }
   expect(() => backoff.failed(createErrorFromCode(30))).toThrow('Group authorization failed')
 })

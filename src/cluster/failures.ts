@@ -15,10 +15,10 @@ export type FailureKind = 'retriable' | 'unreachable' | 'denied' | 'fatal'
  * How long a request is retried after authentication or authorization errors. These can occur briefly while brokers
  * restart or secrets are rotated. A request is given up only after this time and at least `minDenials` such errors.
  */
-const deniedMs = 10_000
+export const deniedMs = 10_000
 const minDenials = 4
-const minBackoffMs = 50
-const maxBackoffMs = 1000
+export const minBackoffMs = 50
+export const maxBackoffMs = 1000
 
 /**
  * The patterns by which `kindOf` classifies an error. Each is matched against the error's name, type and code, and the

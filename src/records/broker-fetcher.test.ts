@@ -1,7 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
+import { backoffMs } from '../cluster/failures'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
-import { BrokerFetcher } from './broker-fetcher'
+import { BrokerFetcher, lingerMs, overdueMs, shortWait, timerErrorMs } from './broker-fetcher'
 import { fakeRun, kafkaError, type Options, pass, records } from './testing/fake-run'
 
 withFakeTimers()
@@ -18,7 +19,7 @@ function start(options?: Options) {
   /** Updates the fetcher every ms, and returns after how many it sends a Fetch; null if it does not. */
   const delayOf = (...states: (typeof a)[]) => {
     const { length } = requests
-    for (let ms = 0; ms < 300; ms++, jest.advanceTimersByTime(1)) {
+    for (let ms = 0; ms < 1000; ms++, jest.advanceTimersByTime(1)) {
       fetcher.update(states)
       if (requests.length > length) return ms
     }
@@ -30,6 +31,11 @@ function start(options?: Options) {
 
 type Setting = ReturnType<typeof start>
 const nothing = records(0, 0)
+const { minMs, maxMs } = shortWait
+/** The waits that double from the shortest to the longest. */
+const growing = Array.from({ length: Math.ceil(Math.log2(maxMs / minMs)) + 1 }, (_, i) =>
+  Math.min(minMs * 2 ** i, maxMs),
+)
 
 test.each<[string, (setting: Setting) => unknown, boolean]>([
   ['that nothing fetches', () => {}, true],
@@ -51,13 +57,13 @@ test.each<[string, (setting: Setting) => unknown, boolean]>([
 test('a partition that the waiting Fetch lacks gets short polls, which grow longer while they are empty', async () => {
   const { a, b, update, sent, respond, requests } = start()
   update(a)
-  for (const result of [...Array(6).fill(nothing), records(0, 1), nothing]) {
+  for (const result of [...growing.map(() => nothing), records(0, 1), nothing]) {
     b.buffer.hasBacklog = null
     update(a, b)
     await pass(requests.at(-1)!.maxWaitTime)
     await respond(result)
   }
-  expect(sent()).toEqual(['0 5000', ...[10, 20, 40, 80, 160, 200, 200, 10].map(ms => `1 ${ms}`)])
+  expect(sent()).toEqual(['0 5000', ...[...growing, maxMs, minMs].map(ms => `1 ${ms}`)])
 })
 
 test('with minBytes, a partition that misses a Fetch waits no longer than maxWaitTimeInMs in all', async () => {
@@ -82,16 +88,16 @@ test('with minBytes, a partition that may have a backlog is still fetched at onc
   update(a)
   b.buffer.hasBacklog = null
   update(a, b, c)
-  expect(sent()).toEqual(['0 5000', '1 10'])
+  expect(sent()).toEqual(['0 5000', `1 ${minMs}`])
 })
 
 test.each<[string, number, (setting: Setting) => unknown, number[] | undefined]>([
   ['nothing', 500, () => {}, [500, 5000]],
   ['a backlog', 500, ({ b }) => (b.buffer.hasBacklog = true), [1, 5000]],
   ['a backlog', 0, ({ b }) => (b.buffer.hasBacklog = true), [0, 5000]],
-  ['a lookup', 500, ({ b }) => (b.lookup = 'latest'), [1, 10]],
+  ['a lookup', 500, ({ b }) => (b.lookup = 'latest'), [1, minMs]],
   ['a lookup of the log start', 500, ({ b, c }) => ([b.lookup, c.lookup] = ['earliest', 'latest']), undefined],
-  ['a lookup of the log start', 1, ({ b }) => (b.lookup = 'earliest'), [1, 10]],
+  ['a lookup of the log start', 1, ({ b }) => (b.lookup = 'earliest'), [1, minMs]],
   ['a failed lookup', 500, ({ b }) => Object.assign(b, { lookup: 'earliest', retryAt: 1 }), [500, 5000]],
   ['a lookup behind a handler', 500, ({ b, occupy }) => [occupy(b), (b.lookup = 'bounds')], [500, 5000]],
   ['a paused lookup', 500, ({ b, paused }) => [paused.add(1), (b.lookup = 'earliest')], [500, 5000]],
@@ -103,7 +109,7 @@ test.each<[string, number, (setting: Setting) => unknown, number[] | undefined]>
 })
 
 test.each([
-  [1, true, '0 10'],
+  [1, true, `0 ${minMs}`],
   [1, false, '0,1 5000'],
   [2, true, '0 5000'],
 ])('a long poll that leaves a backlog to a short poll returns soon (%#)', async (minBytes, hasBacklog, expected) => {
@@ -113,7 +119,7 @@ test.each([
   update(a, b)
   await requests[0]!.respond(nothing)
   update(a, b)
-  expect(sent().slice(1)).toEqual(['1 10', expected])
+  expect(sent().slice(1)).toEqual([`1 ${minMs}`, expected])
 })
 
 test('a long poll without a full partition waits as usual, and short polls then start short again', async () => {
@@ -124,12 +130,12 @@ test('a long poll without a full partition waits as usual, and short polls then 
   update(a, b)
   b.refetchFrom(0n)
   update(a, b)
-  expect(sent()).toEqual(['0 5000', '0 5000', '1 10'])
+  expect(sent()).toEqual(['0 5000', '0 5000', `1 ${minMs}`])
 })
 
 test.each<[string, (setting: Setting) => unknown, number | null]>([
   ['a worker is idle', () => {}, 0],
-  ['all workers are busy', ({ occupy, c }) => occupy(c), 100],
+  ['all workers are busy', ({ occupy, c }) => occupy(c), lingerMs],
   ['it has a backlog', ({ occupy, a, c }) => [occupy(c), (a.buffer.hasBacklog = true)], 0],
   ['it has records and no backlog', ({ a }) => a.buffer.add(records(0, 1)), null],
   ['it backs off', ({ a }) => (a.retryAt = now() + 70), 70],
@@ -145,8 +151,8 @@ test.each<[string, (setting: Setting) => unknown, number | null]>([
 
 test.each<[(setting: Setting) => unknown, number]>([
   [() => {}, 0],
-  [({ a }) => (a.buffer.hasBacklog = true), 10],
-  [({ a }) => (a.resolvesInPart = true), 10],
+  [({ a }) => (a.buffer.hasBacklog = true), minMs],
+  [({ a }) => (a.resolvesInPart = true), minMs],
   [({ a, b }) => (a.buffer.hasBacklog = b.buffer.hasBacklog = true), 0],
 ])('a short poll without a backlog waits briefly for a partition that has one (%#)', async (change, ms) => {
   const setting = start()
@@ -190,9 +196,9 @@ test.each<[string, (setting: Setting) => unknown, number]>([
 })
 
 test.each<[string, Options, number, object, (number | null)[]]>([
-  ['early and empty', {}, 0, nothing, [0, 10, 20, 40, 80, 160, 200]],
-  ['15 ms early', {}, 4985, nothing, [0, 10, 15]],
-  ['2 ms early', {}, 4998, nothing, [0, 0, 0]],
+  ['early and empty', {}, 0, nothing, [0, ...growing]],
+  ['a little early', {}, 5000 - (minMs + 1), nothing, [0, minMs, minMs + 1]],
+  ['as early as timers can be', {}, 5000 - Math.floor(timerErrorMs), nothing, [0, 0, 0]],
   ['at once, as minBytes is 0', { minBytes: 0 }, 0, nothing, [0, 0, 0]],
   ['with an error for one partition', {}, 0, { ...nothing, error: kafkaError(6) }, [0, 0, 0]],
 ])('the pauses after responses that come %s', async (_, options, afterMs, result, pauses) => {
@@ -214,11 +220,11 @@ test('an overdue Fetch has the metadata refreshed, and sooner after a failure, w
     return cluster.refresh.mock.calls.length
   }
   update(a)
-  expect([await refreshesWithin(5490), await refreshesWithin(1000)]).toEqual([0, 2])
+  expect([await refreshesWithin(5000 + overdueMs - 10), await refreshesWithin(2 * overdueMs)]).toEqual([0, 2])
   await requests[0]!.fail(kafkaError(6))
-  expect([delayOf(b), await refreshesWithin(510)]).toEqual([50, 1])
+  expect([delayOf(b), await refreshesWithin(overdueMs + 10)]).toEqual([backoffMs(1), 1])
   await respond(nothing)
-  expect([delayOf(a), await refreshesWithin(510)]).toEqual([0, 0])
+  expect([delayOf(a), await refreshesWithin(overdueMs + 10)]).toEqual([0, 0])
   await respond(nothing)
   expect([a.retryAt, a.backoff.error]).toEqual([0, null])
 })

@@ -10,16 +10,16 @@ import type { PartitionState, RunState } from './state'
  * While all workers are busy, partitions without a backlog are fetched no sooner than this long after the broker's
  * previous response. No worker could take their records anyway, and the delay makes the batches larger.
  */
-const lingerMs = 100
+export const lingerMs = 100
 /**
  * The bounds of `maxWaitTime` in a short poll, which is a Fetch that must return soon (see `BrokerFetcher`). The wait
  * starts at `minMs`, doubles with each empty response up to `maxMs`, and returns to `minMs` when records arrive.
  */
-const shortWait = { minMs: 10, maxMs: 200 }
+export const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
-const overdueMs = 500
+export const overdueMs = 500
 /** A broker's timer may end a Fetch's wait this much too soon. */
-const timerErrorMs = 2
+export const timerErrorMs = 2
 
 /** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if any. */
 interface FetchConnection {

@@ -5,9 +5,9 @@ import { Condition, now, timers } from '../timing'
 import type { PartitionState, RunState } from './state'
 
 /** The delay before a retry after REBALANCE_IN_PROGRESS. It is constant, as that error lasts only briefly. */
-const duringRebalanceMs = 50
+export const duringRebalanceMs = 50
 /** The warning `commit-failed` is logged once this many retries of a commit have failed, after about three seconds. */
-const failuresToLog = 6
+export const failuresToLog = 6
 
 export interface Commit {
   readonly topic: string

@@ -1,6 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
+import { backoffMs, typeOf } from '../cluster/failures'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
+import { duringRebalanceMs, failuresToLog } from './commit-queue'
 import { commit, durationOf, type FakeRun, fakeRun, kafkaError, pass } from './testing/fake-run'
 
 withFakeTimers()
@@ -9,25 +11,26 @@ withFakeTimers()
 async function refuse({ requests }: FakeRun, code: number) {
   const { length } = requests
   await requests.at(-1)!.respond({ error: kafkaError(code) })
-  for (let ms = 0; ms <= 1000; ms += 50, await pass(50)) if (requests.length > length) return ms
-  return null
+  const refusedAt = now()
+  await jest.advanceTimersToNextTimerAsync()
+  return requests.length > length ? now() - refusedAt : null
 }
 
-test('a commit that keeps failing backs off, is reported since its first failure, and warns at the seventh', async () => {
+test('a commit that keeps failing backs off, is reported since its first failure, and warns after several', async () => {
   const fake = fakeRun()
   const { commits, reporter, requests, coordinator } = fake
   const since = now()
   void commit(fake, 1)
-  for (const ms of [50, 100, 200, 400, 800, 1000]) expect(await refuse(fake, 16)).toBe(ms)
-  expect([reporter.warnOnce.mock.calls, coordinator.failed.mock.calls.length]).toEqual([[], 6])
-  expect([await refuse(fake, 27), await refuse(fake, 25)]).toEqual([50, 1000])
+  for (let i = 1; i <= failuresToLog; i++) expect(await refuse(fake, 16)).toBe(backoffMs(i))
+  expect([reporter.warnOnce.mock.calls, coordinator.failed.mock.calls.length]).toEqual([[], failuresToLog])
+  expect([await refuse(fake, 27), await refuse(fake, 25)]).toEqual([duringRebalanceMs, backoffMs(failuresToLog + 1)])
   const fields = { error: expect.stringContaining('rebalancing') }
   expect(reporter.warnOnce).toHaveBeenCalledWith('commit-failed', fields, expect.stringContaining('keep failing'))
   const retried = requests.at(-1)!
   void commit(fake, 1, 1)
   await requests.at(-1)!.respond({ error: kafkaError(16) })
   expect(commits.failure).toMatchObject({ since, error: { type: 'UNKNOWN_MEMBER_ID' } })
-  await pass(50)
+  await pass(backoffMs(1))
   await requests.at(-1)!.respond()
   expect(reporter.forget).not.toHaveBeenCalled()
   await retried.respond()
@@ -45,15 +48,18 @@ test('a commit that backs off is sent at once after a round, and a partition unk
 })
 
 test.each([
-  [25, 6],
-  [16, 34],
-])('after a stop, a commit that gets error %i is retried %i times', async (code, times) => {
+  ['the member has been removed', 25, false],
+  ['the coordinator has moved', 16, true],
+])('after a stop, a commit is retried for a session if %s (%i): %p', async (_, code, lastsASession) => {
   const fake = fakeRun()
-  void commit(fake, 1)
+  const { sessionTimeout } = fake.membership.config
+  const outcome = commit(fake, 1)
   fake.run.stop()
-  let retries = 0
-  while (retries < 50 && (await refuse(fake, code))) retries++
-  expect(retries).toBe(times)
+  const stoppingMs = () => now() - fake.run.stoppedAt
+  while (stoppingMs() < 2 * sessionTimeout && (await refuse(fake, code)));
+  expect(fake.requests.length).toBeGreaterThan(1)
+  expect(stoppingMs()).toBeLessThan(1.2 * sessionTimeout)
+  expect([stoppingMs() >= sessionTimeout, await outcome]).toEqual([lastsASession, typeOf(kafkaError(code))])
 })
 
 test('a commit for a topic that the member does not read is rejected once the member is out of the group', async () => {
@@ -78,7 +84,7 @@ test('commits that fail one after another are retried in one request, and only a
   for (const partition of [0, 1]) void commit(fake, 1, partition)
   for (const request of [...fake.requests]) {
     await request.fail(kafkaError(16))
-    await pass(25)
+    await pass(backoffMs(1) / 2)
   }
   expect(fake.sentCommits()).toEqual(['0@1', '1@1', '0@1 1@1'])
   await fake.requests[2]!.respond({ error: kafkaError(12) }, {})
@@ -87,9 +93,9 @@ test('commits that fail one after another are retried in one request, and only a
 })
 
 test.each([
-  [6, {}, 0],
-  [7, {}, 1],
-  [7, { error: kafkaError(12) }, 0],
+  [failuresToLog, {}, 0],
+  [failuresToLog + 1, {}, 1],
+  [failuresToLog + 1, { error: kafkaError(12) }, 0],
 ])('only the success of a commit that has warned allows the next warning (%#)', async (failures, result, times) => {
   const fake = fakeRun()
   void commit(fake, 1)

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
+import { maxWaitMs, overdueMs } from './commits'
 import { commit, durationOf, type FakeRun, fakeRun, kafkaError, pass } from './testing/fake-run'
 
 withFakeTimers()
@@ -27,9 +28,9 @@ test('autoCommitThreshold counts the uncommitted offsets of all partitions that 
 })
 
 test('autoCommitInterval counts from the last commit, automatic or manual', async () => {
-  const fake = fakeRun({ autoCommitInterval: 1500 })
+  const fake = fakeRun({ autoCommitInterval: overdueMs })
   for (const restart of [() => fake.commits.autoCommit(), () => commit(fake, 1), () => {}]) {
-    await pass(1499)
+    await pass(overdueMs - 1)
     expect([fake.commits.isDue, fake.commits.isOverdue]).toEqual([false, false])
     await pass(1)
     expect([fake.commits.isDue, fake.commits.isOverdue]).toEqual([true, true])
@@ -77,12 +78,12 @@ test('an auto commit does not undo a manual one at or after the position', async
   expect(fake.sentCommits()).toEqual(['0@9', '1@4', '1@5'])
 })
 
-test('a handler waits 500 ms for a commit, and not at all while the coordinator is known to be slow', async () => {
+test('a handler waits briefly for a commit, and not at all while the coordinator is known to be slow', async () => {
   const fake = fakeRun()
   const { commits, a, requests } = fake
   void commit(fake, 1)
   expect(await durationOf(commits.waitBriefly(a, 'sent'))).toBe(0)
-  expect(await durationOf(commits.waitBriefly(a, 'accepted'))).toBe(500)
+  expect(await durationOf(commits.waitBriefly(a, 'accepted'))).toBe(maxWaitMs)
   expect(await durationOf(commits.waitBriefly(a, 'accepted'))).toBe(0)
   await requests[0]!.respond()
   for (const offset of [2, 3]) void commit(fake, offset)

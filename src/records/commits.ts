@@ -5,9 +5,9 @@ import { type CommitFailure, CommitQueue, offsetOf } from './commit-queue'
 import type { PartitionState, RunState } from './state'
 
 /** The longest a partition's handler waits for an auto commit. Then the commit continues in the background. */
-const maxWaitMs = 500
+export const maxWaitMs = 500
 /** How old the last auto commit may get before one is made in mid-batch, when `eachMessage` switches partitions. */
-const overdueMs = 1500
+export const overdueMs = 1500
 
 /** Decides which offsets are committed and when, both for `autoCommit` and for the service's manual commits. */
 export class Commits {

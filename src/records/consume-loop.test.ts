@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
 import { Partition } from '../group/partitions'
 import { withFakeTimers } from '../group/testing/fake-timers'
-import { ConsumeLoop } from './consume-loop'
+import { ConsumeLoop, startOffsetsMs } from './consume-loop'
 import { durationOf, fakeRun, type Options, pass, records } from './testing/fake-run'
 
 withFakeTimers()
@@ -17,7 +17,7 @@ function start(options?: Options) {
 
 test.each([
   [['t', 'u'], 0],
-  [['t'], 1000],
+  [['t'], startOffsetsMs],
 ])('with %p read from the beginning, run() waits %i ms for a silent broker', async (topics, ms) => {
   const { loop } = start({ fromBeginning: topic => topics.includes(topic) })
   expect(await durationOf(loop.findStartOffsets())).toBe(ms)

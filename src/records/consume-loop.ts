@@ -14,7 +14,7 @@ import { PartitionState, RunState } from './state'
 import { Workers } from './workers'
 
 /** The longest `consumer.run()` waits for the partitions' start offsets. Slower lookups go on in the background. */
-const startOffsetsMs = 1000
+export const startOffsetsMs = 1000
 
 /**
  * The consume loop of one `consumer.run()`. Its stages are: look up where to start reading (`positions`), fetch records

@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals'
 import type { EachBatchPayload } from 'kafkajs'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
-import { HandlerTurn } from './handlers'
+import { graceMs, HandlerTurn, turnMs, yieldMs } from './handlers'
 import { type FakeRun, fakeRun, type Options, pass, records } from './testing/fake-run'
 
 withFakeTimers()
@@ -52,27 +52,27 @@ const resolveFirst = ({ payload }: InBatch) => payload.resolveOffset('0')
 test.each([
   [true, { size: 2, firstOffset: 0n, lastOffset: 1n, nextOffset: 2n }, { size: 3, firstOffset: 2n }],
   [false, { size: 5, firstOffset: 0n, lastOffset: 4n, nextOffset: 6n }, undefined],
-])('eachMessage gives up its worker after 100 ms only if others wait: %p', async (othersWait, handled, rest) => {
-  const { turn, open, a } = await start({ eachMessage: () => jest.advanceTimersByTime(50) })
+])('eachMessage gives up its worker after a turn only if others wait: %p', async (othersWait, handled, rest) => {
+  const { turn, open, a } = await start({ eachMessage: () => jest.advanceTimersByTime(turnMs / 2) })
   const summary = turn.eachMessage(open, () => othersWait)
   await pass(10)
   expect([await summary, a.position, a.buffer.open?.rest]).toMatchObject([handled, handled.nextOffset, rest])
 })
 
-test('a handler that blocks the event loop lets it run every 5 ms, for a heartbeat that is late', async () => {
-  const { turn, open, membership } = await start({ eachMessage: () => jest.advanceTimersByTime(2.5) })
+test('a handler that blocks the event loop lets it run now and then, for a heartbeat that is late', async () => {
+  const { turn, open, membership } = await start({ eachMessage: () => jest.advanceTimersByTime(yieldMs / 2) })
   membership.isHeartbeatLate = true
   await turn.eachMessage(open, () => false)
   expect(membership.catchUpHeartbeat).toHaveBeenCalledTimes(2)
 })
 
-test('heartbeat() counts as progress, and catches up a late heartbeat every 5 ms', async () => {
+test('heartbeat() counts as progress, and catches up a late heartbeat, but not at each call', async () => {
   const { turn, payload, membership } = await inBatch()
   membership.isHeartbeatLate = true
   for (const [ms, calls] of [
-    [4, 0],
+    [yieldMs - 1, 0],
     [1, 1],
-    [4, 1],
+    [yieldMs - 1, 1],
   ]) {
     await pass(ms)
     await payload.heartbeat()
@@ -158,7 +158,7 @@ test.each<[string, boolean, ((fake: InBatch) => unknown)[], boolean[]]>([
   async (_, autoCommit, steps, expected) => {
     const fake = await inBatch({ autoCommit })
     for (const step of steps) step(fake)
-    for (const [i, ms] of [0, 2999, 1].entries()) {
+    for (const [i, ms] of [0, graceMs - 1, 1].entries()) {
       await pass(ms)
       expect([await fake.isInterrupted(), fake.turn.wasInterrupted]).toEqual([expected[i], expected[i]])
     }

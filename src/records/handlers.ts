@@ -8,11 +8,11 @@ import type { BatchSummary } from './service'
 import type { PartitionState, RunState, Turn } from './state'
 
 /** After this time, a partition handled by `eachMessage` gives up its worker if others are waiting for one. */
-const turnMs = 100
+export const turnMs = 100
 /** How often handler calls yield to the event loop, so that a CPU-bound handler cannot block heartbeats and fetches. */
-const yieldMs = 5
+export const yieldMs = 5
 /** How long a handler that a rebalance waits for gets to finish or commit its work before its `heartbeat()` rejects. */
-const graceMs = 3000
+export const graceMs = 3000
 
 /**
  * Calls the service's handler for one partition, with the same arguments as kafkajs: `eachBatch` once, or `eachMessage`

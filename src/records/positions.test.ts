@@ -1,12 +1,32 @@
 import { expect, test } from '@jest/globals'
-import { connectionClosed } from '../cluster/failures'
+import { backoffMs, connectionClosed } from '../cluster/failures'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
-import { Positions } from './positions'
+import { firstCommitMs, overdueMs, Positions } from './positions'
 import type { PartitionState } from './state'
-import { commit, fakeRun, kafkaError, type Options, pass, records } from './testing/fake-run'
+import { commit, type FakeRun, fakeRun, kafkaError, type Options, pass, records } from './testing/fake-run'
 
 withFakeTimers()
+
+type Question = 'committed' | 'start' | 'end' | 'highWatermark' | 'epochEnd' | 'nextEpochEnd'
+/** The offset or error with which a broker answers each question. A request for any other stays open. */
+type Answers = Partial<Record<Question, number | Error>>
+
+const logOf = (start: number, end: number, epochEnd?: number): Answers => ({
+  start,
+  end,
+  highWatermark: end,
+  ...(epochEnd !== undefined && { epochEnd }),
+})
+
+/** What a request asks, for a consumer with `read_committed` whose last records were of epoch 0. */
+function questionOf({ api, topics, isolationLevel }: FakeRun['requests'][number]): Question | undefined {
+  const { timestamp, epoch } = topics[0]!.partitions[0]!
+  if (api === 'offsetFetch') return 'committed'
+  if (api === 'offsetForLeaderEpoch') return epoch === 0 ? 'epochEnd' : 'nextEpochEnd'
+  if (timestamp === -2) return 'start'
+  if (timestamp === -1) return isolationLevel === 0 ? 'highWatermark' : 'end'
+}
 
 function start(lookup: PartitionState['lookup'], options?: Options) {
   const fake = fakeRun(options)
@@ -14,15 +34,19 @@ function start(lookup: PartitionState['lookup'], options?: Options) {
   const positions = new Positions(fake.run, fake.commits, fake.retries)
   a.lookup = lookup
   const update = () => void positions.update([a])
-  /** Looks `a` up, and answers the requests in their order, each with an offset or an error. Returns the requests. */
-  const lookUp = async (...results: (number | Error)[]) => {
+  const requestFor = (question: Question) => requests.findLast(each => questionOf(each) === question)
+  /** Looks `a` up, and answers the requests. Returns what they have asked. */
+  const lookUp = async (answers: Answers) => {
     requests.length = 0
     update()
-    for (const [i, result] of results.entries())
-      await requests[i]?.respond(typeof result === 'number' ? { offset: String(result) } : { error: result })
-    return requests
+    for (const request of requests) {
+      const answer = answers[questionOf(request)!]
+      if (answer !== undefined)
+        await request.respond(typeof answer === 'number' ? { offset: String(answer) } : { error: answer })
+    }
+    return new Set(requests.map(questionOf))
   }
-  return { ...fake, positions, update, lookUp }
+  return { ...fake, positions, update, lookUp, requestFor }
 }
 
 type Setting = ReturnType<typeof start>
@@ -36,37 +60,36 @@ test.each<[number, boolean, boolean, PartitionState['lookup']]>([
   const { a, lookUp } = start('committed', { fromBeginning: () => isFirst })
   a.partition.wasAdded = wasAdded
   a.backoff.failed(kafkaError(16))
-  await lookUp(offset)
+  await lookUp({ committed: offset })
   expect([a.lookup, a.backoff.error]).toEqual([next, null])
 })
 
-test.each<[PartitionState['lookup'], number[], number[], number]>([
-  ['earliest', [0], [-2], 0],
-  ['latest', [9], [-1], 9],
-  ['zero', [0, 9], [-2, -1], 0],
-  ['zero', [1, 9], [-2, -1], 9],
-])('the lookup %p, with the offsets %p, commits nothing at a first start', async (lookup, offsets, timestamps, at) => {
+test.each<[PartitionState['lookup'], Answers, number]>([
+  ['earliest', { start: 0 }, 0],
+  ['latest', { end: 9 }, 9],
+  ['zero', { start: 0, end: 9 }, 0],
+  ['zero', { start: 1, end: 9 }, 9],
+])('the lookup %p asks only for %j, and commits nothing at a first start', async (lookup, answers, at) => {
   const { a, lookUp } = start(lookup)
   a.committed = -1n
-  const requests = await lookUp(...offsets)
-  expect(requests.map(({ topics }) => topics[0]!.partitions[0]!.timestamp)).toEqual(timestamps)
+  expect(await lookUp(answers)).toEqual(new Set(Object.keys(answers)))
   expect([a.position, a.initial, a.lookup]).toEqual([BigInt(at), BigInt(at), null])
 })
 
 test('the offset that a seek has looked up is committed', async () => {
   const { lookUp, sentCommits } = start('latest')
-  await lookUp(9)
+  await lookUp({ end: 9 })
   expect(sentCommits()).toEqual(['0@9'])
 })
 
-test.each<[PartitionState['lookup'], number[], string]>([
-  ['latest', [-1], 'The leader does not know the offset yet'],
-  ['bounds', [-1, 9, 9], 'The leader does not know its offsets yet'],
-  ['range', [0, 9, -1], 'The leader does not know its offsets yet'],
-])('the lookup %p is repeated after the offsets %p', async (lookup, offsets, message) => {
+test.each<[PartitionState['lookup'], Answers, string]>([
+  ['latest', { end: -1 }, 'The leader does not know the offset yet'],
+  ['bounds', logOf(-1, 9), 'The leader does not know its offsets yet'],
+  ['range', { ...logOf(0, 9), highWatermark: -1 }, 'The leader does not know its offsets yet'],
+])('the lookup %p is repeated after the offsets %j', async (lookup, answers, message) => {
   const { a, lookUp } = start(lookup)
-  await lookUp(...offsets)
-  expect([a.lookup, a.backoff.error, a.retryAt]).toMatchObject([lookup, { message }, now() + 50])
+  await lookUp(answers)
+  expect([a.lookup, a.backoff.error, a.retryAt]).toMatchObject([lookup, { message }, now() + backoffMs(1)])
 })
 
 test.each<[string, (setting: Setting) => unknown, number]>([
@@ -98,70 +121,83 @@ test.each([
 })
 
 test('the response of a former leader is ignored, and so is one that a seek has overtaken', async () => {
-  const { a, update, leaders, requests } = start('latest')
+  const { a, update, leaders, requestFor } = start('latest')
   update()
+  const toFormerLeader = requestFor('end')!
   leaders.fill(2)
   update()
-  await requests[0]!.respond({ offset: '7' })
+  await toFormerLeader.respond({ offset: '7' })
   expect(a.position).toBe(0n)
   a.moveTo(3n)
-  await requests[1]!.respond({ offset: '9' })
+  await requestFor('end')!.respond({ offset: '9' })
   expect(a.position).toBe(3n)
 })
 
-test('the metadata are refreshed if the leader is unknown, and every second while it does not respond', async () => {
-  const { a, lookUp, update, leaders, cluster } = start('bounds')
+test('the metadata are refreshed if the leader is unknown, and repeatedly while it does not respond', async () => {
+  const { a, lookUp, update, leaders, cluster, requestFor } = start('bounds')
   a.log.epoch = 0
   leaders.fill(-1)
   update()
   leaders.fill(1)
-  const requests = await lookUp(0, 9)
-  await pass(1010)
-  await requests[2]!.respond({ offset: '9' })
-  await pass(1010)
+  await lookUp({ start: 0, end: 9 })
+  await pass(overdueMs + 10)
+  await requestFor('highWatermark')!.respond({ offset: '9' })
+  await pass(overdueMs + 10)
   expect(cluster.refresh.mock.calls).toEqual([[[a]], [[a]], [[a]]])
 })
 
 test.each<[string, number, number, boolean, number]>([
-  ['the committed offset', 4, 60_001, false, 4],
+  ['the committed offset', 4, firstCommitMs + 1, false, 4],
   ['where reading began, if that is later', 1, 0, false, 2],
-  ['where reading began, if the commit is 0', 0, 60_001, false, 2],
-  ['where reading began, in the first minute without a commit', -1, 60_000, false, 2],
-  ['where reading began, with fromBeginning', -1, 60_001, true, 2],
-  ['nowhere for a service that never commits', -1, 60_001, false, 6],
+  ['where reading began, if the commit is 0', 0, firstCommitMs + 1, false, 2],
+  ['where reading began, at first, without a commit', -1, firstCommitMs, false, 2],
+  ['where reading began, with fromBeginning', -1, firstCommitMs + 1, true, 2],
+  ['nowhere for a service that never commits', -1, firstCommitMs + 1, false, 6],
   ['nowhere if all is committed', 8, 0, false, 6],
 ])('a rewind goes to %s', async (_, committed, afterMs, isFirst, position) => {
   const { a, lookUp } = start('rewind', { autoCommit: false, fromBeginning: () => isFirst })
   a.delivering(2n, 6n)
   a.moveTo(6n)
   await pass(afterMs)
-  await lookUp(committed)
+  await lookUp({ committed })
   expect([a.position, a.lookup]).toEqual([BigInt(position), null])
 })
 
 const withheld = kafkaError(78)
 
-// The results are the log's start, its end, its high watermark, and the end of the fetched epoch.
-test.each<[string, PartitionState['lookup'], (number | Error)[], number, boolean]>([
-  ['an intact log', 'bounds', [0, 20, 20, 10], 10, false],
-  ['a lagging high watermark', 'bounds', [0, 5, 5, 10], 10, false],
-  ['a withheld end', 'bounds', [0, withheld, 20, 10], 10, false],
-  ['a withheld high watermark', 'bounds', [0, 20, withheld, 10], 10, false],
-  ['lost records', 'bounds', [0, 5, 5, 5], 5, false],
-  ['lost and new records', 'bounds', [0, 20, 20, 5], 5, true],
-  ['a shorter log', 'range', [0, 5, 5, -1], 5, false],
-  ['an empty log', 'range', [0, 0, 0, -1], 0, false],
-  ['deleted records', 'range', [15, 20, 20, 10], 15, true],
-])('where a reader at offset 10 goes on after finding %s', async (_, lookup, results, position, hasBacklog) => {
+test.each<[string, PartitionState['lookup'], Answers, number, boolean]>([
+  ['an intact log', 'bounds', logOf(0, 20, 10), 10, false],
+  ['a lagging high watermark', 'bounds', logOf(0, 5, 10), 10, false],
+  ['a withheld end', 'bounds', { ...logOf(0, 20, 10), end: withheld }, 10, false],
+  ['a withheld high watermark', 'bounds', { ...logOf(0, 20, 10), highWatermark: withheld }, 10, false],
+  ['an open transaction', 'range', { ...logOf(0, 8, -1), end: 6 }, 6, false],
+  ['lost records', 'bounds', logOf(0, 5, 5), 5, false],
+  ['lost and new records', 'bounds', logOf(0, 20, 5), 5, true],
+  ['a shorter log', 'range', logOf(0, 5, -1), 5, false],
+  ['an empty log', 'range', logOf(0, 0, -1), 0, false],
+  ['deleted records', 'range', logOf(15, 20, 10), 15, true],
+])('where a reader at offset 10 goes on after finding %s', async (_, lookup, answers, position, hasBacklog) => {
   const { a, lookUp, events } = start(lookup)
   a.log.accepts(records(0, 10, { lastEpoch: 0 }), 0n)
   a.log.needsCheck = true
   a.moveTo(10n)
-  const requests = await lookUp(...results)
-  expect(requests.slice(0, 3).map(({ isolationLevel }) => isolationLevel)).toEqual([1, 1, 0])
+  await lookUp(answers)
   expect([a.position, a.buffer.hasBacklog]).toEqual([BigInt(position), hasBacklog || null])
   expect([a.lookup, a.log.needsCheck, a.backoff.error]).toEqual([null, false, null])
   expect(events.offsetOutOfRange.mock.calls).toEqual(position === 10 ? [] : [[a.partition, 10n, BigInt(position)]])
+})
+
+test.each<[string, Answers, bigint]>([
+  ['an election', { ...logOf(0, 7, 5), nextEpochEnd: 7 }, 5n],
+  ['an election, and no record since', { ...logOf(0, 7, 7), nextEpochEnd: 7 }, 7n],
+  ['a recreation in the same epoch', { ...logOf(0, 7, 7), nextEpochEnd: -1 }, 0n],
+  ['a recreation in an earlier epoch', logOf(0, 7, -1), 0n],
+])('where a reader with fromBeginning goes on in a log that is shorter after %s', async (_, answers, position) => {
+  const { a, lookUp } = start('range', { fromBeginning: () => true })
+  a.log.accepts(records(0, 10, { lastEpoch: 0 }), 0n)
+  a.moveTo(10n)
+  await lookUp(answers)
+  expect([a.position, a.lookup]).toEqual([position, null])
 })
 
 test.each([
@@ -170,7 +206,7 @@ test.each([
 ])('with the log start at %i, a check keeps %i buffered bytes: only the last copy', async (first, bytes) => {
   const { a, lookUp } = start('range')
   a.buffer.add(records(0, 5))
-  await lookUp(first, 9, 9)
+  await lookUp(logOf(first, 9))
   expect([a.position, a.buffer.bytes, a.backoff.error]).toMatchObject([
     0n,
     bytes,
@@ -181,18 +217,19 @@ test.each([
 test('a commit beyond the end of the log is withdrawn to the first uncommitted record', async () => {
   const { a, lookUp, sentCommits } = start('bounds', { autoCommit: false })
   Object.assign(a, { committed: 30n, position: 9n }).delivering(4n, 9n)
-  await lookUp(0, 9, 9)
+  await lookUp(logOf(0, 9))
   expect(sentCommits()).toEqual(['0@4'])
 })
 
 test('a broker that hangs up at OffsetForLeaderEpoch twice in a row is no longer asked; one that refuses is', async () => {
-  const { a, lookUp } = start(null)
+  const { a, lookUp, requestFor } = start(null)
   a.log.epoch = 0
   const hangUp = connectionClosed('no')
   const outcomes: string[] = []
   for (const error of [hangUp, null, kafkaError(35), hangUp, hangUp, null]) {
     Object.assign(a, { lookup: 'bounds', retryAt: 0 })
-    const asked = (await lookUp(0, 9, 9))[3]
+    await lookUp(logOf(0, 9))
+    const asked = requestFor('epochEnd')
     await (error ? asked?.fail(error) : asked?.respond({}))
     outcomes.push(asked ? (a.lookup ? 'failed' : 'checked') : 'not asked')
   }
@@ -201,19 +238,19 @@ test('a broker that hangs up at OffsetForLeaderEpoch twice in a row is no longer
 
 test('a rewind goes to a pending commit rather than to the stored one, and asks once', async () => {
   const setting = start('rewind', { autoCommit: false })
-  const { a, update, requests } = setting
+  const { a, update, requests, requestFor } = setting
   a.delivering(0n, 6n)
   a.moveTo(6n)
   update()
   update()
   void commit(setting, 2)
-  await requests[0]!.respond({ offset: '30' })
+  await requestFor('committed')!.respond({ offset: '30' })
   expect([a.position, requests.length]).toEqual([2n, 2])
 })
 
 test('a commit that is cut off together with the position is withdrawn to the new position', async () => {
   const { a, lookUp, sentCommits } = start('range', { autoCommit: false })
   Object.assign(a, { committed: 20n, position: 20n }).delivering(4n, 20n)
-  await lookUp(0, 9, 9)
+  await lookUp(logOf(0, 9))
   expect(sentCommits()).toEqual(['0@9'])
 })

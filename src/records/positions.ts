@@ -10,12 +10,12 @@ import type { PartitionState, RunState } from './state'
 const earliest = -2
 const latest = -1
 /** While a ListOffsets request is unanswered, the metadata are refreshed at this interval, in case the leader moved. */
-const overdueMs = 1000
+export const overdueMs = 1000
 /**
  * With `fromBeginning: false`, a partition with no commit for this long is not rewound. Stock kafkajs would jump to the
  * end of the log, so no service relies on the rewind, and one that never commits would repeat all that it has read.
  */
-const firstCommitMs = 60_000
+export const firstCommitMs = 60_000
 /** Brokers that answer ListOffsets, but not the OffsetForLeaderEpoch after it, are asked only so often in a row. */
 const maxUnanswered = 2
 /** Stands for an end of the log that is not known, and so cuts no offset off. */

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { retriableError } from '../cluster/failures'
+import { backoffMs, deniedMs, retriableError } from '../cluster/failures'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import type { PartitionState } from './state'
@@ -24,9 +24,9 @@ test('a failed request joins the running back-off, unless that is more than twic
     retries.requestFailed(state, retriableError('no'))
     return state.retryAt - now()
   }
-  expect([delayOf(a, 1), delayOf(b, 0), delayOf(b, 4)]).toEqual([100, 100, 100])
-  await pass(100)
-  expect([delayOf(a, 2), delayOf(b, 0)]).toEqual([200, 50])
+  expect([delayOf(a, 1), delayOf(b, 0), delayOf(b, 4)]).toEqual(Array(3).fill(backoffMs(2)))
+  await pass(backoffMs(2))
+  expect([delayOf(a, 2), delayOf(b, 0)]).toEqual([backoffMs(3), backoffMs(1)])
   expect(cluster.refresh).toHaveBeenLastCalledWith([b])
 })
 
@@ -39,7 +39,10 @@ test('a fatal error of a request counts like one of the handler, but not again d
 
 test('a lasting denial crashes the consumer', async () => {
   const { retries, a, crash } = fakeRun()
-  for (let i = 0; i < 4; i++, await pass(4000)) retries.requestFailed(a, kafkaError(29))
+  for (let i = 0; i < 10; i++, await pass(deniedMs / 8)) {
+    expect(crash).not.toHaveBeenCalled()
+    retries.requestFailed(a, kafkaError(29))
+  }
   expect(crash).toHaveBeenCalledTimes(1)
 })
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
-import { Rewinds } from './rewinds'
+import { listenerMs, ownOffsetMs, pollMs, Rewinds } from './rewinds'
 import { durationOf, type FakeRun, fakeRun, type Options, pass } from './testing/fake-run'
 
 withFakeTimers()
@@ -14,6 +14,12 @@ function start(options?: Options) {
   return { ...fake, rewinds: new Rewinds(fake.run, fake.commits, fake.seeks) }
 }
 
+/** `Rewinds` notices what has happened at `ms` only with its next look. */
+function expectSoonAfter(actualMs: number, ms: number) {
+  expect(actualMs).toBeGreaterThanOrEqual(ms)
+  expect(actualMs).toBeLessThan(ms + pollMs)
+}
+
 const commit = ({ commits }: FakeRun) =>
   void commits.commit({ topics: [{ topic: 't', partitions: [{ partition: 0, offset: 5 }] }] })
 const respond = ({ requests }: FakeRun) => void requests[0]!.respond()
@@ -21,41 +27,40 @@ const seek = (id: number) => (fake: FakeRun) => fake.seeks.request(`t-${id}`, 2n
 const revoke = ({ b }: FakeRun) => (b.partition.phase = 'draining')
 
 test.each<[string, Options, ((fake: FakeRun) => unknown)[], number, string | null]>([
-  ['nothing happens', {}, [], 300, 'rewind'],
+  ['nothing happens', {}, [], listenerMs, 'rewind'],
   ['autoCommit is on', { autoCommit: true }, [], 0, null],
   ['a transaction has committed', { takeTransactionOffset: () => 5n }, [], 0, 'rewind'],
-  ['a commit is pending', {}, [commit], 300, null],
-  ['a commit is accepted', {}, [commit, respond], 50, null],
-  ['the partition is sought', {}, [seek(0)], 30, null],
+  ['a commit is pending', {}, [commit], listenerMs, null],
+  ['a commit is accepted', {}, [commit, respond], 45, null],
+  ['the partition is sought', {}, [seek(0)], 25, null],
   ['the consumer stops', {}, [({ run }) => run.stop()], 25, 'rewind'],
 ])('how long handlers wait for the listeners of a rebalance if %s', async (_, options, steps, ms, lookup) => {
   const fake = start(options)
   for (const [i, step] of steps.entries()) setTimeout(() => step(fake), 25 + 20 * i)
-  expect(await durationOf(fake.rewinds.around(async () => {}))).toBe(ms)
+  expectSoonAfter(await durationOf(fake.rewinds.around(async () => {})), ms)
   expect([fake.a.lookup, fake.b.lookup, fake.a.retryAt]).toEqual([lookup, null, 0])
 })
 
 test.each<[((fake: FakeRun) => unknown)[], number]>([
-  [[seek(0)], 300],
+  [[seek(0)], listenerMs],
   [[seek(0), seek(1)], 0],
   [[seek(0), revoke], 0],
 ])('a service that has sought before gets time to seek each of its active partitions (%#)', async (steps, ms) => {
   const fake = start()
   seek(1)(fake)
-  expect(await durationOf(fake.rewinds.around(async () => void steps.map(step => step(fake))))).toBe(ms)
+  expectSoonAfter(await durationOf(fake.rewinds.around(async () => void steps.map(step => step(fake)))), ms)
 })
 
 test.each([
-  [true, -1, 2300],
-  [true, 0, 0],
-  [false, -1, 0],
-])('a rewind waits for a seek only without a commit: seeks %p, committed %i', async (wasCalled, committed, ms) => {
+  [true, -1, true],
+  [true, 0, false],
+  [false, -1, false],
+])('a rewind waits for a seek only without a commit: seeks %p, committed %i', async (wasCalled, committed, waits) => {
   const { rewinds, seeks, a } = start()
   seeks.wasCalled = wasCalled
   a.committed = BigInt(committed)
-  const startedAt = now()
-  await durationOf(rewinds.around(async () => {}))
-  expect([a.retryAt, a.buffer.fetchOffset]).toEqual([ms && startedAt + ms, 5n])
+  const [startedAt, ms] = [now(), await durationOf(rewinds.around(async () => {}))]
+  expect([a.retryAt, a.buffer.fetchOffset]).toEqual([waits ? startedAt + ms + ownOffsetMs : 0, 5n])
 })
 
 test('uncommittedOffsets() lists a partition that is to be rewound only during the REBALANCING event', async () => {
@@ -64,7 +69,7 @@ test('uncommittedOffsets() lists a partition that is to be rewound only during t
   const look = () => void counts.push(commits.uncommitted().topics.length)
   void rewinds.around(async () => look())
   look()
-  await pass(300)
+  await pass(listenerMs + pollMs)
   look()
   a.lookup = null
   look()

@@ -5,10 +5,10 @@ import type { Seeks } from './seeks'
 import type { PartitionState, RunState } from './state'
 
 /** How long the handlers wait for an async listener to commit or seek. In stock kafkajs a round gives it that time. */
-const listenerMs = 300
-const pollMs = 10
+export const listenerMs = 300
+export const pollMs = 10
 /** How much longer a partition without a commit waits for a seek, if the service seeks: its offset is in a database. */
-const ownOffsetMs = 2000
+export const ownOffsetMs = 2000
 
 /**
  * Gives the listeners of REBALANCING and GROUP_JOIN what they have in stock kafkajs: no handler runs during the events,

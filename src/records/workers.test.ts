@@ -1,6 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
 import type { EachBatchPayload, EachMessagePayload } from 'kafkajs'
 import { withFakeTimers } from '../group/testing/fake-timers'
+import { overdueMs } from './commits'
+import { graceMs, turnMs } from './handlers'
 import { fakeRun, type Options, pass, records } from './testing/fake-run'
 import { Workers } from './workers'
 
@@ -80,10 +82,10 @@ test.each([true, false])('with a backlog (%p), the next Fetch goes first and the
 })
 
 test.each<[string, number, (setting: Setting) => unknown, string[]]>([
-  ['commits nothing', 100, () => {}, []],
-  ['commits if the last commit is old', 1500, () => {}, ['0@1']],
-  ['commits if the partition is paused', 100, ({ paused }) => paused.add(0), ['0@1']],
-  ['commits if the brokers are silent', 100, ({ membership }) => (membership.mayConsume = false), ['0@1']],
+  ['commits nothing', turnMs, () => {}, []],
+  ['commits if the last commit is old', overdueMs, () => {}, ['0@1']],
+  ['commits if the partition is paused', turnMs, ({ paused }) => paused.add(0), ['0@1']],
+  ['commits if the brokers are silent', turnMs, ({ membership }) => (membership.mayConsume = false), ['0@1']],
 ])('a switch of partitions in mid-batch %s', async (_, ms, change, sent) => {
   const setting = start({ eachMessage: () => sleep(ms) })
   setting.update(setting.a, setting.b)
@@ -162,11 +164,11 @@ test.each([
     resolveOffset('0')
     a.partition.phase = 'draining'
     await heartbeat()
-    await sleep(3000).then(heartbeat)
+    await sleep(graceMs).then(heartbeat)
   }
   const { a, update, events } = start({ eachBatch, autoCommit })
   update(a)
-  await pass(3010)
+  await pass(graceMs + 10)
   expect([a.position, a.buffer.fetchOffset, events.handlerFailed.mock.calls]).toEqual([at, at, []])
 })
 

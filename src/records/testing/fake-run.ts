@@ -35,7 +35,9 @@ const batchOf = (messages: Batch['messages']): Batch => ({
   lastOffset: () => messages.at(-1)!.offset,
 })
 
-type Body = { topics: ByTopic<{ partition: number; offset?: string; timestamp?: number }> } & Partial<FetchSettings>
+type Body = {
+  topics: ByTopic<{ partition: number; offset?: string; timestamp?: number; epoch?: number }>
+} & Partial<FetchSettings>
 
 /** A request that the fake broker has got. It stays open until the test ends it. */
 interface Request extends Body {
