@@ -24,8 +24,9 @@ export interface Assignor {
   status(): ConsumerStatus
   /**
    * Call this at SIGTERM and SIGINT, before `consumer.disconnect()`. The consumer goes on until successors have taken
-   * all its partitions, for at most `timeoutMs`, and gets no more. Without a `version` it returns at once. `stop()` and
-   * `disconnect()` end the wait. A second call has the same result. If several consumers use this assigner, all wait.
+   * all its partitions, for at most `timeoutMs`, and gets no more. Without a `version` it returns at once. A consumer
+   * that has no partitions, as during `run()`, leaves its group instead. `stop()` and `disconnect()` end the wait. A
+   * second call has the same result. If several consumers use this assigner, all wait.
    *
    * Rejects only if an option is unknown or invalid, with a StickyAssignorError of code STICKY_ERR_INVALID_OPTION.
    */

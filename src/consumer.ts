@@ -67,8 +67,9 @@ export class Consumer {
   async handOver(timeoutMs: number): Promise<HandOverResult> {
     if (this.runs.latest) return this.runs.latest.handOver(timeoutMs)
     const { assigned } = this.stockMember
+    const mayGetPartitions = this.options.plansOnly || 'state' in this.stockMember.status()
     return {
-      outcome: assigned.length > 0 ? 'eager' : 'complete',
+      outcome: mayGetPartitions ? 'eager' : 'complete',
       handedOver: partitionsByTopic([]),
       remaining: partitionsByTopic(assigned),
     }

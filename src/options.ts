@@ -108,8 +108,9 @@ export interface AssignorOptions {
   readonly stateDirectory?: string | false | undefined
   /**
    * Called with partitions that are on their way to this member while their owner still consumes them: in a deploy, and
-   * when the group grows. They move when the returned promise resolves or rejects, or after `handOverTimeoutMs`. The
-   * owner handles further records meanwhile, so catch up in `onPartitionsAssigned`. Only a cooperative group calls it.
+   * when the group grows. They move when the returned promise resolves or rejects. In a deploy it has the `timeoutMs`
+   * of the owner's `handOver()` for that, and never more than `handOverTimeoutMs`. The owner handles further records
+   * meanwhile, so catch up in `onPartitionsAssigned`. Only a cooperative group calls it.
    */
   readonly onWarmUp?: WarmUpCallback | undefined
   /**

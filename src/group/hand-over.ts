@@ -16,7 +16,7 @@ const leavingSessionMs = 6000
 export interface HandOverResult {
   /**
    * Why it has returned:
-   * - `complete`: no partition is left to hand over, or there was none;
+   * - `complete`: no partition is left to hand over, or there was none and the consumer has left its group;
    * - `timeout`: `timeoutMs` has passed;
    * - `stopped`: the consumer has stopped or crashed, or has lost its membership;
    * - `failing`: the handler keeps throwing, so the partitions are better off with any other member;
@@ -48,6 +48,8 @@ interface Departure {
   handedOver: readonly Partition[]
   /** True once a JoinGroup has told the leader. */
   isAnnounced: boolean
+  /** Whether the last plan has named a successor that is not ready yet. */
+  hasSuccessor: boolean
   /** Ends the wait. Only the first call counts. */
   end(outcome: HandOverResult['outcome']): void
 }
@@ -125,7 +127,7 @@ export class HandOver {
     const arrived = this.warmUps.update(told.incoming, gained)
     if (arrived.length > 0) this.reporter.tookOver(round, arrived)
     this.keepWaiting(told.waiting, round)
-    if (told.leaving && this.departure) this.keepLeaving(this.departure)
+    if (told.leaving && this.departure) this.keepLeaving(this.departure, told)
     else if (this.departure?.isAnnounced) this.departure.end(round.isCooperative ? 'unsupported-leader' : 'eager')
     this.publishState()
   }
@@ -168,14 +170,14 @@ export class HandOver {
   private async awaitSuccessors(timeoutMs: number): Promise<HandOverResult> {
     const { lastRound } = this.membership
     const { held } = this.group.partitions
+    const departure: Departure = { remaining: held, handedOver: [], isAnnounced: false, hasSuccessor: false, end() {} }
+    if (held.length === 0) return resultOf('complete', departure)
     const obstacle = timeoutMs === 0 ? 'disabled' : this.obstacle
-    const departure: Departure = { remaining: held, handedOver: [], isAnnounced: false, end() {} }
-    if (obstacle) return resultOf(held.length === 0 ? 'complete' : obstacle, departure)
+    if (obstacle) return resultOf(obstacle, departure)
     const ended = new Promise<HandOverResult['outcome']>(resolve => (departure.end = resolve))
     this.departure = departure
     this.waitingSince = lastRound?.generation ?? null
     this.publishState()
-    if (held.length === 0) return resultOf('complete', departure)
     this.reporter.log('info', {
       event: 'hand-over-leaving',
       partitions: held.length,
@@ -184,13 +186,18 @@ export class HandOver {
     })
     void this.tellLeader(departure)
     const outcome = (await within(ended, timeoutMs)) ?? 'timeout'
-    if (outcome === 'timeout')
-      this.reporter.handOverTimedOut(
-        'successor',
-        timeoutMs,
-        `No successor has taken ${counted(departure.remaining.length, 'partition')}. That is expected when the group shrinks. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member before the old one stops, or raise the timeoutMs of handOver() and the grace period for a stop`,
-      )
+    if (outcome === 'timeout') this.reporter.handOverTimedOut('successor', timeoutMs, this.causeOfTimeout(departure))
     return resultOf(outcome, departure)
+  }
+
+  private causeOfTimeout({ remaining, hasSuccessor }: Departure): string {
+    const partitions = counted(remaining.length, 'partition')
+    const raise = 'raise the timeoutMs of handOver() and the grace period for a stop'
+    if (hasSuccessor)
+      return `The successor is still warming up, and gets ${partitions} before it is ready. Make onWarmUp faster, or ${raise}`
+    if (this.group.partitions.assigned.length === 0)
+      return `The successor is ready, but a handler call, a commit, onPartitionsRevoked or the last round has not ended. If that is usual, ${raise}`
+    return `No successor has taken ${partitions}. That is expected when the group shrinks. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member before the old one stops, or ${raise}`
   }
 
   /** Why this member cannot hand its partitions over, if that is known without asking. */
@@ -220,7 +227,8 @@ export class HandOver {
     else if (!departure.isAnnounced) membership.rejoin('this member is about to stop')
   }
 
-  private keepLeaving(departure: Departure): void {
+  private keepLeaving(departure: Departure, { hasSuccessor }: AssignmentExtension): void {
+    departure.hasSuccessor = hasSuccessor
     const { held } = this.group.partitions
     const names = new Set(held.map(({ name }) => name))
     departure.handedOver = [...departure.handedOver, ...departure.remaining].filter(({ name }) => !names.has(name))

@@ -183,6 +183,10 @@ export class Leader {
     const entries: MemberAssignment[] = []
     const waiting = new Set(plan.report.handOver?.waiting)
     const leaving = new Set(plan.report.handOver?.leaving)
+    const warmingFor = (plan.report.handOver?.warming ?? []).flatMap(memberId => plan.incoming(memberId))
+    const succeeded = new Set(
+      warmingFor.filter(each => !each.isRevoked && leaving.has(each.from)).map(each => each.from),
+    )
     for (const memberId of plan.memberIds) {
       const assigned = plan.assignment(memberId)
       // The assignment's userData tells the member which partitions are new in their topic, so that it reads them from
@@ -190,7 +194,11 @@ export class Leader {
       const added = partitionsWhere(strategy === 'sticky' ? [] : assigned, (topic, id) =>
         this.cluster.wasAdded(topic, id),
       )
-      const roles = { waiting: waiting.has(memberId), leaving: leaving.has(memberId) }
+      const roles = {
+        waiting: waiting.has(memberId),
+        leaving: leaving.has(memberId),
+        hasSuccessor: succeeded.has(memberId),
+      }
       entries.push(entryOf(memberId, { partitions: assigned, added, ...roles, incoming: plan.incoming(memberId) }))
       yield
     }

@@ -70,9 +70,18 @@ export class WarmUps {
       const stillComing = partitions.filter(each => coming.has(each)).length
       const isOutdated = timer ? stillComing < partitions.length : stillComing === 0
       const hasServed = !timer && partitions.some(each => arrived.has(each))
+      if (timer) this.reportCutShort(partitions.filter(each => arrived.has(each)))
       if (isOutdated || hasServed) this.calls.delete(call)
       if (isOutdated && !hasServed) abort(call)
     }
+  }
+
+  /** Warns of partitions that have arrived while `onWarmUp` was still running for them. */
+  private reportCutShort(partitions: readonly Incoming[]): void {
+    if (partitions.length === 0) return
+    for (const partition of partitions) partition.isCold = true
+    const advice = `onWarmUp had not finished when ${counted(partitions.length, 'partition')} arrived, because the last owner has stopped waiting or is gone. Make it faster, or raise the timeoutMs of handOver() and the grace period for a stop`
+    this.reporter.handOverTimedOut('warm-up', Math.round(now() - firstAnnounced(partitions)), advice)
   }
 
   /** Calls `onWarmUp` for the partitions that their owner keeps for this member, and that no call covers yet. */
@@ -95,12 +104,12 @@ export class WarmUps {
     const timedOut = () => {
       const advice = `onWarmUp has not finished, so ${counted(partitions.length, 'partition')} will move without it. Make it faster, or raise handOverTimeoutMs`
       this.reporter.handOverTimedOut('warm-up', handOverTimeoutMs, advice)
+      for (const partition of partitions) partition.isCold = true
       abort(call)
       end()
     }
     // The time counts from the announcement, so that a second call for the same partitions does not prolong the wait.
-    const announcedAt = partitions.reduce((first, each) => Math.min(first, each.announcedAt), now())
-    call.timer = timers.setTimeout(timedOut, Math.max(0, announcedAt + handOverTimeoutMs - now()))
+    call.timer = timers.setTimeout(timedOut, Math.max(0, firstAnnounced(partitions) + handOverTimeoutMs - now()))
     this.calls.add(call)
     void Promise.resolve()
       .then(() => onWarmUp({ partitions: partitionsByTopic(listOf(partitions)), signal }))
@@ -108,6 +117,9 @@ export class WarmUps {
       .then(() => signal.aborted || end())
   }
 }
+
+const firstAnnounced = (partitions: readonly Incoming[]) =>
+  partitions.reduce((first, each) => Math.min(first, each.announcedAt), now())
 
 function abort({ timer, controller }: Call): void {
   timers.clearTimeout(timer)

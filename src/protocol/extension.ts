@@ -33,6 +33,8 @@ export interface AssignmentExtension {
   readonly waiting: boolean
   /** The leader has understood that the member is leaving, and looks for a successor. */
   readonly leaving: boolean
+  /** The member is leaving, and its successor is not ready for some of its partitions yet. */
+  readonly hasSuccessor: boolean
   readonly incoming: readonly (PartitionList & { readonly from: string; readonly isRevoked: boolean })[]
 }
 
@@ -40,6 +42,7 @@ export const noAssignmentExtension: AssignmentExtension = {
   added: [],
   waiting: false,
   leaving: false,
+  hasSuccessor: false,
   incoming: [],
 }
 
@@ -99,12 +102,12 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
 
 /** Encodes an assignment's userData, or null if there is nothing to say: Kafka converts only such groups to KIP-848. */
 export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>): Uint8Array | null {
-  const { added, waiting, leaving, incoming } = { ...noAssignmentExtension, ...extension }
+  const { added, waiting, leaving, hasSuccessor, incoming } = { ...noAssignmentExtension, ...extension }
   if (added.length + incoming.length === 0 && !waiting && !leaving) return null
   const writer = new Writer()
   writer.int32(marker)
   writer.int16(extensionVersion)
-  writer.int16(flagsOf(waiting, leaving))
+  writer.int16(flagsOf(waiting, leaving, hasSuccessor))
   writer.topicPartitions(canonicalPartitions(added))
   writer.int32(incoming.length)
   for (const each of incoming) {
@@ -131,6 +134,7 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
     added,
     waiting: (flags & 1) !== 0,
     leaving: (flags & 2) !== 0,
+    hasSuccessor: (flags & 4) !== 0,
     incoming: incoming.flat(),
   }
   return { extension: reader.problem ? null : extension, problem: reader.problem }

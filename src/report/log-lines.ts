@@ -81,6 +81,8 @@ export interface Arrival {
   revokedAt: number | null
   /** When this member became ready for it; null until then. */
   readyAt: number | null
+  /** True if `onWarmUp` was called for it, and has not finished in time. */
+  isCold?: boolean
 }
 
 /** Builds the log line `hand-over`, which the member `memberId` writes when it gets partitions announced to it. */
@@ -94,7 +96,8 @@ export function handOverLine(
   const warmUpMs = longest(({ announcedAt, readyAt, revokedAt }) => (readyAt ?? revokedAt ?? now()) - announcedAt)
   const fields = { event: 'hand-over', generation, from, to, partitions: arrived.length, warmUpMs }
   const owner = from === to ? 'another member with that client id' : from
-  const message = `${to} took over ${counted(arrived.length, 'partition')} from ${owner} after ${seconds(warmUpMs)} of warm-up`
+  const warmUp = arrived.some(({ isCold }) => isCold) ? 'an unfinished warm-up' : 'warm-up'
+  const message = `${to} took over ${counted(arrived.length, 'partition')} from ${owner} after ${seconds(warmUpMs)} of ${warmUp}`
   // If the owner has left before it was told to revoke the partitions, this member cannot know when it stopped reading.
   if (arrived.some(({ revokedAt }) => revokedAt === null)) return { ...fields, message }
   const pausedMs = longest(({ revokedAt }) => now() - revokedAt!)

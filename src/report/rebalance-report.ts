@@ -17,7 +17,7 @@ export type Role =
  */
 export type HandOverState = 'waiting' | 'warming-up' | 'leaving'
 
-/** What the next owner of partitions was waiting for when its `handOverTimeoutMs` ran out. */
+/** What the next owner of partitions was waiting for when its time ran out. */
 export type HandOverWait = 'predecessor' | 'warm-up'
 
 /** One round of a rebalance as one member saw it. Log lines, metrics and `onRebalance` all use this value. */
@@ -161,7 +161,7 @@ export interface RebalanceMetrics {
   stormed(labels: ConsumerLabels): void
   /** Called on one member for each move of partitions, with an upper bound in ms on how long they had no reader. */
   paused?(labels: ConsumerLabels, ms: number): void
-  /** Called when this member has waited for `handOverTimeoutMs` in vain. */
+  /** Called when this member has waited in vain for an old one to stop, or for `onWarmUp`. */
   handOverTimedOut?(labels: ConsumerLabels, waitingFor: HandOverWait): void
   /** Called when a starting consumer has removed `count` members from the group whose processes have died. */
   deadMembersRemoved?(labels: ConsumerLabels, count: number): void

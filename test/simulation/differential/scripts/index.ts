@@ -2,6 +2,7 @@ import type { Scripts } from '../script'
 import brokers from './brokers'
 import commits from './commits'
 import failures from './failures'
+import handOvers from './hand-overs'
 import handlers from './handlers'
 import lease from './lease'
 import lifecycle from './lifecycle'
@@ -28,6 +29,7 @@ export const scripts: Scripts = {
   ...liveness,
   ...lease,
   ...stops,
+  ...handOvers,
   ...positions,
   ...logs,
   ...commits,

@@ -1,0 +1,59 @@
+// Tests of what handOver() tells the service and the log. The scenarios test how the partitions move.
+import type { Service } from '../../driver/service'
+import { range, sleep } from '../helpers'
+import { type Scripts, withoutStock } from '../script'
+
+const warningsOf = ({ lines }: Service) => lines.filter(({ label }) => label === 'WARN').map(({ event }) => event)
+
+const duringRun = ({ version, others }: { version?: string; others: number }) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 4, latency: 10 })
+    const group = await Promise.all(range(others).map(() => sim.start()))
+    const outcomes = new Set<string>()
+    let takenAfterComplete = 0
+    // From before the connection is made, through all rounds, until the member has its share.
+    for (const step of range(40)) {
+      const service = sim.service({ assignor: { version } })
+      await service.subscribe()
+      void service.run()
+      await sleep(40 * step)
+      const { outcome } = await service.assignor!.handOver({ timeoutMs: 500 })
+      outcomes.add(outcome)
+      await sleep(3000)
+      if (outcome === 'complete') takenAfterComplete += service.status!.partitions
+      await service.consumer.disconnect()
+      await sim.until(() => group.every(other => other.status!.partitions > 0))
+    }
+    sim.check('outcomes', [...outcomes], ['complete', version ? 'timeout' : 'no-version'])
+    sim.check('takenAfterComplete', takenAfterComplete, 0)
+  })
+
+export default {
+  'the first member takes no partitions after a handOver() during run() is complete': duringRun({
+    version: '1',
+    others: 0,
+  }),
+  'a second member takes no partitions after a handOver() during run() is complete': duringRun({ others: 1 }),
+
+  'both members say so if a warm-up outlasts the timeoutMs of handOver()': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const old = await sim.start({}, { assignor: { version: '1' } })
+    const next = await sim.start({}, { assignor: { version: '2', onWarmUp: () => sleep(15_000) } })
+    await old.assignor!.handOver()
+    await old.consumer.disconnect()
+    await sim.until(() => next.status!.partitions === 2)
+    sim.check('warnings', [old, next].flatMap(warningsOf), ['hand-over-timeout', 'hand-over-timeout'])
+    sim.check('oldSaysWhy', old.hasLogged(/still warming up.*timeoutMs of handOver/), true)
+    sim.check('oldBlamesVersion', old.hasLogged(/No successor/), false)
+    sim.check('nextSaysWhy', next.hasLogged(/onWarmUp had not finished.*timeoutMs of handOver/), true)
+    sim.check('nextClaimsSuccess', next.hasLogged(/s of warm-up/), false)
+  }),
+
+  'a member whose handler outlasts the timeoutMs of handOver() blames no successor': withoutStock(async testbed => {
+    const sim = testbed({ records: 1 })
+    const old = await sim.start({ eachMessage: () => sleep(15_000) }, { assignor: { version: '1' } })
+    await sim.start({}, { assignor: { version: '2' } })
+    await old.assignor!.handOver()
+    sim.check('saysWhy', old.hasLogged(/a handler call.*timeoutMs of handOver/), true)
+  }),
+} satisfies Scripts
