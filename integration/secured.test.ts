@@ -1,4 +1,6 @@
-/** Tests consumers and `inspect` on a broker that requires TLS, SASL, ACLs and frequent reauthentication. */
+/** Tests consumers, `inspect` and `check` on a broker that requires TLS, SASL, ACLs and frequent reauthentication. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import type { Report } from '../src/tools/inspect/report'
@@ -9,6 +11,8 @@ import type { RunningKafka } from '../test/support/kafka'
 import { fewThreads } from '../test/support/kafka/properties'
 import { passwords, saslSessionMs, startSecuredKafka } from '../test/support/secured'
 import { until } from '../test/support/wait'
+import { temporaryDirectory } from '../test/support/watchdog'
+import { allWork, verdictsOf } from './check/command'
 
 type User = keyof typeof passwords
 
@@ -28,8 +32,9 @@ secured(`TLS, SASL and ACLs${javaMissing ? ` (${javaMissing})` : ''}`, () => {
   beforeAll(async () => {
     kafka = await startSecuredKafka({ properties })
     group = await GroupDriver.start(kafka, { topics: { orders: 4, audit: 2 }, events: ['HEARTBEAT'] })
-    await allowToDescribe('operator', ['GROUP', group.groupId], ['TOPIC', 'orders'], ['TOPIC', 'audit'])
-    await allowToDescribe('half', ['GROUP', group.groupId])
+    await allow('operator', 'DESCRIBE', ['GROUP', group.groupId], ['TOPIC', 'orders'], ['TOPIC', 'audit'])
+    await allow('half', 'DESCRIBE', ['GROUP', group.groupId])
+    await allow('reader', 'READ', ['GROUP', 'trial'], ['GROUP', 'hidden'], ['TOPIC', 'orders'])
     await group.add('a')
     await group.settled()
   })
@@ -38,15 +43,15 @@ secured(`TLS, SASL and ACLs${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     await kafka?.remove()
   })
 
-  /** Creates ACLs that allow `user` to DESCRIBE the resources, and waits until the broker has applied them. */
-  async function allowToDescribe(user: User, ...resources: ['GROUP' | 'TOPIC', string][]): Promise<void> {
+  /** Creates ACLs that allow `user` the operation on the resources, and waits until the broker has applied them. */
+  async function allow(user: User, operation: 'DESCRIBE' | 'READ', ...resources: ['GROUP' | 'TOPIC', string][]) {
     const acl = resources.map(([type, resourceName]) => ({
       resourceType: AclResourceTypes[type],
       resourceName,
       resourcePatternType: ResourcePatternTypes.LITERAL,
       principal: `User:${user}`,
       host: '*',
-      operation: AclOperationTypes.DESCRIBE,
+      operation: AclOperationTypes[operation],
       permissionType: AclPermissionTypes.ALLOW,
     }))
     const { admin } = group
@@ -109,6 +114,44 @@ secured(`TLS, SASL and ACLs${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     expect({ status, stdout }).toEqual({ status: 1, stdout: '' })
     expect(stderr).toMatch(message)
     expect(stderr.trimEnd().split('\n')).toHaveLength(1)
+  })
+
+  /** Runs `check` with a `--config` module that has the credentials of `user`. */
+  function checkAs(user: User, flags: string, password = passwords[user]) {
+    const config = join(temporaryDirectory('config'), 'kafka.cjs')
+    const sasl = { mechanism: 'plain', username: user, password }
+    writeFileSync(
+      config,
+      `module.exports = ${JSON.stringify({ ...kafka.credentials, brokers: kafka.brokers, sasl, reauthenticationThreshold: undefined })}`,
+    )
+    return runCommand(['check', '--config', config, ...flags.split(' ')], { KAFKAJS_LOG_LEVEL: 'debug' })
+  }
+
+  test('check: the permissions of a consumer are enough, and it says that it may not delete its group', async () => {
+    const { status, stdout, stderr } = await checkAs('reader', '--topic orders --group trial')
+    expect({ status, stderr, verdicts: verdictsOf(stdout) }).toEqual({ status: 0, stderr: '', verdicts: allWork })
+    expect(stdout).toContain('The group was not deleted: the broker answered GROUP_AUTHORIZATION_FAILED')
+    expect(stdout).not.toContain('reader')
+  })
+
+  test('check: a group keeps the offsets that the user cannot see', async () => {
+    const partitions = [{ partition: 0, offset: '1' }]
+    await group.admin.setOffsets({ groupId: 'hidden', topic: 'audit', partitions })
+    const { stdout } = await checkAs('reader', '--topic orders --group hidden')
+    expect(stdout).toContain('The group was not deleted, because it existed before')
+    const [kept] = await group.admin.fetchOffsets({ groupId: 'hidden', topics: ['audit'] })
+    expect(kept!.partitions).toContainEqual(expect.objectContaining(partitions[0]!))
+  })
+
+  test.each<[string, string, string | undefined, RegExp]>([
+    ['a denied topic', '--topic audit --group trial', undefined, /no permission to DESCRIBE topic "audit"/],
+    ['a denied random group', '--topic orders', undefined, /GROUP_AUTHORIZATION_FAILED.* give one with --group/],
+    ['a group that it may not look at', '--topic orders --group other', undefined, /is in use, so it is left alone/],
+    ['a wrong password', '--topic orders', 'guess', /the SASL authentication has failed/],
+  ])('check: %s gives one error line and exit status 1', async (_, flags, password, message) => {
+    const { status, stdout, stderr } = await checkAs('reader', flags, password)
+    expect({ status, verdicts: verdictsOf(stdout) }).toEqual({ status: 1, verdicts: {} })
+    expect(stderr.trimEnd().split('\n')).toEqual([expect.stringMatching(message)])
   })
 
   test('a member stays in its generation while its connections authenticate again', async () => {

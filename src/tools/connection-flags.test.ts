@@ -1,16 +1,16 @@
-import { readFileSync } from 'node:fs'
-import { expect, test } from '@jest/globals'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from '@jest/globals'
 import { connectionSettings } from './connection-flags'
+import { run } from './testing/run'
 
-test('reads connection settings from flags, and missing ones from the environment', () => {
+test('reads connection settings from flags, and missing ones from the environment', async () => {
   const flags = { group: 'g', brokers: 'a:9093, b', ssl: true, 'sasl-mechanism': 'SCRAM-SHA-512', 'sasl-username': 'u' }
-  expect(connectionSettings(flags, { KAFKA_BROKERS: 'c:1', KAFKA_SASL_PASSWORD: 'p', KAFKA_TIMEOUT: '7' })).toEqual({
-    groupId: 'g',
-    brokers: ['a:9093', 'b:9092'],
-    ssl: true,
-    sasl: { mechanism: 'scram-sha-512', username: 'u', password: 'p' },
-    timeoutMs: 7,
-  })
+  const env = { KAFKA_BROKERS: 'c:1', KAFKA_SASL_PASSWORD: 'p', KAFKA_TIMEOUT: '7' }
+  const sasl = { mechanism: 'scram-sha-512', username: 'u', password: 'p' }
+  const client = { brokers: ['a:9093', 'b:9092'], ssl: true, sasl }
+  expect(await connectionSettings(flags, env)).toMatchObject({ groupId: 'g', client, timeoutMs: 7 })
 })
 
 const file = __filename
@@ -22,6 +22,60 @@ test.each([
   [{ KAFKA_SSL: 'false' }, false],
   [{ KAFKA_SSL_CA: file }, { ca: pem }],
   [{ KAFKA_SSL_CERT: file, KAFKA_SSL_KEY: file }, identity],
-])('reads TLS settings from %j', (env, ssl) => {
-  expect(connectionSettings({ group: 'g', brokers: 'a' }, env).ssl).toEqual(ssl)
+])('reads TLS settings from %j', async (env, ssl) => {
+  expect((await connectionSettings({ group: 'g', brokers: 'a' }, env)).client.ssl).toEqual(ssl)
+})
+
+const folder = mkdtempSync(join(tmpdir(), 'config-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+let files = 0
+
+function moduleWith(source: string, extension = 'cjs'): string {
+  const path = join(folder, `${files++}.${extension}`)
+  writeFileSync(path, source)
+  return path
+}
+
+// jest cannot load ES modules, so integration/check/check.test.ts tries those.
+test.each([
+  "module.exports = { brokers: ['a:1'], clientId: 'mine' }",
+  "exports.default = { brokers: ['a:1'], clientId: 'mine' }",
+  "module.exports = Promise.resolve({ brokers: ['a:1'], clientId: 'mine' })",
+])('--config takes the options from: %s', async source => {
+  const { client } = await connectionSettings({ group: 'g', config: moduleWith(source) }, {})
+  expect(client).toMatchObject({ brokers: ['a:1'], clientId: 'mine' })
+})
+
+test('flags come before --config, and that before the environment', async () => {
+  const config = moduleWith("module.exports = { brokers: ['file:1'], sasl: { mechanism: 'oauthbearer' } }")
+  const env = { KAFKA_BROKERS: 'env:1', KAFKA_SSL: 'true', KAFKA_SASL_PASSWORD: 'p' }
+  const read = async (flags: object) => (await connectionSettings({ group: 'g', config, ...flags }, env)).client
+  expect(await read({})).toMatchObject({ brokers: ['file:1'], ssl: true })
+  expect((await read({})).sasl).toEqual({ mechanism: 'oauthbearer' })
+  expect(await read({ brokers: 'flag:1', 'sasl-mechanism': 'plain', 'sasl-username': 'u' })).toMatchObject({
+    brokers: ['flag:1'],
+    sasl: { mechanism: 'plain', username: 'u', password: 'p' },
+  })
+})
+
+test.each([
+  ['module.exports = { password: hunter2 }', 'cannot be loaded: it throws'],
+  ["module.exports = { password: 'a' hunter2 }", 'cannot be loaded: it throws'],
+  ["module.exports = Promise.reject('hunter2')", 'cannot be loaded: it throws'],
+  ["require('no-such-signer')", "Cannot find module 'no-such-signer'"],
+  ["module.exports = 'hunter2'", 'expected it to export the options of new Kafka()'],
+  ["module.exports = () => ({ brokers: ['a:1'] })", 'expected it to export the options of new Kafka()'],
+  ["exports.options = { brokers: ['a:1'] }", 'expected it to export the options of new Kafka()'],
+  ["exports.brokers = ['user:hunter2@a:1']", 'brokers: expected a list of "host:port"'],
+  ["exports.sasl = { password: 'hunter2' }", 'sasl: expected an object with a mechanism'],
+  ['exports.ssl = true', '--brokers is missing'],
+])('a bad --config gives exit status 2, and is not quoted: %s', async (source, message) => {
+  const result = await run(`inspect --group g --config ${moduleWith(source)}`)
+  expect(result).toEqual({ status: 2, stdout: '', stderr: expect.stringContaining(message) })
+  expect(result.stderr).not.toContain('hunter2')
+})
+
+test.each(['check --topic t', 'inspect', 'leave --instance i', 'lab'])('%s takes --config', async command => {
+  const stderr = expect.stringContaining('--config none.js: no such file')
+  expect(await run(`${command} --group g --config none.js`)).toMatchObject({ status: 2, stderr })
 })

@@ -1,12 +1,14 @@
 import { readFileSync } from 'node:fs'
-import type { SASLOptions } from 'kafkajs'
+import type { KafkaConfig, SASLOptions } from 'kafkajs'
 import { integerFlag, invalidFlag, oneOf, UsageError } from './command'
+import { loadConfig } from './config-file'
 
 const saslMechanisms = ['plain', 'scram-sha-256', 'scram-sha-512'] as const
 
 /** The flags of all commands that connect to a cluster, in the format that `parseArgs` of node:util takes. */
 export const connectionFlags = {
   group: { type: 'string' },
+  config: { type: 'string' },
   brokers: { type: 'string' },
   ssl: { type: 'boolean' },
   'ssl-ca': { type: 'string' },
@@ -18,7 +20,8 @@ export const connectionFlags = {
   timeout: { type: 'string' },
 } as const
 
-export const connectionHelp = `Connection (a missing flag is read from the environment variable in brackets):
+export const connectionHelp = `Connection (a missing flag is read from --config, or else from the environment variable in brackets):
+  --config FILE             a CommonJS or ES module that exports the options of kafkajs' new Kafka(), as for IAM or OAuth
   --brokers host:port,…     bootstrap brokers [KAFKA_BROKERS]
   --ssl                     TLS [KAFKA_SSL=true]
   --ssl-ca FILE             PEM of the CA that signed the brokers' certificates [KAFKA_SSL_CA]
@@ -34,18 +37,47 @@ type Flag = keyof typeof connectionFlags
 /** Returns a flag's value, falling back to its environment variable. */
 type Given = (flag: Flag) => string | undefined
 
-export type ConnectionSettings = ReturnType<typeof connectionSettings>
+export interface ConnectionSettings {
+  readonly groupId: string
+  readonly timeoutMs: number
+  /** The options for `new Kafka()`. */
+  readonly client: KafkaConfig
+}
 
-/** Reads connection settings from flags and environment. Throws a UsageError that names the invalid flag. */
-export function connectionSettings(values: { [flag in Flag]?: string | boolean | undefined }, env = process.env) {
+/**
+ * Reads the connection settings. Each of the options `brokers`, `ssl` and `sasl` comes from its flags if one is given,
+ * else from the module of `--config`, else from the environment. Throws a UsageError that names the invalid flag.
+ */
+export async function connectionSettings(
+  values: { [flag in Flag]?: string | boolean | undefined },
+  env = process.env,
+): Promise<ConnectionSettings> {
   if (!values.group) throw new UsageError('--group is missing')
   const given: Given = flag =>
     values[flag]?.toString() ?? (env[`KAFKA_${flag.toUpperCase().replaceAll('-', '_')}`] || undefined)
+  const timeoutMs = integerFlag('--timeout', 'milliseconds', given('timeout') ?? '10000', 1, 9_999_999)
+  const file = values.config === undefined ? {} : await loadConfig(String(values.config))
+  const fromFile = <Option extends 'brokers' | 'ssl' | 'sasl'>(option: Option) =>
+    Object.keys(values).some(flag => flag.startsWith(option)) ? undefined : file[option]
+  const sasl = fromFile('sasl') ?? saslOf(given)
+  const client = {
+    clientId: 'kafkajs-sticky-assignor',
+    connectionTimeout: timeoutMs / 6,
+    requestTimeout: timeoutMs,
+    ...file,
+    brokers: fromFile('brokers') ?? brokersOf(given),
+    ssl: fromFile('ssl') ?? sslOf(given),
+    ...(sasl && { sasl }),
+    // A log level would not silence kafkajs, because the variable KAFKAJS_LOG_LEVEL overrides it.
+    logCreator: () => () => {},
+  }
+  return { groupId: String(values.group), timeoutMs, client }
+}
+
+function brokersOf(given: Given): string[] {
   const brokers = (given('brokers') ?? '').split(',').flatMap(broker => broker.trim() || [])
   if (brokers.length === 0) throw new UsageError('--brokers is missing, and so is KAFKA_BROKERS')
-  const timeoutMs = integerFlag('--timeout', 'milliseconds', given('timeout') ?? '10000', 1, 9_999_999)
-  const groupId = String(values.group)
-  return { groupId, brokers: brokers.map(withPort), ssl: sslOf(given), sasl: saslOf(given), timeoutMs }
+  return brokers.map(withPort)
 }
 
 function withPort(broker: string): string {

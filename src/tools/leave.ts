@@ -18,7 +18,7 @@ ${connectionHelp}`,
     const { values } = parseArgs({ args, options: { ...connectionFlags, instance: { type: 'string' } } })
     const { instance } = values
     if (!instance) throw new UsageError('--instance is missing: give the groupInstanceId of the member')
-    const connection = new GroupConnection(connectionSettings(values))
+    const connection = new GroupConnection(await connectionSettings(values))
     await connection.run(() => removeMember(connection, instance)).finally(() => connection.close())
     await write(io.stdout, `${printable(instance)} has left the group ${printable(connection.settings.groupId)}\n`)
     return 0

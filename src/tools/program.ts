@@ -1,4 +1,5 @@
 import { StickyAssignorError } from '../errors'
+import { checkCommand as check } from './check'
 import { type Command, CommandError, type Io, UsageError, write } from './command'
 import { inspectCommand as inspect } from './inspect'
 import { labCommand as lab } from './lab'
@@ -6,7 +7,7 @@ import { leaveCommand as leave } from './leave'
 import { planCommand as plan } from './plan'
 import { printable } from './printable'
 
-const commands = new Map<string, Command>(Object.entries({ plan, inspect, leave, lab }))
+const commands = new Map<string, Command>(Object.entries({ check, plan, inspect, leave, lab }))
 
 const help = `Usage: kafkajs-sticky-assignor <command> [options]
 

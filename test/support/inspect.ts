@@ -1,17 +1,19 @@
 /** Runs the package's built command-line tool (`kafkajs-sticky-assignor inspect` and others) in a child process. */
-import { execFile } from 'node:child_process'
+import { type ChildProcess, execFile } from 'node:child_process'
 import { join } from 'node:path'
 import type { Report } from '../../src/tools/inspect/report'
 import type { GroupDriver } from './driver'
 import { root } from './root'
 import { childEnv } from './watchdog'
 
-export function runCommand(args: string[], env?: NodeJS.ProcessEnv) {
+/** @param started gets the process, for example to send it a signal. */
+export function runCommand(args: string[], env?: NodeJS.ProcessEnv, started?: (child: ChildProcess) => void) {
   const command = [join(root, 'dist/tools/main.js'), ...args]
   return new Promise<{ status: number; stdout: string; stderr: string }>(resolve => {
-    execFile(process.execPath, command, { env: childEnv(env) }, (error, stdout, stderr) =>
+    const child = execFile(process.execPath, command, { env: childEnv(env) }, (error, stdout, stderr) =>
       resolve({ status: error ? Number(error.code) : 0, stdout, stderr }),
     )
+    started?.(child)
   })
 }
 

@@ -5,7 +5,13 @@ import { run } from './cache'
 import { type KafkaOptions, type RunningKafka, startKafka } from './kafka'
 import { temporaryDirectory } from './watchdog'
 
-export const passwords = { admin: 'admin-pw', operator: 'operator-pw', half: 'half-pw', nobody: 'nobody-pw' }
+export const passwords = {
+  admin: 'admin-pw',
+  operator: 'operator-pw',
+  half: 'half-pw',
+  reader: 'reader-pw',
+  nobody: 'nobody-pw',
+}
 
 /** How long a SASL session lasts. kafkajs renews it 10 s early, so a client like `inspect` has 6 s without renewal. */
 export const saslSessionMs = 16_000

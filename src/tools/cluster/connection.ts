@@ -21,8 +21,14 @@ export class GroupConnection {
   readonly cluster: Cluster
   readonly coordinator: Coordinator
 
-  /** @throws CommandError if the kafkajs package is not installed. */
-  constructor(readonly settings: ConnectionSettings) {
+  /**
+   * @param explain turns a failure into the error that `run` throws
+   * @throws CommandError if the kafkajs package is not installed.
+   */
+  constructor(
+    readonly settings: ConnectionSettings,
+    private readonly explain = clusterError,
+  ) {
     const kafkajs = clusterOf(settings)
     repair(kafkajs)
     // A connection is closed if it is silent for a third of the session timeout. A tool has no session. The value
@@ -48,13 +54,13 @@ export class GroupConnection {
       const finished = await within(connected, ms)
       if (finished) return finished.result
     } catch (error) {
-      const failure = clusterError(error, settings)
-      if (failure.code !== 'STICKY_ERR_UNREACHABLE' || settings.brokers.length === 1) throw failure
+      const failure = this.explain(error, settings)
+      if (failure.code !== 'STICKY_ERR_UNREACHABLE' || this.bootstrapCount === 1) throw failure
       // A connection error can only come from bootstrap(), as later ones are retried until the timeout. bootstrap()
       // tries all bootstrap brokers but throws only the last error, so the message says that all of them failed.
       throw new CommandError(failure.code, `none of the brokers can be reached; the last one tried: ${failure.message}`)
     }
-    const why = coordinator.lastFailure ? `: ${clusterError(coordinator.lastFailure, settings).message}` : ''
+    const why = coordinator.lastFailure ? `: ${this.explain(coordinator.lastFailure, settings).message}` : ''
     const message = `no response for group ${JSON.stringify(settings.groupId)} within ${ms} ms${why}`
     throw new CommandError('STICKY_ERR_TIMEOUT', message)
   }
@@ -65,9 +71,15 @@ export class GroupConnection {
       try {
         return this.cluster.update(await this.cluster.send(null, broker => broker.metadata([offsetsTopic])))
       } catch (error) {
-        if (attempts >= this.settings.brokers.length || kindOf(error) !== 'unreachable') throw error
+        if (attempts >= this.bootstrapCount || kindOf(error) !== 'unreachable') throw error
       }
     }
+  }
+
+  /** The number of bootstrap brokers. A function's list is not known, so it gets a typical cluster's three attempts. */
+  private get bootstrapCount(): number {
+    const { brokers } = this.settings.client
+    return Array.isArray(brokers) ? brokers.length : 3
   }
 
   close(): void {
@@ -80,28 +92,19 @@ export class GroupConnection {
  * Creates a kafkajs client and returns its internal Cluster object. kafkajs exposes that object only to the assigners
  * of a consumer, so this function creates a consumer that never connects, with an assigner that captures the object.
  */
-function clusterOf({ groupId, brokers, ssl, sasl, timeoutMs }: ConnectionSettings): KafkaJSCluster {
-  const { Kafka, logLevel, PartitionAssigners } = loadKafkajs()
-  const kafka = new Kafka({
-    clientId: 'kafkajs-sticky-assignor',
-    brokers,
-    ssl,
-    ...(sasl && { sasl }),
-    connectionTimeout: timeoutMs / 6,
-    requestTimeout: timeoutMs,
-    logLevel: logLevel.NOTHING,
-  })
+function clusterOf({ groupId, client }: ConnectionSettings): KafkaJSCluster {
+  const { Kafka, PartitionAssigners } = loadKafkajs()
   let cluster: unknown
   const capture: PartitionAssigner = config => {
     cluster = config.cluster
     return PartitionAssigners.roundRobin(config)
   }
-  kafka.consumer({ groupId, partitionAssigners: [capture], allowAutoTopicCreation: false })
+  new Kafka(client).consumer({ groupId, partitionAssigners: [capture], allowAutoTopicCreation: false })
   return cluster as KafkaJSCluster
 }
 
 /** Loads kafkajs only when a command connects, so that `plan` and `lab` also work where kafkajs is not installed. */
-function loadKafkajs(): typeof import('kafkajs') {
+export function loadKafkajs(): typeof import('kafkajs') {
   try {
     return require('kafkajs') as typeof import('kafkajs')
   } catch (error) {

@@ -19,8 +19,8 @@ test.each([
   [new errors.KafkaJSConnectionClosedError('Closed', { host: 'a', port: 1 }), 'UNREACHABLE', 'want TLS or SASL?'],
   [createErrorFromCode(35), 'CLUSTER', '(UNSUPPORTED_VERSION)'],
   [undefined, 'CLUSTER', 'undefined'],
-])('explains %p as %s: %s', (thrown, code, message) => {
-  const error = clusterError(thrown, connectionSettings({ group: 'g', brokers: 'a:1' }, {}))
+])('explains %p as %s: %s', async (thrown, code, message) => {
+  const error = clusterError(thrown, await connectionSettings({ group: 'g', brokers: 'a:1' }, {}))
   expect(error.code).toBe(`STICKY_ERR_${code}`)
   expect(error.message).toContain(message)
 })

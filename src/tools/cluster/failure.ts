@@ -42,7 +42,7 @@ const reasons: Record<string, string> = {
 }
 
 /** Converts an error of kafkajs into a one-line explanation for the user. */
-export function clusterError(thrown: unknown, { groupId, ssl, brokers }: ConnectionSettings): CommandError {
+export function clusterError(thrown: unknown, { groupId, client: { ssl, brokers } }: ConnectionSettings): CommandError {
   if (thrown instanceof CommandError) return thrown
   const failure = rootCause(thrown)
   const { name, type, broker, message } = failure
@@ -54,7 +54,7 @@ export function clusterError(thrown: unknown, { groupId, ssl, brokers }: Connect
     return new CommandError('STICKY_ERR_AUTHENTICATION', `the broker refuses to authenticate: ${message}`)
   if (name.startsWith('KafkaJSConnection') && broker) {
     const reason = connectionReason(failure, ssl !== false)
-    const named = brokers.includes(broker) ? '' : ' (from advertised.listeners)'
+    const named = Array.isArray(brokers) && !brokers.includes(broker) ? ' (from advertised.listeners)' : ''
     return new CommandError('STICKY_ERR_UNREACHABLE', `broker ${broker}${named} cannot be reached: ${reason}`)
   }
   return new CommandError('STICKY_ERR_CLUSTER', type ? `${message} (${type})` : message)

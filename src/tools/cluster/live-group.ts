@@ -32,7 +32,11 @@ export function readGroup(connection: GroupConnection, extraTopics: string[], ms
  */
 const minAttemptsIfDead = 5
 
-async function describeWhenStable({ cluster, coordinator }: GroupConnection, end: number): Promise<GroupDescription> {
+/** Describes the group. While that rebalances, or may wrongly look `Dead`, waits up to half the time until `end`. */
+export async function describeWhenStable(
+  { cluster, coordinator }: GroupConnection,
+  end: number,
+): Promise<GroupDescription> {
   const groupIds = [coordinator.groupId]
   let waitUntil: number | undefined
   for (let attempts = 1; ; attempts++) {

@@ -85,7 +85,7 @@ function readFlags(args: string[]) {
 
 async function inspect(flags: Flags): Promise<Report> {
   const { changes, strategy, claims, reasons, save } = flags
-  const connection = new GroupConnection(connectionSettings(flags))
+  const connection = new GroupConnection(await connectionSettings(flags))
   const named = [...changes.add.flatMap(({ topics }) => topics ?? []), ...changes.partitions.keys()]
   const group = await readGroup(connection, named).finally(() => connection.close())
   const hasChanges = changes.add.length + changes.remove.length + changes.partitions.size > 0
@@ -103,7 +103,7 @@ async function inspect(flags: Flags): Promise<Report> {
 }
 
 async function replay({ changes, strategy, reasons, ...flags }: Flags, file: string): Promise<Report> {
-  for (const other of ['group', 'brokers', 'save', 'claims'] as const)
+  for (const other of ['group', 'brokers', 'config', 'save', 'claims'] as const)
     if (flags[other] !== undefined) throw new UsageError(`--${other} cannot be combined with --replay`)
   const saved = parseJson(await readFile(file, 'utf8').catch(fileError(`cannot read ${file}`)))
   const request = isObject(saved) ? { ...saved, reasons, ...(strategy && { strategy }) } : saved

@@ -40,13 +40,13 @@ export const labCommand: Command = {
   help,
   async run(args, io) {
     const { values } = parseArgs({ args, options })
-    const { host, group, brokers, interval } = values
+    const { host, group, brokers, config, interval } = values
     if (host === '') throw invalidFlag('--host', 'an address or a host name', host)
     const port = integerFlag('--port', 'a number', values.port, 0, 65_535)
     const intervalMs = integerFlag('--interval', 'milliseconds', interval ?? '1000', 100, 9_999_999)
-    if (!group && (group ?? brokers ?? interval) !== undefined)
+    if (!group && (group ?? brokers ?? config ?? interval) !== undefined)
       throw new UsageError('--group is missing: name the group to watch')
-    const poller = group ? new GroupPoller(connectionSettings(values), intervalMs) : undefined
+    const poller = group ? new GroupPoller(await connectionSettings(values), intervalMs) : undefined
     const pages = { '/': await readPage(poller ? 'live.html' : 'index.html'), '/lab': await readPage('index.html') }
     try {
       // Read the group once before serving, so that a wrong broker address or group id ends the command with an error.

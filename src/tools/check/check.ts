@@ -1,0 +1,170 @@
+import { topicErrors } from '../../cluster/requests'
+import { counted } from '../../report/topics'
+import { within } from '../../timing'
+import { GroupConnection } from '../cluster/connection'
+import { CommandError, UsageError } from '../command'
+import type { ConnectionSettings } from '../connection-flags'
+import { type Feature, type Finding, fails, lineOf, untested } from './findings'
+import { CheckGroup } from './group'
+import { deleteGroup, findCoordinator, hasOffsets, useOf } from './own-group'
+import { safeError } from './safe-text'
+import { Aborted, TimedOut, TimeLimit } from './time-limit'
+import { handOver, join, removeCrashed, restartStatic, type Trial } from './trials'
+import { findEpochEnd } from './truncation'
+
+/** The time for the first two members, which may each need several slow sign-ins. */
+const joinMs = 35_000
+/** The time for each later trial. It is well below the members' session of 30 s, whose end must not pass for success. */
+const trialMs = 15_000
+/** The time in which the members leave at the end, and again for deleting the group. */
+const cleanUpMs = 5000
+
+const noAnswer = 'the broker has not answered'
+
+export interface CheckRequest {
+  readonly settings: ConnectionSettings
+  readonly topic: string
+  /** False if the group's name is random, so that nobody else can be using it. */
+  readonly isGroupNamed: boolean
+  /** Ends the trials. Its reason is printed for those that are left. The clean-up still follows. */
+  readonly signal: AbortSignal
+  print(line: string): void
+}
+
+/** One run of the command `check`. */
+export class Check {
+  private readonly connection: GroupConnection
+
+  constructor(private readonly request: CheckRequest) {
+    this.connection = new GroupConnection(request.settings, safeError)
+  }
+
+  /**
+   * Prints the findings, and returns whether sticky assignment and cooperative rebalancing work.
+   *
+   * @throws UsageError if the topic is missing or the group is in use, and CommandError if that cannot be found out.
+   */
+  async run(): Promise<boolean> {
+    const { settings, topic, print } = this.request
+    try {
+      const partitionCount = await this.countPartitions()
+      const mayDelete = await this.claimGroup()
+      const brokers = counted(this.connection.cluster.brokers.size, 'broker')
+      print(`${brokers}, topic ${topic} with ${counted(partitionCount, 'partition')}, group ${settings.groupId}`)
+      print('')
+      const group = new CheckGroup(settings, topic, partitionCount)
+      try {
+        return await this.tryFeatures(group)
+      } finally {
+        await within(group.stop(), cleanUpMs)
+        print('')
+        print(mayDelete ? await this.cleanUp() : 'The group was not deleted, because it existed before.')
+      }
+    } finally {
+      this.connection.close()
+    }
+  }
+
+  private async countPartitions(): Promise<number> {
+    const { topic } = this.request
+    const { cluster } = this.connection
+    const metadata = await this.ask(() => cluster.sendToAny(broker => broker.metadata([topic])))
+    const { topicErrorCode, partitionMetadata = [] } = metadata.topicMetadata[0] ?? {}
+    if (topicErrorCode === topicErrors.unauthorized)
+      throw new CommandError('STICKY_ERR_NO_PERMISSION', `no permission to DESCRIBE topic "${topic}"`)
+    if (partitionMetadata.length === 0) throw new UsageError(`--topic: the cluster has no topic "${topic}"`)
+    cluster.update(metadata)
+    return partitionMetadata.length
+  }
+
+  /** Throws unless the group is free. Returns whether it is new, and so may be deleted afterwards. */
+  private async claimGroup(): Promise<boolean> {
+    const { connection } = this
+    const { settings, isGroupNamed } = this.request
+    const group = `group ${JSON.stringify(settings.groupId)}`
+    if (!isGroupNamed) {
+      // A missing permission shows here at once. A consumer would retry for 10 s.
+      await this.ask(
+        () => findCoordinator(connection),
+        `cannot use the ${group}; if ACLs limit the names of groups, give one with --group`,
+      )
+      return true
+    }
+    const use = await this.ask(
+      () => useOf(connection),
+      `cannot tell whether the ${group} is in use, so it is left alone`,
+    )
+    if (use === 'none' || use === 'empty') return use === 'none'
+    throw new UsageError(`--group: the ${group} has ${use}; check needs a group that nothing else uses`)
+  }
+
+  /** Sends the requests that come before the trials, within `--timeout`. Any failure ends the command. */
+  private async ask<Result>(work: () => Promise<Result>, consequence?: string): Promise<Result> {
+    try {
+      return await new TimeLimit(Number.POSITIVE_INFINITY, this.request.signal).wait(this.connection.run(work), '')
+    } catch (error) {
+      const problem = this.explain(error)
+      throw new CommandError('STICKY_ERR_CLUSTER', consequence ? `${problem}: ${consequence}` : problem)
+    }
+  }
+
+  private async tryFeatures(group: CheckGroup): Promise<boolean> {
+    const { connection } = this
+    const { topic, signal, print } = this.request
+    const report = (feature: Feature, finding: Finding) => print(lineOf(feature, finding))
+    // This needs no group, so it runs beside the other trials, however long those take.
+    const epochEnd = findEpochEnd(connection, topic, error => this.explain(error))
+    const truncation = new TimeLimit(trialMs, signal).wait(epochEnd, noAnswer).catch(error => this.findingOf(error))
+
+    const [sticky, cooperative] = await join(group, new TimeLimit(joinMs, signal)).catch(error => {
+      void group.stop()
+      const finding = { ...this.findingOf(error), missed: 'no consumer with this package would get records' }
+      return [finding, finding] as const
+    })
+    const warnings = group.takeWarnings()
+    report('sticky assignment', { ...sticky, warnings })
+    report('cooperative rebalance', { ...cooperative, warnings })
+    report('hand-over', await this.attempt(group, handOver))
+    // A broker that mistakes instance ids can hold the group up for a whole session, so that trial comes last.
+    const removal = await this.attempt(group, (_, limit) => removeCrashed(group, limit, connection))
+    report('static membership', await this.attempt(group, restartStatic))
+    report('removal of a crashed member', removal)
+    report('detection of truncated logs', await truncation)
+    return sticky.verdict === 'works' && cooperative.verdict === 'works'
+  }
+
+  /** Runs a trial once the group is settled, so that it is not blamed for what an earlier one has left behind. */
+  private async attempt(group: CheckGroup, trial: Trial): Promise<Finding> {
+    const { signal } = this.request
+    const notReady = () => untested(signal.aborted ? String(signal.reason) : 'it needs a working group')
+    if (group.running.length === 0) return notReady()
+    const finding = await group
+      .settled(new TimeLimit(trialMs, signal))
+      .then(() => trial(group, new TimeLimit(trialMs, signal)).catch(error => this.findingOf(error)), notReady)
+    return { ...finding, warnings: group.takeWarnings() }
+  }
+
+  private findingOf(error: unknown): Finding {
+    return error instanceof Aborted ? untested(error.message) : fails(this.explain(error))
+  }
+
+  /** Deletes the group, and says how that went. */
+  private async cleanUp(): Promise<string> {
+    const { connection } = this
+    const deleting = async () => {
+      // The members of `check` commit nothing.
+      if (this.request.isGroupNamed && (await hasOffsets(connection)))
+        return 'The group was not deleted, because another consumer has committed offsets to it.'
+      await deleteGroup(connection)
+      return 'The group was deleted.'
+    }
+    return new TimeLimit(cleanUpMs)
+      .wait(deleting(), noAnswer)
+      .catch(error => `The group was not deleted: ${this.explain(error)}. Kafka drops it by itself once it is empty.`)
+  }
+
+  private explain(error: unknown): string {
+    return (error instanceof Aborted || error instanceof TimedOut ? error : safeError(error, this.request.settings))
+      .message
+  }
+}

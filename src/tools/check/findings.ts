@@ -1,0 +1,36 @@
+/** The features that `check` tries, each with what a service would miss without it. */
+export const features = {
+  'sticky assignment': 'a rebalance moves more partitions than it has to',
+  'cooperative rebalance': 'all partitions pause in a rebalance, as in stock kafkajs',
+  'hand-over': 'a deploy moves each partition about twice, and onWarmUp cannot prepare it',
+  'static membership': 'groupInstanceId is of no use, and should not be set',
+  'removal of a crashed member': 'partitions wait for sessionTimeout after a crash, as in stock kafkajs',
+  'detection of truncated logs': 'an unclean leader election can hide new records, as in stock kafkajs',
+} as const
+
+export type Feature = keyof typeof features
+
+export interface Finding {
+  readonly verdict: 'works' | 'fails' | 'untested'
+  /** What was observed. */
+  readonly seen: string
+  /** What a service would miss, if that is more than the feature. */
+  readonly missed?: string
+  /** The warnings that the consumers have logged meanwhile. */
+  readonly warnings?: readonly string[]
+}
+
+export const works = (seen: string): Finding => ({ verdict: 'works', seen })
+export const fails = (seen: string): Finding => ({ verdict: 'fails', seen })
+export const untested = (seen: string): Finding => ({ verdict: 'untested', seen })
+
+const featureWidth = Math.max(...Object.keys(features).map(name => name.length))
+
+export function lineOf(
+  feature: Feature,
+  { verdict, seen, missed = features[feature], warnings = [] }: Finding,
+): string {
+  const logged = warnings.length > 0 ? `; logged: ${warnings.join(', ')}` : ''
+  const result = verdict === 'fails' ? `. As a result, ${missed}` : ''
+  return `${feature.padEnd(featureWidth)}  ${verdict.padEnd('untested'.length)}  ${seen}${logged}${result}`
+}

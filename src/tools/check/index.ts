@@ -1,0 +1,54 @@
+import { randomUUID } from 'node:crypto'
+import { parseArgs } from 'node:util'
+import { legalName } from '../../cluster/requests'
+import { type Command, invalidFlag, UsageError } from '../command'
+import { connectionFlags, connectionHelp, connectionSettings } from '../connection-flags'
+import { printable } from '../printable'
+import { Check } from './check'
+
+/** When the trials are ended, counted from the start of the command. With the clean-up, that is under a minute. */
+const trialsEndMs = 45_000
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
+const help = `Usage: kafkajs-sticky-assignor check --brokers host:port,… --topic NAME [--group ID] [options]
+
+Runs consumers in a group of their own, and says which features of this package work on the cluster. It writes to no
+topic, commits no offset, prints no record and no secret, and takes under a minute. The exit status is 0 if sticky
+assignment and cooperative rebalancing work.
+
+Options:
+  --topic NAME              an existing topic, best one with records and several partitions
+  --group ID                the group, if ACLs limit its name; it must have no members or offsets. Default: a random name
+
+${connectionHelp}`
+
+export const checkCommand: Command = {
+  summary: 'try which features work on a cluster',
+  help,
+  async run(args, io) {
+    const { values } = parseArgs({ args, options: { ...connectionFlags, topic: { type: 'string' } } })
+    const { topic, group = `kafkajs-sticky-assignor-check-${randomUUID().slice(0, 8)}` } = values
+    if (!topic) throw new UsageError('--topic is missing')
+    if (!legalName.test(topic)) throw invalidFlag('--topic', 'the name of a topic', topic)
+    // Nothing waits for a write, so that a closed pipe cannot keep the group from being deleted.
+    const print = (line: string) => void io.stdout.write(`${printable(line)}\n`)
+    const ending = new AbortController()
+    const timer = setTimeout(() => ending.abort('the time for the check is up'), trialsEndMs)
+    const interrupt = () => ending.abort('interrupted')
+    try {
+      const settings = await connectionSettings({ ...values, group })
+      const isGroupNamed = values.group !== undefined
+      const check = new Check({ settings, topic, isGroupNamed, signal: ending.signal, print })
+      // A second signal is ignored too: npx passes on the Ctrl-C that the terminal has sent to this process already.
+      for (const signal of signals) process.on(signal, interrupt)
+      print(versions())
+      return (await check.run()) ? 0 : 1
+    } finally {
+      clearTimeout(timer)
+      for (const signal of signals) process.off(signal, interrupt)
+    }
+  },
+}
+
+const versions = () =>
+  `kafkajs-sticky-assignor ${require('../../../package.json').version}, kafkajs ${require('kafkajs/package.json').version}, Node ${process.versions.node}`

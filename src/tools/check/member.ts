@@ -1,0 +1,115 @@
+import { connect, isIP, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import type { Consumer, ISocketFactory } from 'kafkajs'
+import {
+  type Assignor,
+  type AssignorOptions,
+  cooperativeStickyAssignor,
+  type LogFields,
+  type PartitionsEvent,
+  type RebalanceReport,
+} from '../../index'
+import { loadKafkajs } from '../cluster/connection'
+import type { ConnectionSettings } from '../connection-flags'
+import { kafkaErrorsIn } from './safe-text'
+
+/**
+ * A consumer as a service would create it, with kafkajs' default timeouts. Its topic is paused and it never commits, so
+ * it takes part in rebalances, but fetches no record and leaves no offset behind.
+ */
+export class CheckMember {
+  readonly assignor: Assignor
+  readonly rounds: RebalanceReport[] = []
+  /** The ids of the partitions that it has now. */
+  readonly held = new Set<number>()
+  /** The id of each partition that it has had to give up, in order. */
+  readonly gaveUp: number[] = []
+  /** What has ended the consumer, if anything has. */
+  failure: unknown
+  private isCutOff = false
+  private stopping: Promise<void> | undefined
+  private readonly consumer: Consumer
+  private readonly sockets = new Set<Socket>()
+
+  /** Starts the consumer. `onWarning` gets the name of each warning that it logs, with the Kafka errors in it. */
+  constructor(
+    { groupId, client }: ConnectionSettings,
+    topic: string,
+    options: AssignorOptions,
+    onWarning: (warning: string) => void,
+  ) {
+    const release = ({ partitions }: PartitionsEvent) => {
+      for (const id of partitions[topic] ?? []) if (this.held.delete(id)) this.gaveUp.push(id)
+    }
+    const warn = (fields: LogFields, message: string) => {
+      const errors = kafkaErrorsIn(message).join(', ')
+      if (this.isRunning) onWarning(`${fields.event}${errors && ` (${errors})`}`)
+    }
+    this.assignor = cooperativeStickyAssignor({
+      ...options,
+      onStop: 'leave',
+      stateDirectory: false,
+      logger: { info() {}, warn, error: warn },
+      onRebalance: report => void this.rounds.push(report),
+      onPartitionsAssigned: ({ partitions }) => {
+        for (const id of partitions[topic] ?? []) this.held.add(id)
+      },
+      onPartitionsRevoked: release,
+      onPartitionsLost: release,
+    })
+    const { Kafka } = loadKafkajs()
+    this.consumer = new Kafka({ ...client, socketFactory: this.tracking(client.socketFactory ?? openSocket) }).consumer(
+      {
+        groupId,
+        partitionAssigners: [this.assignor],
+        allowAutoTopicCreation: false,
+        retry: { restartOnFailure: async () => false },
+      },
+    )
+    this.consumer.on(this.consumer.events.CRASH, ({ payload }) => (this.failure ??= payload.error))
+    this.start(topic).catch(error => (this.failure ??= error))
+  }
+
+  get isRunning(): boolean {
+    return !this.isCutOff && !this.stopping
+  }
+
+  /** Closes its sockets and lets it open no more. To the broker, that is a killed process. */
+  cutOff(): void {
+    this.isCutOff = true
+    for (const socket of this.sockets) socket.destroy(new Error('cut off'))
+  }
+
+  /** Leaves the group, also after `cutOff()`. Never rejects. */
+  stop(): Promise<void> {
+    this.isCutOff = false
+    this.stopping ??= this.consumer.disconnect().catch(() => {})
+    return this.stopping
+  }
+
+  private async start(topic: string): Promise<void> {
+    const { consumer } = this
+    await consumer.connect()
+    await consumer.subscribe({ topics: [topic] })
+    if (this.stopping) return consumer.disconnect()
+    const running = consumer.run({ autoCommit: false, eachBatch: async () => {} })
+    // kafkajs allows `pause()` only after `run()` was called. The consumer has not joined yet.
+    consumer.pause([{ topic }])
+    await running
+  }
+
+  private tracking(open: ISocketFactory): ISocketFactory {
+    return address => {
+      if (this.isCutOff) throw new Error('cut off')
+      const socket = open(address)
+      this.sockets.add(socket)
+      return socket.once('close', () => this.sockets.delete(socket))
+    }
+  }
+}
+
+/** Stands in for kafkajs' default `socketFactory`, which it does not export. */
+const openSocket: ISocketFactory = ({ host, port, ssl, onConnect }) =>
+  ssl
+    ? connectTls({ host, port, ...(isIP(host) === 0 && { servername: host }), ...ssl }, onConnect)
+    : connect({ host, port }, onConnect)

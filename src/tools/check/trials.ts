@@ -1,0 +1,103 @@
+/** What `check` does with its group. Each trial begins with the members that the one before has left running. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { counted } from '../../report/topics'
+import type { GroupConnection } from '../cluster/connection'
+import { type Finding, fails, untested, works } from './findings'
+import type { CheckGroup } from './group'
+import type { CheckMember } from './member'
+import type { TimeLimit } from './time-limit'
+
+export type Trial = (group: CheckGroup, limit: TimeLimit) => Promise<Finding>
+
+/** How long a group has to stay without a round to count as undisturbed. A member learns of one within a second. */
+const quietMs = 2000
+
+const partitions = (count: number) => counted(count, 'partition')
+const hasExactly = ({ held }: CheckMember, ids: number[]) => held.size === ids.length && ids.every(id => held.has(id))
+
+/** A second member joins the first. Returns the findings for sticky assignment and for cooperative rebalancing. */
+export async function join(group: CheckGroup, limit: TimeLimit): Promise<[Finding, Finding]> {
+  const first = group.add({ version: 'old' })
+  await group.settled(limit)
+  const second = group.add()
+  await group.settled(limit)
+  const count = group.partitionCount
+  const moved = second.held.size
+  // With two members, any even split moves half. So it also counts whether the leader has got the first one's claims.
+  const plan = group.plans.find(({ members }) => members === 2)
+  const moves = `a second member joined, and ${moved} of ${partitions(count)} moved`
+  const sticky = () => {
+    if (plan?.balanceBefore.max !== count) return fails('the leader did not learn which partitions a member had')
+    return moved <= count / 2 ? works(moves) : fails(`${moves}, where ${Math.floor(count / 2)} would do`)
+  }
+  const interrupted = new Set(first.gaveUp.filter(id => first.held.has(id))).size
+  const cooperative = () => {
+    if (first.rounds.some(({ protocol }) => protocol === 'eager')) return fails('the broker chose an eager protocol')
+    if (interrupted > 0) return fails(`the first member had to give up ${partitions(interrupted)} that stayed with it`)
+    return works(`the first member kept ${partitions(first.held.size)} throughout`)
+  }
+  return [sticky(), cooperative()]
+}
+
+/** A member of a new version replaces the first one, as in a deploy. */
+export async function handOver(group: CheckGroup, limit: TimeLimit): Promise<Finding> {
+  const old = group.running[0]!
+  const ids = [...old.held]
+  const successor = group.add({ version: 'new' })
+  try {
+    await group.settled(limit)
+    if (successor.assignor.status().handOver !== 'waiting') return fails('the new member did not wait for the old one')
+    const { outcome } = await limit.wait(old.assignor.handOver(), 'handOver() has not returned')
+    if (outcome !== 'complete') return fails(`handOver() ended with "${outcome}"`)
+  } finally {
+    void old.stop()
+  }
+  await group.settled(limit)
+  if (!hasExactly(successor, ids)) return fails('the new member did not get exactly the partitions of the old one')
+  return works(`${partitions(ids.length)} went straight from an old member to its successor`)
+}
+
+/** A member with a `groupInstanceId` is killed, and another starts with the same id. */
+export async function restartStatic(group: CheckGroup, limit: TimeLimit): Promise<Finding> {
+  const options = { groupInstanceId: 'kafkajs-sticky-assignor-check' }
+  const killed = group.add(options)
+  await group.settled(limit)
+  const ids = [...killed.held]
+  const { generation } = killed.rounds.at(-1)!
+  const others = group.running.filter(member => member !== killed)
+  const isDisturbed = () =>
+    others.some(({ assignor }) => assignor.status().state !== 'consuming') ||
+    group.running.some(({ rounds }) => rounds.some(round => round.generation > generation))
+  killed.cutOff()
+  const restarted = group.add(options)
+  await limit.until(
+    () => restarted.rounds.length > 0 || restarted.failure !== undefined || isDisturbed(),
+    () => 'the restarted member has not joined',
+  )
+  if (restarted.failure) throw restarted.failure
+  if (!isDisturbed()) await sleep(quietMs)
+  if (isDisturbed()) return fails('the group rebalanced when a member restarted with its groupInstanceId')
+  if (!hasExactly(restarted, ids)) return fails('the restarted member did not get its partitions back')
+  return works(`a member restarted with its ${partitions(ids.length)}, and the group did not rebalance`)
+}
+
+/** A member is killed, and gets the LeaveGroup that a restarted process sends for its dead predecessor. */
+export async function removeCrashed(
+  group: CheckGroup,
+  limit: TimeLimit,
+  { coordinator }: GroupConnection,
+): Promise<Finding> {
+  if (group.running.length < 2) return untested('it needs the second member of the hand-over')
+  const killed = group.running.find(({ held }) => held.size > 0)!
+  const { groupId, memberId } = killed.rounds.at(-1)!
+  const count = killed.held.size
+  killed.cutOff()
+  try {
+    const leaving = coordinator.sendWithRetries(broker => broker.leaveGroup({ groupId, memberId }))
+    await limit.wait(leaving, 'the broker has not answered a LeaveGroup for another member')
+    await group.settled(limit)
+    return works(`its ${partitions(count)} moved without waiting for its session to end`)
+  } finally {
+    void killed.stop()
+  }
+}

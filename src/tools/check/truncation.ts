@@ -1,0 +1,82 @@
+import { type Address, type Broker, errorOf, type PartitionResults } from '../../cluster/requests'
+import type { GroupConnection } from '../cluster/connection'
+import { CommandError } from '../command'
+import { type Finding, fails, untested, works } from './findings'
+
+/** The special timestamps with which ListOffsets asks for the start and the end of a log. */
+const [earliest, latest] = [-2, -1]
+
+/**
+ * Does what a consumer does after a change of leader (KIP-320): it takes the leader epoch from the last batch of a
+ * partition, and asks where that epoch ends. This batch is all that `check` fetches, and it is not decoded.
+ *
+ * @param explain describes a failed request
+ */
+export async function findEpochEnd(
+  { cluster }: GroupConnection,
+  topic: string,
+  explain: (error: unknown) => string,
+): Promise<Finding> {
+  let batch: Awaited<ReturnType<typeof lastBatch>>
+  try {
+    batch = await lastBatch(cluster, topic)
+  } catch (error) {
+    return untested(`no record batch could be read: ${explain(error)}`)
+  }
+  // A topic without records has no epoch to ask for. Every log begins in epoch 0 or later, so that one has an end too.
+  const empty = { leader: cluster.leaderOf(topic, 0) ?? null, partition: 0, lastEpoch: 0, nextOffset: 0n }
+  const { leader, partition, lastEpoch: epoch, nextOffset } = batch ?? empty
+  if (epoch < 0) return fails('the record batches have no leader epoch')
+  try {
+    const topics = [{ topic, partitions: [{ partition, epoch }] }]
+    const { responses } = await cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics }))
+    const result = responses[0]?.partitions[0]
+    if (!result) return fails('the broker does not offer OffsetForLeaderEpoch v3, or its response is empty')
+    if (result.error) throw result.error
+    if (BigInt(result.offset) < 0n)
+      return (batch ? fails : untested)(
+        `OffsetForLeaderEpoch names no end for the epoch ${batch ? 'of the last record' : 'of an empty partition'}`,
+      )
+    if (BigInt(result.offset) < nextOffset) return fails(`OffsetForLeaderEpoch ends epoch ${epoch} before its records`)
+    return works(`the broker says where a leader epoch ends${batch ? '' : ' (the topic has no record to compare)'}`)
+  } catch (error) {
+    return fails(`OffsetForLeaderEpoch: ${explain(error)}`)
+  }
+}
+
+/** Fetches the last batch of the first partition that has one. Throws if none has, and a broker could not be asked. */
+async function lastBatch(cluster: GroupConnection['cluster'], topic: string) {
+  let failure: unknown
+  for (const leader of cluster.brokers.values()) {
+    const ids = cluster.partitions(topic).flatMap(each => (each.leader === leader.nodeId ? each.partitionId : []))
+    try {
+      const batch = ids.length > 0 && (await cluster.send(leader, broker => lastBatchOn(broker, leader, topic, ids)))
+      if (batch) return batch
+    } catch (error) {
+      failure = error
+    }
+  }
+  if (failure) throw failure
+  return undefined
+}
+
+async function lastBatchOn(broker: Broker, leader: Address, topic: string, ids: number[]) {
+  const offsetsAt = async (timestamp: number) => {
+    const topics = [{ topic, partitions: ids.map(partition => ({ partition, timestamp })) }]
+    const known = resultsOf(await broker.listOffsets({ isolationLevel: 0, topics })).filter(({ error }) => !error)
+    return new Map(known.map(({ partition, offset }) => [partition, BigInt(offset)]))
+  }
+  const [starts, ends] = [await offsetsAt(earliest), await offsetsAt(latest)]
+  const [partition, end] = [...ends].find(([id, end]) => end > (starts.get(id) ?? end)) ?? []
+  if (partition === undefined || end === undefined) return undefined
+  // A broker returns the first batch even if it exceeds `maxBytes` (KIP-74).
+  const topics = [{ topic, partitions: [{ partition, fetchOffset: String(end - 1n), maxBytes: 1 }] }]
+  const settings = { maxWaitTime: 500, minBytes: 1, maxBytes: 1, isolationLevel: 0, rackId: '' }
+  const [fetched] = resultsOf(await broker.fetch({ ...settings, topics }))
+  if (errorOf(fetched)) throw errorOf(fetched)
+  const { lastEpoch, nextOffset } = fetched!
+  if (nextOffset < 0n) throw new CommandError('STICKY_ERR_CLUSTER', 'the response to a Fetch was empty')
+  return { leader, partition, lastEpoch, nextOffset }
+}
+
+const resultsOf = <Result>({ responses }: PartitionResults<Result>) => responses.flatMap(({ partitions }) => partitions)

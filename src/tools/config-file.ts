@@ -1,0 +1,65 @@
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { KafkaConfig } from 'kafkajs'
+import { within } from '../timing'
+import { UsageError } from './command'
+import { isObject } from './fields'
+
+/** How long a module may take to load, for example because it fetches a secret. */
+const loadMs = 10_000
+
+const isAddress = (broker: unknown) => typeof broker === 'string' && /^[^\s:/]+:\d{1,5}$/.test(broker)
+
+/** The options that decide whether a client can connect: what each has to be, and the test for that. */
+const expected: Record<string, [string, (value: unknown) => boolean]> = {
+  brokers: [
+    'a list of "host:port", or a function',
+    value => typeof value === 'function' || (Array.isArray(value) && value.length > 0 && value.every(isAddress)),
+  ],
+  ssl: ['a boolean or an object', value => typeof value === 'boolean' || isObject(value)],
+  sasl: ['an object with a mechanism', value => isObject(value) && typeof value.mechanism === 'string'],
+  socketFactory: ['a function', value => typeof value === 'function'],
+}
+
+/**
+ * Runs the CommonJS or ES module of `--config`, and returns the options for `new Kafka()` that it exports.
+ *
+ * @throws UsageError if it cannot be loaded or exports something else. The message quotes nothing from the file.
+ */
+export async function loadConfig(file: string): Promise<Partial<KafkaConfig>> {
+  const invalid = (problem: string) => new UsageError(`--config ${file}: ${problem}`)
+  const path = resolve(file)
+  if (!existsSync(path)) throw invalid('no such file')
+  const loading = exportOf(path).then(options => ({ options }))
+  const loaded = await within(loading, loadMs).catch(error => {
+    throw invalid(`cannot be loaded: ${describe(error)}`)
+  })
+  if (!loaded) throw invalid(`has not loaded within ${loadMs / 1000} s`)
+  const { options } = loaded
+  const names = Object.keys(expected)
+  if (!isObject(options) || !names.some(name => name in options))
+    throw invalid(`expected it to export the options of new Kafka(), with at least one of ${names.join(', ')}`)
+  for (const [name, [what, isValid]] of Object.entries(expected))
+    if (options[name] != null && !isValid(options[name])) throw invalid(`${name}: expected ${what}`)
+  return options
+}
+
+/** Returns a module's default export, or else all its exports. Awaits an exported promise. */
+async function exportOf(path: string): Promise<unknown> {
+  let exported: { default?: unknown } | undefined
+  try {
+    exported = require(path)
+  } catch (error) {
+    if (!/^ERR_REQUIRE_(ESM|ASYNC_MODULE)$/.test(Object(error).code)) throw error
+    exported = await import(pathToFileURL(path).href)
+  }
+  return exported?.default ?? exported
+}
+
+/** Leaves the error's message out, as a password can be in it: a syntax error quotes the source. */
+function describe(error: unknown): string {
+  const { code, message } = Object(error)
+  if (/MODULE_NOT_FOUND$/.test(code)) return String(message).split('\n')[0]!
+  return `it throws${error instanceof Error ? ` (${error.name})` : ''}; run it with node to see why`
+}
