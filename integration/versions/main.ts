@@ -1,51 +1,78 @@
-/** npx tsx integration/versions/main.ts: runs each scenario on several Kafka releases, and prints a table. */
+/** npx tsx integration/versions/main.ts: runs each scenario on several brokers, and prints a table. */
 import { deepEqual } from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import markdownTable from 'markdown-table'
 import { GroupDriver } from '../../test/support/driver'
-import { startKafka } from '../../test/support/kafka'
+import { type KafkaAddress, startKafka } from '../../test/support/kafka'
+import { type RunningBroker, startKfake, startTansu, tansuVersion } from '../../test/support/kafka/other-brokers'
 import { needsZooKeeper } from '../../test/support/kafka/process'
 import { runMain } from '../../test/support/run-main'
 import { scenarios } from './scenarios'
 
+interface Broker {
+  readonly name: string
+  /** Whether a scenario is first run with stock kafkajs, and left out if that fails. On Apache Kafka all must pass. */
+  readonly triesStock?: boolean
+  start(): Promise<RunningBroker>
+}
+
 const versions = ['2.4.1', '2.8.2', '3.4.1', '3.9.1', '4.0.2', '4.4.0']
+
+const apacheKafka = (version: string): Broker => ({
+  name: `Kafka ${version}, ${needsZooKeeper(version) ? 'ZooKeeper' : 'KRaft'}`,
+  start: () => startKafka({ version, asProcesses: true }),
+})
+
+const otherBrokers: Record<string, Broker> = {
+  kfake: { name: 'kfake', triesStock: true, start: startKfake },
+  tansu: { name: `Tansu ${tansuVersion}`, triesStock: true, start: startTansu },
+}
+
+/** Returns the brokers that `--only` names: `kafka` for all its releases, one release, `kfake` or `tansu`. */
+function brokersOf(only: string): Broker[] {
+  if (only === 'kafka') return versions.map(apacheKafka)
+  return [otherBrokers[only] ?? apacheKafka(versions.find(version => version.startsWith(`${only}.`)) ?? only)]
+}
 
 /** @returns the exit status: 1 if a scenario has failed. */
 async function main(args: string[]): Promise<number> {
   const { only } = parseArgs({ args, options: { only: { type: 'string' } } }).values
-  const chosen = only ? [versions.find(version => version.startsWith(`${only}.`)) ?? only] : versions
   const rows: string[][] = []
-  for (const version of chosen)
-    rows.push([version, needsZooKeeper(version) ? 'ZooKeeper' : 'KRaft', ...(await runOn(version))])
-  const heads = ['Kafka', 'with', ...Object.keys(scenarios)]
-  console.log(markdownTable([heads, ...rows]))
+  for (const broker of (only?.split(',') ?? ['kafka', ...Object.keys(otherBrokers)]).flatMap(brokersOf))
+    rows.push([broker.name, ...(await runOn(broker))])
+  console.log(markdownTable([['Broker', ...Object.keys(scenarios)], ...rows]))
   return rows.flat().includes('failed') ? 1 : 0
 }
 
-async function runOn(version: string): Promise<string[]> {
-  console.log(`Kafka ${version}`)
-  const kafka = await startKafka({ version, asProcesses: true })
+async function runOn(broker: Broker): Promise<string[]> {
+  console.log(broker.name)
+  const running = await broker.start()
   try {
-    const outcomes = Object.entries(scenarios).map(async ([name, scenario]) => {
-      const topic = name.replaceAll(' ', '-')
-      // `transactions` gets no background traffic, because it produces its own records and checks their offsets.
-      const traffic = name === 'transactions' ? 0 : 24
-      const group = await GroupDriver.start(kafka, { topics: { [topic]: 12 }, traffic })
-      try {
-        await scenario(group, topic)
-        await group.everyRecordOnce()
-        for (const { config, crashes } of group.members) if (config.assigner !== 'stock') deepEqual(crashes, [])
-        return 'passed'
-      } catch (error) {
-        console.error(`Kafka ${version}, ${name}:`, error, `\n${group.describe()}`)
-        return 'failed'
-      } finally {
-        await group.close()
-      }
+    const outcomes = Object.keys(scenarios).map(async name => {
+      if (broker.triesStock && !(await passes(running, name, 'stock'))) return 'stock fails'
+      return (await passes(running, name, 'cooperative-sticky')) ? 'passed' : 'failed'
     })
     return await Promise.all(outcomes)
   } finally {
-    await kafka.remove()
+    await running.remove()
+  }
+}
+
+async function passes(kafka: KafkaAddress, name: string, assigner: 'stock' | 'cooperative-sticky'): Promise<boolean> {
+  const topic = `${name.replaceAll(' ', '-')}-${assigner}`
+  // `transactions` gets no background traffic, because it produces its own records and checks their offsets.
+  const traffic = name === 'transactions' ? 0 : 24
+  const group = await GroupDriver.start(kafka, { topics: { [topic]: 12 }, traffic, assigner })
+  try {
+    await scenarios[name as keyof typeof scenarios](group, topic)
+    await group.everyRecordOnce()
+    for (const { config, crashes } of group.members) if (config.assigner !== 'stock') deepEqual(crashes, [])
+    return true
+  } catch (error) {
+    console.error(`${name}, with ${assigner}:`, error, `\n${group.describe()}`)
+    return false
+  } finally {
+    await group.close()
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * The scenarios that `npx tsx integration/versions/main.ts` runs on each Kafka release. Each scenario gets a new
- * consumer group and a topic with twelve partitions.
+ * The scenarios that `npx tsx integration/versions/main.ts` runs on each broker. Each scenario gets a new consumer group
+ * and a topic with twelve partitions. A group of stock kafkajs goes through the same steps, and only has to keep working.
  */
 import { deepEqual, equal } from 'node:assert/strict'
 import { clientOf } from '../../test/support/broker-view'
@@ -9,6 +9,8 @@ import { until } from '../../test/support/wait'
 
 const ours = 'cooperative-sticky'
 const stock = 'stock'
+
+const runsStock = (group: GroupDriver) => group.options.assigner === stock
 
 /** Waits until the group is stable, and then until every running member has started to handle another record. */
 async function working(group: GroupDriver) {
@@ -25,7 +27,8 @@ const loseMember = (how: 'terminate' | 'kill') => async (group: GroupDriver) => 
   await group.add('a', 'b', 'c')
   const { leader } = await working(group)
   await leader[how]()
-  equal((await working(group)).moved, 4)
+  const { moved } = await working(group)
+  if (!runsStock(group)) equal(moved, 4)
 }
 
 async function join(group: GroupDriver, topic: string): Promise<void> {
@@ -34,7 +37,9 @@ async function join(group: GroupDriver, topic: string): Promise<void> {
   const revoked = () => members.flatMap(({ callbacks }) => callbacks).flatMap(call => call.partitions[topic] ?? [])
   const before = revoked().length
   await group.add('c')
-  equal((await working(group)).moved, 4)
+  const { moved } = await working(group)
+  if (runsStock(group)) return
+  equal(moved, 4)
   equal(revoked().length - before, 4)
 }
 
@@ -42,13 +47,13 @@ export async function changeOverAndBack(group: GroupDriver): Promise<void> {
   await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigner: stock })))
   await working(group)
   const protocols: string[] = []
-  for (const assigner of [ours, stock] as const)
+  for (const assigner of [runsStock(group) ? stock : ours, stock] as const)
     for (const member of group.running) {
       await member.terminate()
       await group.addWith(`${member.name}-next`, { assigner })
       protocols.push((await working(group)).protocol)
     }
-  deepEqual(protocols, ['RoundRobinAssigner', ours, 'RoundRobinAssigner', 'RoundRobinAssigner'])
+  if (!runsStock(group)) deepEqual(protocols, ['RoundRobinAssigner', ours, 'RoundRobinAssigner', 'RoundRobinAssigner'])
 }
 
 export const withInstanceId = (groupInstanceId: string) => ({
@@ -60,15 +65,18 @@ export const withInstanceId = (groupInstanceId: string) => ({
 
 /** @param order the first member to join is the leader. `command` runs `stays`, which must not have to rejoin. */
 export async function restartStaticMember(group: GroupDriver, order = ['stays', 'killed'], command?: string[]) {
+  // Stock kafkajs has no instance ids, so its group waits for the killed member's usual session.
+  const configOf = runsStock(group) ? () => ({}) : withInstanceId
   for (const name of order) {
-    await group.addWith(name, withInstanceId(name), name === 'stays' ? command : undefined)
+    await group.addWith(name, configOf(name), name === 'stays' ? command : undefined)
     await working(group)
   }
   const [stays, killed] = [group.member('stays'), group.member('killed')]
   const joins = stays.joins.length
   await killed.kill()
-  const restarted = await group.addWith('restarted', withInstanceId('killed'))
+  const restarted = await group.addWith('restarted', configOf('killed'))
   await working(group)
+  if (runsStock(group)) return
   deepEqual(restarted.assignment, killed.assignment)
   equal(stays.joins.length, joins)
 }

@@ -25,5 +25,5 @@ export async function areInSync(admin: Admin, topics: string[]): Promise<boolean
   const metadata = await admin.fetchTopicMetadata({ topics })
   return metadata.topics
     .flatMap(({ partitions }) => partitions)
-    .every(({ leader, isr, replicas }) => leader > 0 && isr.length === replicas.length)
+    .every(({ leader, isr, replicas }) => leader >= 0 && isr.length === replicas.length)
 }

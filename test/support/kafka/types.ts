@@ -40,6 +40,8 @@ export interface KafkaAddress {
   /** The properties that a Java client needs to connect, if the brokers require TLS and SASL. */
   readonly javaCredentials?: Record<string, string>
   readonly brokers: string[]
+  /** True if the broker's description of a group lacks the members' assignments. */
+  readonly hidesAssignments?: boolean
   /**
    * Set only if Kafka runs in containers: their image, the Docker network that another container has to join, and the
    * brokers' addresses in it. A container that carries `labels` is removed together with the cluster.
