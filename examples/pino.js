@@ -1,23 +1,27 @@
 'use strict'
-// Writes the log lines of this package and those of kafkajs to one pino logger.
+// Writes the log lines of this package and those of kafkajs to one pino logger. The field `logger` tells them apart.
 // Run it with: BROKERS=host:port node examples/pino.js
 const { hostname } = require('node:os')
-const { Kafka } = require('kafkajs')
-const pino = require('pino')
+const { Kafka, logLevel } = require('kafkajs')
+const { pino } = require('pino')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
 const logger = pino({ base: { service: 'orders' } })
-const kafkajsLogger = logger.child({ from: 'kafkajs' })
+
 const kafka = new Kafka({
   clientId: `${hostname()}-${process.pid}`,
   brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(','),
-  // kafkajs' level labels are pino's method names in upper case. pino writes its own timestamp.
-  logCreator:
-    () =>
-    ({ namespace, label, log: { message, timestamp, ...fields } }) =>
-      kafkajsLogger[label.toLowerCase()]({ namespace, ...fields }, message),
+  logCreator: () => entry => {
+    // pino writes its own timestamp.
+    const { message, timestamp, ...fields } = entry.log
+    const line = { namespace: entry.namespace, ...fields }
+    if (entry.level === logLevel.ERROR) logger.error(line, message)
+    else if (entry.level === logLevel.WARN) logger.warn(line, message)
+    else if (entry.level === logLevel.INFO) logger.info(line, message)
+    else logger.debug(line, message)
+  },
 })
-const assignor = cooperativeStickyAssignor({ logger: logger.child({ from: 'assignor' }) })
+const assignor = cooperativeStickyAssignor({ logger: logger.child({ logger: 'assignor' }) })
 const consumer = kafka.consumer({ groupId: 'with-pino', partitionAssigners: [assignor] })
 
 async function main() {

@@ -74,8 +74,8 @@ test('minimal.js: two processes share the topic, and leave on SIGINT', async () 
 test('pino.js: the lines of the assignor and of kafkajs are pino records', async () => {
   const program = start('pino.js')
   await settled('with-pino', 1)
-  await prints(program, /"from":"assignor".*"event":"rebalance".*"partitions":12/)
-  await prints(program, /"from":"kafkajs".*Consumer has joined the group/)
+  await prints(program, /"logger":"assignor".*"event":"rebalance".*"partitions":12/)
+  await prints(program, /"logger":"kafkajs".*Consumer has joined the group/)
   expect(program.output.filter(line => parseRecord(line) === undefined)).toEqual([])
 })
 

@@ -1,5 +1,5 @@
 /** Pastes the README's example into a new TypeScript project, compiles it there, and runs it against a real broker. */
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeAll, expect, test } from '@jest/globals'
 import { stableMembers } from '../test/support/broker-view'
@@ -28,10 +28,13 @@ beforeAll(async () => {
   const packages = join(project, 'node_modules')
   mkdirSync(packages)
   symlinkSync(root, join(packages, 'kafkajs-sticky-assignor'))
-  for (const name of ['kafkajs', '@types']) symlinkSync(join(root, 'node_modules', name), join(packages, name))
+  for (const name of ['kafkajs', 'pino', '@types']) symlinkSync(join(root, 'node_modules', name), join(packages, name))
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
   for (const [name, code] of Object.entries(variants))
     writeFileSync(join(project, `${name}.ts`), code.replace('localhost:9092', broker!).replaceAll('orders', name))
+  // This one is only compiled.
+  const pinoExample = readFileSync(join(root, 'examples/pino.js'), 'utf8')
+  writeFileSync(join(project, 'pino.ts'), pinoExample.replace(/^const (.*) = require\((.*)\)$/gm, 'import $1 from $2'))
   for (const args of [['--init'], []])
     await run(join(root, 'node_modules/.bin/tsc'), args, { cwd: project }).catch(({ stdout }) => {
       throw new Error(stdout)

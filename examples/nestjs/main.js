@@ -19,7 +19,7 @@ Payload()(Orders.prototype, 'handle', 0)
 Ctx()(Orders.prototype, 'handle', 1)
 
 const assignor = cooperativeStickyAssignor({
-  // Anything that differs between releases, such as a commit hash. In a Kubernetes Deployment, leave it out.
+  // Only for trying a hand-over by hand. In a Kubernetes Deployment, leave it unset: the pod's name has a better one.
   version: process.env.VERSION,
   onRebalance: ({ assigned }) => console.log('mine now', JSON.stringify(assigned)),
 })

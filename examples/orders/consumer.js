@@ -19,6 +19,7 @@ if (!choices[ASSIGNOR]) throw new Error(`ASSIGNOR must be one of ${Object.keys(c
 
 const assignor = choices[ASSIGNOR]({
   logger,
+  // Docker Compose gives a container no version. In a Kubernetes Deployment, leave this unset.
   version: VERSION,
   // How long a new version waits for an old one to stop. In the walkthrough, that is up to whoever is typing.
   handOverTimeoutMs: Number(WAIT_MS),

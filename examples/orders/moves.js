@@ -1,7 +1,7 @@
 'use strict'
-// Watches the two groups of side-by-side.js, and prints how many partitions each change of their members has moved.
-// It asks the broker, and does not use this package. So that there is something to see, it first has a visitor join the
-// three consumers and leave again.
+// Watches the two groups of side-by-side.js, and prints how many partitions each change of their members has moved,
+// and for how long a partition has paused. It asks the broker, and does not use this package. So that there is something
+// to see, it first has a visitor join the three consumers and leave again.
 const { fork } = require('node:child_process')
 const { setTimeout: sleep } = require('node:timers/promises')
 const { AssignerProtocol } = require('kafkajs')
@@ -18,6 +18,9 @@ class Group {
   before = []
   moved = 0
   total = 0
+  /** Each partition's committed offset, and since when it is that. Orders keep coming, so it grows unless it is paused. */
+  commits = new Map()
+  longestPauseMs = 0
 
   constructor(id) {
     this.id = id
@@ -34,6 +37,16 @@ class Group {
       return { memberId, clientId, count: ids.length }
     })
     this.members = assigned.reduce((sum, { count }) => sum + count, 0) === partitions ? assigned : []
+    await this.readCommits()
+  }
+
+  async readCommits() {
+    const [committed] = await admin.fetchOffsets({ groupId: this.id, topics: [topic] })
+    for (const { partition, offset } of committed.partitions) {
+      const last = this.commits.get(partition)
+      if (last?.offset === offset) this.longestPauseMs = Math.max(this.longestPauseMs, Date.now() - last.since)
+      else this.commits.set(partition, { offset, since: Date.now() })
+    }
   }
 
   get names() {
@@ -64,6 +77,8 @@ class Group {
   endChange() {
     this.total += this.moved
     this.moved = 0
+    this.commits.clear()
+    this.longestPauseMs = 0
     this.before = this.members
   }
 }
@@ -96,8 +111,9 @@ async function reportChange(isOver = () => true) {
   await change(isOver)
   const what = `${ours.members.length} consumers (${ours.describeChange()})`
   const moves = `this package moved ${ours.moved}, kafkajs' default ${stock.moved}`
+  const pauses = both.map(({ longestPauseMs }) => `${Math.round(longestPauseMs / 1000)} s`).join(' and ')
   for (const group of both) group.endChange()
-  console.log(`${what}: ${moves}; in total ${ours.total} and ${stock.total}`)
+  console.log(`${what}: ${moves}; in total ${ours.total} and ${stock.total}; longest pause ${pauses}`)
 }
 
 async function main() {

@@ -65,6 +65,8 @@ testWithCompose('the walkthrough shows the moves that it promises (needs an engi
   expect(withStock).toBeGreaterThan(21)
   const withoutNumbers = (text: string) => text.replace(/\d+/g, 'N')
   expect(withoutNumbers(codeBlocks(page, 'text')[0]!)).toContain(withoutNumbers(changes[0]![0]))
+  const [ourPause, stockPause] = /restarted.*longest pause (\d+) s and (\d+) s/.exec(output)!.slice(1).map(Number)
+  expect(ourPause).toBeLessThan(stockPause!)
   expect(output).toContain('takes back 3 partitions')
   expect(output.match(/took over 4 partitions/g)).toHaveLength(3)
   expect(output).not.toMatch(/pull|error/i)

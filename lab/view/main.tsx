@@ -64,7 +64,8 @@ const Notes = () => (
   <section class="notes faint" aria-label="Notes">
     <p>
       A partition stops until every member has noticed the rebalance. That takes up to one heartbeat interval: 3 s in
-      kafkajs, 1 s with cooperativeStickyAssignor. After a crash, the session has to time out first.
+      kafkajs, 1 s with cooperativeStickyAssignor. After a crash, the session has to time out first, unless the consumer
+      uses this package and restarts on the same host.
     </p>
     <p>
       A live group gets the same partition counts, but its random member ids decide who gets which partitions. Keys: ←

@@ -1,7 +1,10 @@
 /** A bar table that shows, for each strategy, how many partitions moved and how many paused in the whole scenario. */
 
 import { totalOf } from '../model/simulate'
-import { runs } from './state'
+import { runs, state } from './state'
+
+/** kafkajs' default `sessionTimeout`, in seconds. The partitions of a crashed consumer wait that long for a rebalance. */
+const sessionTimeout = 30
 
 export function Scores() {
   const rows = runs.map(run => ({ ...run, ...totalOf(run.outcomes) }))
@@ -9,6 +12,8 @@ export function Scores() {
   const mostStopped = Math.max(1, ...rows.map(({ stopped }) => stopped))
   // Each strategy starts a step from its own last assignment, so their minima can differ.
   const minima = new Set(rows.flatMap(({ refusal, least }) => (refusal ? [] : least)))
+  const hasCrash = state.scenario.steps.flat().some(action => action.do === 'crash')
+  const noticedAfter = hasCrash ? sessionTimeout : 0
   return (
     <section class="scores card" aria-label="Scores">
       <table>
@@ -16,7 +21,7 @@ export function Scores() {
           <tr>
             <th scope="col">All steps together</th>
             <th scope="col">Partitions that moved {minima.size === 1 && `(least possible: ${[...minima]})`}</th>
-            <th scope="col">Partitions that stopped</th>
+            <th scope="col">Partitions that stopped {hasCrash && `(${sessionTimeout} s to notice a crash)`}</th>
             <th scope="col" class="wide-only">
               Most on one consumer
             </th>
@@ -38,7 +43,7 @@ export function Scores() {
                     {moved > least && `${moved - least} too many`}
                   </Score>
                   <Score total={stopped} least={least} most={mostStopped}>
-                    {stopped > 0 && `up to ${setup.strategy === 'cooperative-sticky' ? 1 : 3} s each`}
+                    {stopped > 0 && `for up to ${noticedAfter + (setup.strategy === 'cooperative-sticky' ? 1 : 3)} s`}
                   </Score>
                   <td class="wide-only">
                     <b>{peak}</b>
