@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals'
 import type { RebalanceReport } from '../report/rebalance-report'
-import { Callbacks } from './callbacks'
+import { Callbacks, onRebalanceMs } from './callbacks'
 import { after, fakeGroup, never, t } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 import { ReportedGroup } from './testing/reported-group'
@@ -42,11 +42,11 @@ test('partition callbacks run one after the other, and their time is reported on
 
 test.each([
   [{}, []],
-  [{ onRebalance: never }, ['onRebalance did not finish within 30000 ms; the group continues']],
+  [{ onRebalance: never }, [`onRebalance did not finish within ${onRebalanceMs} ms; the group continues`]],
 ])('onRebalance is optional, and is logged if it hangs (%#)', async (options, messages) => {
   const { callbacks, lines } = fakeGroup(options)
   callbacks.rebalanced({} as RebalanceReport)
-  await jest.advanceTimersByTimeAsync(30_000)
+  await jest.advanceTimersByTimeAsync(onRebalanceMs)
   const fields = { event: 'callback-failed', callback: 'onRebalance' }
   expect(lines).toMatchObject(messages.map(message => ({ level: 'error', fields, message })))
 })

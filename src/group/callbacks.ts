@@ -7,7 +7,7 @@ import { timers, within } from '../timing'
 import type { Reporter } from './reporter'
 
 /** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */
-const onRebalanceMs = 30_000
+export const onRebalanceMs = 30_000
 
 export type PartitionsCallbackName = 'onPartitionsAssigned' | 'onPartitionsRevoked' | 'onPartitionsLost'
 

@@ -1,5 +1,5 @@
 import { beforeEach, expect, jest, test } from '@jest/globals'
-import { retriableError } from '../cluster/failures'
+import { backoffMs, retriableError } from '../cluster/failures'
 import { now } from '../timing'
 import { JoinBackoff } from './join-backoff'
 import { withFakeTimers } from './testing/fake-timers'
@@ -13,9 +13,9 @@ beforeEach(() => {
 test('the wait after a failed join doubles until one succeeds', () => {
   const backoff = new JoinBackoff()
   const fail = () => [backoff.failed(retriableError('down')), backoff.retryAt - now()]
-  expect([...fail(), ...fail()]).toEqual([1, 50, 2, 100])
+  expect([...fail(), ...fail()]).toEqual([1, backoffMs(1), 2, backoffMs(2)])
   backoff.joined()
-  expect(fail()).toEqual([1, 50])
+  expect(fail()).toEqual([1, backoffMs(1)])
 })
 
 test('a member joins at once after three refusals, and backs off after more, until a heartbeat gets through', () => {
@@ -27,7 +27,7 @@ test('a member joins at once after three refusals, and backs off after more, unt
     jest.advanceTimersByTime(waitMs)
     return waitMs
   }
-  expect([0, 0, 0, 0, 30, 500].map(waitAfter)).toEqual([0, 0, 0, 50, 70, 0])
+  expect([0, 0, 0, 0, 30, backoffMs(3) + 1].map(waitAfter)).toEqual([0, 0, 0, backoffMs(1), backoffMs(2) - 30, 0])
   backoff.confirmed()
   expect(waitAfter(0)).toBe(0)
 })

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import type { AssignorOptions } from '../options'
-import { leaveGroup } from './leave'
+import { lastPlanMs, leaveGroup, memberIdMs, timeoutMs } from './leave'
 import { type FakeGroup, fakeGroup, fakeMember, kafkaError, never } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
@@ -27,7 +27,7 @@ test.each<[AssignorOptions, boolean, boolean]>([
 test.each([
   ['REBALANCE_IN_PROGRESS', { remains: false, ms: 0, left: ['a'] }],
   ['GROUP_LOAD_IN_PROGRESS', { remains: true, ms: 0, left: [] }],
-  [null, { remains: true, ms: 3000, left: [] }],
+  [null, { remains: true, ms: timeoutMs, left: [] }],
 ])('a static member whose last heartbeat gets the response %s', async (type, expected) => {
   const member = fakeMember({ groupInstanceId: 'pod' })
   member.broker.heartbeat.mockImplementation(type ? () => Promise.reject(kafkaError(type)) : never)
@@ -42,7 +42,7 @@ test('a fenced member neither leaves nor remains', async () => {
 
 test.each<[string, number, string[], (member: FakeGroup) => unknown]>([
   ['nothing', 0, [], () => {}],
-  ['its member id in vain', 500, [], ({ membership }) => (membership.isInRound = true)],
+  ['its member id in vain', memberIdMs, [], ({ membership }) => (membership.isInRound = true)],
   [
     'its member id',
     50,
@@ -52,10 +52,10 @@ test.each<[string, number, string[], (member: FakeGroup) => unknown]>([
       setTimeout(() => (coordinator.memberId = 'a'), 40)
     },
   ],
-  ['the response to its plan', 500, [], ({ membership }) => (membership.isSendingPlan = true)],
+  ['the response to its plan', lastPlanMs, [], ({ membership }) => (membership.isSendingPlan = true)],
   [
     'the response to LeaveGroup',
-    3000,
+    timeoutMs,
     ['a'],
     ({ coordinator, broker }) => {
       coordinator.memberId = 'a'

@@ -1,5 +1,5 @@
 import { expect, jest, test } from '@jest/globals'
-import type { MemberState } from './membership'
+import { catchUpMs, lateMs, type MemberState } from './membership'
 import { fakeGroup, fakeMember } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
@@ -38,12 +38,12 @@ test('each change of state is published and timed once, and the first reason to 
 })
 
 test.each([
-  [30_000, 3000, 0, { isHeartbeatLate: false }],
-  [30_000, 3001, 0, { isHeartbeatLate: true }],
+  [30_000, lateMs, 0, { isHeartbeatLate: false }],
+  [30_000, lateMs + 1, 0, { isHeartbeatLate: true }],
   [6000, 2000, 0, { isHeartbeatLate: false }],
   [6000, 2001, 0, { isHeartbeatLate: true }],
-  [6000, 6000, 4000, { hasSession: true, mayConsume: true, mayCommit: true }],
-  [6000, 6000, 4001, { hasSession: true, mayConsume: false, mayCommit: false }],
+  [6000, 6000, 1000 + lateMs, { hasSession: true, mayConsume: true, mayCommit: true }],
+  [6000, 6000, 1001 + lateMs, { hasSession: true, mayConsume: false, mayCommit: false }],
   [6000, 6001, 0, { hasSession: false, mayConsume: false, mayCommit: true }],
   [90_000, 60_000, 0, { hasLease: true, mayConsume: true }],
   [90_000, 60_001, 0, { hasLease: false, mayConsume: false, hasSession: true }],
@@ -61,12 +61,12 @@ test.each([
   },
 )
 
-test('handlers wait for a late heartbeat until it is acknowledged, or once for 250 ms', async () => {
+test('handlers wait for a late heartbeat until it is acknowledged, or once for a moment', async () => {
   const { membership, coordinator } = fakeMember()
-  jest.advanceTimersByTime(5000)
-  setTimeout(() => membership.changed.notify(), 100)
-  expect(await timed(membership.catchUpHeartbeat())).toEqual([undefined, 250])
-  jest.advanceTimersByTime(3000)
+  jest.advanceTimersByTime(2 * lateMs)
+  setTimeout(() => membership.changed.notify(), catchUpMs / 2)
+  expect(await timed(membership.catchUpHeartbeat())).toEqual([undefined, catchUpMs])
+  jest.advanceTimersByTime(lateMs)
   expect(await timed(membership.catchUpHeartbeat())).toEqual([undefined, 0])
   jest.advanceTimersByTime(1)
   void membership.heartbeatDue

@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals'
 import type { PartitionsEvent } from '../options'
-import { Ownership } from './ownership'
+import { commitTimeoutMs, Ownership } from './ownership'
 import { after, fakeConsumer, fakeMember, never, t } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
@@ -102,14 +102,17 @@ test('no record is handled until onPartitionsLost has finished, or half a sessio
   expect(partitions.active).toHaveLength(1)
 })
 
-test('a member waits for a commit without a limit, but for only 10 s once it stops', async () => {
+test('a member waits for a commit without a limit, but not once it stops', async () => {
   const { ownership, partitions, consumer, membership, lines } = await start()
   consumer.flush.mockImplementation(never)
   partitions.revokeAll()
   ownership.releaseIdle()
   await pass(60_000)
   membership.enter('leaving')
-  expect(await timed(membership.changed.until(() => partitions.held.length === 0))).toEqual([undefined, 10_010])
-  const fields = { event: 'commit-failed', timeoutMs: 10_000 }
+  expect(await timed(membership.changed.until(() => partitions.held.length === 0))).toEqual([
+    undefined,
+    commitTimeoutMs + 10,
+  ])
+  const fields = { event: 'commit-failed', timeoutMs: commitTimeoutMs }
   expect(lines).toMatchObject([{ level: 'warn', fields, message: expect.stringContaining('handled again') }])
 })
