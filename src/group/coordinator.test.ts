@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals'
 import type { Cluster } from '../cluster/cluster'
-import { connectionClosed } from '../cluster/failures'
+import { backoffMs, connectionClosed } from '../cluster/failures'
 import type { Broker } from '../cluster/requests'
 import { Coordinator, isOfInstance } from './coordinator'
 import { after, type FakeGroup, fakeGroup, fakeMember, host, joined, kafkaError, never } from './testing/fake-group'
@@ -51,7 +51,7 @@ test('a transient error is retried with a growing back-off, and any other is thr
   const codes = [14, 15, 16, 30]
   coordinator.send = () => Promise.reject(createErrorFromCode(codes.shift()))
   await expect(coordinator.sendWithRetries(async () => {})).rejects.toMatchObject({ code: 30 })
-  expect(sleep.mock.calls).toEqual([[50], [100], [200]])
+  expect(sleep.mock.calls).toEqual([1, 2, 3].map(failures => [backoffMs(failures)]))
 })
 
 const join = ({ coordinator, membership }: FakeGroup) => coordinator.joinGroup(membership.config, [])

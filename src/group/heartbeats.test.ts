@@ -1,6 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
+import { backoffMs } from '../cluster/failures'
 import { now } from '../timing'
-import { Heartbeats } from './heartbeats'
+import { Heartbeats, minHeartbeatMs } from './heartbeats'
 import { type FakeGroup, fakeMember, kafkaError } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
@@ -57,12 +58,19 @@ test.each([
   ['at the configured interval', {}, [1000, 2000]],
   ['three times in a short session', { sessionMs: 900 }, [300, 600]],
   ['three times in a short rebalanceTimeout', { config: { rebalanceTimeout: 900 } }, [300, 600]],
-  ['sooner after a round', { syncedAt: 0 }, [20, 45]],
-  ['no more often than every 20 ms', { sessionMs: 3 }, [20, 40]],
+  ['with a pause even in a tiny session', { sessionMs: 3 }, [minHeartbeatMs, 2 * minHeartbeatMs]],
 ])('heartbeats are sent %s', async (_, state, expected) => {
   const { dueAt, membership, events } = start(({ membership }) => Object.assign(membership, state))
   await jest.advanceTimersByTimeAsync(expected[1]!)
   expect([dueAt, membership.stableAt, events]).toEqual([expected, expected[1], ['acknowledged', 'acknowledged']])
+})
+
+test('heartbeats are frequent after a round, and slow down to the configured interval', async () => {
+  const { dueAt } = start(({ membership }) => (membership.syncedAt = 0))
+  await jest.advanceTimersByTimeAsync(20_000)
+  const gaps = dueAt.map((at, i) => at - (dueAt[i - 1] ?? 0))
+  expect([gaps[0], gaps.at(-1), gaps[1]! < 2 * minHeartbeatMs]).toEqual([minHeartbeatMs, 1000, true])
+  expect(gaps).toEqual(gaps.toSorted((a, b) => a - b))
 })
 
 test('a failed heartbeat is retried after a back-off, which a success resets, and only a success wakes the member', async () => {
@@ -74,8 +82,10 @@ test('a failed heartbeat is retried after a back-off, which a success resets, an
     .mockRejectedValueOnce(error)
     .mockResolvedValueOnce({})
     .mockRejectedValueOnce(error)
-  await jest.advanceTimersByTimeAsync(2200)
-  expect([dueAt, notify.mock.calls.length]).toEqual([[1000, 1050, 1150, 2150, 2200], 2])
+  let at = 0
+  const expected = [1000, backoffMs(1), backoffMs(2), 1000, backoffMs(1)].map(ms => (at += ms))
+  await jest.advanceTimersByTimeAsync(at)
+  expect([dueAt, notify.mock.calls.length]).toEqual([expected, 2])
 })
 
 test('no heartbeat is sent without a generation or after a stop, which leaves no timer', async () => {

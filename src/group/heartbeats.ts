@@ -3,7 +3,7 @@ import { now } from '../timing'
 import type { Coordinator } from './coordinator'
 import type { Membership } from './membership'
 
-const minHeartbeatMs = 20
+export const minHeartbeatMs = 20
 
 export interface HeartbeatListener {
   /** Called each time that a heartbeat is due, even if none is sent because the consumer is no member. */

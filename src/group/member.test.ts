@@ -1,8 +1,12 @@
 import { expect, jest, test } from '@jest/globals'
+import { backoffMs } from '../cluster/failures'
 import type { AssignorOptions } from '../options'
 import { stockName } from '../report/rebalance-report'
 import { now } from '../timing'
-import { Member } from './member'
+import { betweenRoundsMs, Member, secondRoundMs } from './member'
+import { catchUpMs } from './membership'
+import { commitTimeoutMs } from './ownership'
+import { patienceMs } from './predecessors'
 import { ProtocolProbe } from './protocol-probe'
 import { StateDirectory } from './state-directory'
 import {
@@ -50,11 +54,15 @@ test.each<[string, number, (parts: ReturnType<typeof create>) => unknown]>([
     70,
     ({ callbacks }) => callbacks.configure({ onPartitionsAssigned: () => after(70) }),
   ],
-  ['may get partitions in a second round', 2000, ({ broker }) => broker.syncGroup.mockResolvedValue(synced([]))],
+  [
+    'may get partitions in a second round',
+    secondRoundMs,
+    ({ broker }) => broker.syncGroup.mockResolvedValue(synced([])),
+  ],
   ['waits for a hand-over', 0, ({ broker }) => broker.syncGroup.mockResolvedValue(synced([], { waiting: true }))],
   ['subscribes to nothing', 0, ({ subscription }) => (subscription.topics = [])],
   ['fails', 0, ({ broker }) => broker.joinGroup.mockRejectedValue(kafkaError('INVALID_GROUP_ID'))],
-  ...[0, 2000].map((ms): [string, number, (parts: ReturnType<typeof create>) => unknown] => [
+  ...[0, secondRoundMs].map((ms): [string, number, (parts: ReturnType<typeof create>) => unknown] => [
     ms ? 'leads, and has withheld partitions' : 'leads, and knows that none will come',
     ms,
     ({ broker }) => {
@@ -88,11 +96,12 @@ test.each([
 })
 
 test.each([
-  ['GROUP_LOAD_IN_PROGRESS', 50 + 100 + 200 + 400 + 800, 1],
-  ['REBALANCE_IN_PROGRESS', 50 + 100, 0],
-  ['ILLEGAL_GENERATION', 50 + 100, 0],
-])('five rounds that fail with %s take %d ms, and the next failure starts afresh', async (type, ms, warnings) => {
+  ['GROUP_LOAD_IN_PROGRESS', 5, 1],
+  ['REBALANCE_IN_PROGRESS', 2, 0],
+  ['ILLEGAL_GENERATION', 2, 0],
+])('five rounds that fail with %s back off %d times, and the next starts afresh', async (type, count, warnings) => {
   const { member, broker, membership, linesOf, reasons } = create()
+  const ms = Array.from({ length: count }, (_, i) => backoffMs(i + 1)).reduce((sum, each) => sum + each)
   const fail = async () => Promise.reject(kafkaError(type))
   for (let i = 0; i < 5; i++) broker.syncGroup.mockImplementationOnce(fail)
   const starting = member.start()
@@ -103,7 +112,7 @@ test.each([
   await pass(1000)
   broker.syncGroup.mockImplementationOnce(fail)
   membership.rejoin('asked')
-  await pass(warnings ? 50 : 0)
+  await pass(warnings ? backoffMs(1) : 0)
   expect(reasons().slice(6)).toEqual(['asked', expect.stringMatching(/rebalancing|ILLEGAL_GENERATION/)])
 })
 
@@ -151,11 +160,11 @@ test('a member with a stuck handler leaves once, and returns when that makes pro
 })
 
 test.each([
-  ['cooperative-sticky', false, [0, 25, 50]],
-  ['cooperative-sticky', true, [0, 25]],
-  [stockName, true, [0, 25, 525]],
+  ['cooperative-sticky', false, [betweenRoundsMs, betweenRoundsMs]],
+  ['cooperative-sticky', true, [betweenRoundsMs]],
+  [stockName, true, [betweenRoundsMs, 500]],
 ])(
-  'when %s revokes a partition whose handler is busy: %s, the rounds are at %j',
+  'when %s revokes a partition whose handler is busy: %s, the rounds are %j ms apart',
   async (groupProtocol, isBusy, expected) => {
     const { member, broker, membership, listener, busy } = create({ drainTimeoutMs: 500 })
     const times: number[] = []
@@ -166,7 +175,7 @@ test.each([
     broker.syncGroup.mockResolvedValue(synced(t(1)))
     membership.rejoin('asked')
     await pass(5000)
-    expect(times).toEqual(expected)
+    expect(times.slice(1).map((at, i) => at - times[i]!)).toEqual(expected)
   },
 )
 
@@ -201,8 +210,8 @@ test('a member that stops before its first round logs no departure', async () =>
 })
 
 test.each([
-  [30_000, 31_000, 250],
-  [6000, 7000, 250 + 10_000],
+  [30_000, 31_000, catchUpMs],
+  [6000, 7000, catchUpMs + commitTimeoutMs],
   [6000, 25_000, 5000],
 ])(
   'with a session of %d ms, a member that has had no contact for %d ms waits %d ms, and commits nothing',
@@ -233,18 +242,18 @@ test.each([
   },
 )
 
-test('slow files delay a start and a stop by half a second, and only the first join looks for dead members', async () => {
+test('slow files delay a start and a stop only briefly, and only the first join looks for dead members', async () => {
   const findDead = jest.spyOn(StateDirectory.prototype, 'findDead').mockImplementation(never)
   const keep = jest.spyOn(StateDirectory.prototype, 'keep').mockImplementation(never)
   jest.spyOn(StateDirectory.prototype, 'close').mockImplementation(never)
   const { member, broker } = create({ stateDirectory: '/slow' })
-  expect(await timed(member.start())).toEqual([undefined, 500])
+  expect(await timed(member.start())).toEqual([undefined, patienceMs])
   expect(keep.mock.calls.flat()).toEqual(
     [null, { generation: 1, partitions: t(0, 1) }].map(last => ({ memberId: 'a', last })),
   )
   broker.heartbeat.mockRejectedValueOnce(kafkaError('UNKNOWN_MEMBER_ID'))
   await pass(1000)
-  expect([await timed(member.stop()), findDead.mock.calls.length]).toEqual([[undefined, 500], 1])
+  expect([await timed(member.stop()), findDead.mock.calls.length]).toEqual([[undefined, patienceMs], 1])
 })
 
 test.each([
@@ -329,11 +338,12 @@ test('a stop waits for a late heartbeat only until it is answered, and then comm
 })
 
 test('a stop waits for onPartitionsLost, but not for a heartbeat if no partition is left', async () => {
-  const { member, broker, membership } = await started({ onPartitionsLost: () => after(8000) })
+  const onPartitionsLost = () => after<void>(8000 - now())
+  const { member, broker, membership } = await started({ onPartitionsLost })
   broker.heartbeat.mockRejectedValueOnce(kafkaError('ILLEGAL_GENERATION'))
   broker.joinGroup.mockImplementation(never)
   membership.sessionMs = 6000
-  await pass(7020)
+  await pass(7000 - now())
   const stopping = member.stop()
   await pass(0)
   expect([membership.state, await timed(stopping)]).toEqual(['out', [undefined, 1000]])

@@ -22,12 +22,12 @@ import { TopicWatch } from './topic-watch'
 import { Waits } from './waits'
 
 /** How long `start()` waits for a second round. In a cooperative rebalance, a new member gets partitions only then. */
-const secondRoundMs = 2000
+export const secondRoundMs = 2000
 /**
  * The minimum time between a SyncGroup response and the next JoinGroup. A JoinGroup starts a new round, after which the
  * coordinator would reject the SyncGroup of slower members that have not finished the previous round yet.
  */
-const betweenRoundsMs = 25
+export const betweenRoundsMs = 25
 
 const groupIsRebalancing = 'the group is rebalancing'
 

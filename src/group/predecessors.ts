@@ -7,7 +7,7 @@ import { type DeadNote, StateDirectory } from './state-directory'
 import type { Subscription } from './subscription'
 
 /** How long a start or a stop waits for files. The work goes on in the background. */
-const patienceMs = 500
+export const patienceMs = 500
 /** How long a start waits for the removal of the dead that it has found. An earlier JoinGroup lacks their claims. */
 const removalMs = 2000
 /** How long the removal waits for the new id. A coordinator that issues none makes JoinGroup wait for the dead. */
