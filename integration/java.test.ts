@@ -86,8 +86,7 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     const newcomer = await add(group, 'java', 'java', { properties: { 'group.protocol': 'consumer' } })
     await group.balanced()
     expect(ours.leader).toBeFalsy()
-    // With two members, ours revokes three of the six partitions. More would mean that the broker has mistaken the
-    // JoinGroup of `ProtocolProbe` (src/group/protocol-probe.ts) for a third member.
+    // With two members, ours revokes three of the six partitions.
     const taken = ours.callbacks.flatMap(({ callback, partitions }) => partitionKeys(partitions).map(() => callback))
     expect(taken).toEqual(Array(3).fill('onPartitionsRevoked'))
     const refused = { status: 1, stderr: expect.stringContaining('KIP-848') }

@@ -1,5 +1,5 @@
-import { Condition, now, within } from '../timing'
-import { Backoff, backoffMs, connectionClosed, typeOf } from './failures'
+import { Condition, now, whileOverdue, within } from '../timing'
+import { Backoff, backoffMs, connectionClosed, kindOf, typeOf } from './failures'
 import {
   type Address,
   type Broker,
@@ -126,6 +126,34 @@ export class Cluster {
     const key = address ? keyOf(address) : 'bootstrap'
     if (!this.connections.has(key)) this.connections.set(key, this.connect(address))
     return this.connections.get(key)!.send(request)
+  }
+
+  /**
+   * Sends a request that stock kafkajs does not need. A broker or proxy may therefore ignore it, or hang up at it, and
+   * that must not hold up the requests behind it. So the connection is closed after `limitMs`, and the request is sent
+   * once more on a new one. If that fails too, although the broker has just accepted the connection, the error is fatal.
+   * So an error is `unreachable` only if the broker is, and says nothing about the request.
+   */
+  async sendOptional<Response>(address: Address, request: (broker: Broker) => Promise<Response>, limitMs: number) {
+    const key = keyOf(address)
+    for (let attempt = 1; ; attempt++) {
+      const startedAt = now()
+      let sentOn: Connection | undefined
+      const giveUp = () => {
+        sentOn?.close()
+        if (this.connections.get(key) === sentOn) this.connections.delete(key)
+      }
+      try {
+        return await this.send(address, broker => {
+          sentOn = this.connections.get(key)
+          // A broker that has taken long to accept the connection gets more time.
+          return whileOverdue(request(broker), { dueMs: limitMs + 2 * (now() - startedAt) }, giveUp)
+        })
+      } catch (error) {
+        if (!sentOn || !this.subscribed || kindOf(error) !== 'unreachable') throw error
+        if (attempt > 1) throw new Error('no response on two connections in a row')
+      }
+    }
   }
 
   /** Sends a request to any broker, and to a second one if the first is slow. No retries. */

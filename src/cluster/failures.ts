@@ -47,11 +47,18 @@ const rules: readonly (readonly [RegExp, FailureKind])[] = [
 const interruptedAuthentication =
   /authentication failed: (Closed connection|Connection (error|timeout|closed)|Not connected|Request .* timed out)/
 
+/**
+ * Matches the message of a sign-in that the broker has refused for its rate, as Amazon MSK does with "Too many
+ * connects". It has the error code of wrong credentials, but counts as `unreachable`, since waiting helps.
+ */
+const throttledAuthentication = /too many|\brate\b|rate.?limit|limit (exceeded|reached)|throttl|quota/i
+
 type KafkaError = Partial<Record<'name' | 'type' | 'code' | 'message' | 'retriable', unknown>>
 
 export function kindOf(error: unknown): FailureKind {
   const { name, type, code, message, retriable } = (error ?? {}) as KafkaError
   if (interruptedAuthentication.test(String(message))) return 'unreachable'
+  if (/SASL/.test(`${name} ${type}`) && throttledAuthentication.test(String(message))) return 'unreachable'
   const rule = rules.find(([pattern]) => pattern.test(`${name} ${type} ${code}`))
   return rule?.[1] ?? (retriable === true ? 'retriable' : 'fatal')
 }
@@ -103,6 +110,20 @@ export const isInconsistentProtocol = (error: unknown): boolean => typeOf(error)
 
 /** Whether the coordinator has given this static member's `group.instance.id` to another member id (KIP-345). */
 export const isFenced = (error: unknown): boolean => typeOf(error) === 'FENCED_INSTANCE_ID'
+
+/** Whether the broker says that it is not the group's coordinator, that there is none, or that it is still loading. */
+export const isCoordinatorUnavailable = (error: unknown): boolean =>
+  /COORDINATOR|LOAD_IN_PROGRESS/.test(String(typeOf(error)))
+
+/** Whether the broker says that the request belongs to another: to the coordinator, or to a partition's leader. */
+export const isMisdirected = (error: unknown): boolean =>
+  /^(NOT_COORDINATOR|NOT_LEADER|REPLICA_NOT_AVAILABLE)/.test(String(typeOf(error)))
+
+/** Whether the broker's end has closed or refused the connection. A timeout, by contrast, says nothing of the broker. */
+export function isHangUp(error: unknown): boolean {
+  const { name, code } = (error ?? {}) as KafkaError
+  return /KafkaJSConnectionClosedError|ECONNRESET|ECONNREFUSED|EPIPE/.test(`${name} ${code}`)
+}
 
 /** Whether the same request may succeed later, without a rebalance and without an operator's help. */
 export const isTransient = (error: unknown): boolean =>

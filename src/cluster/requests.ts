@@ -6,6 +6,8 @@ import { retriableError } from './failures'
 
 /** The Kafka requests that this package sends, with their responses. `src/kafkajs/connection.ts` implements them. */
 export interface Broker {
+  /** Whether the broker answers a first JoinGroup with a member id (KIP-394), as Kafka does since 2.2. */
+  issuesMemberIds: boolean
   metadata(topics: string[]): Promise<MetadataResponse>
   findGroupCoordinator(request: { groupId: string; coordinatorType: number }): Promise<{ coordinator: Address }>
   joinGroup(request: JoinGroupRequest): Promise<JoinGroupResponse>
@@ -20,7 +22,7 @@ export interface Broker {
     isolationLevel?: number
     topics: ByTopic<{ partition: number; timestamp?: number }>
   }): Promise<OffsetsResponse>
-  /** Where the records of a leader epoch end. The offset is -1 or missing if the broker cannot or does not say. */
+  /** Where the records of a leader epoch end. The offset is -1 if the broker does not know. Rejects if it refuses. */
   offsetForLeaderEpoch(request: { topics: ByTopic<{ partition: number; epoch: number }> }): Promise<OffsetsResponse>
   fetch(request: FetchRequest): Promise<PartitionResults<FetchedPartition>>
 }
@@ -37,10 +39,10 @@ export interface Connection {
 export type Connect = (address: Address | null, options?: ConnectionOptions) => Connection
 
 export interface ConnectionOptions {
-  /** Returns the `group.instance.id` for a request that carries this member id, or null to send no instance id. */
-  readonly instanceIdOf?: (memberId: string | undefined) => string | null
-  /** A socket that has been idle for this long is replaced before the next request. */
-  readonly maxIdleMs?: number
+  /** The `group.instance.id` that the requests of a static member carry. */
+  readonly instanceId?: string | null
+  /** Called when a request finds that the broker has closed the idle socket, and opens a new one. */
+  readonly onClosedByBroker?: () => void
   /** If false, Metadata requests on this connection never create a topic, whatever the consumer's option says. */
   readonly allowAutoTopicCreation?: false
 }

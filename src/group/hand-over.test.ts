@@ -1,12 +1,12 @@
 import { expect, jest, test } from '@jest/globals'
 import type { AssignorOptions } from '../options'
-import { type AssignmentExtension, encodeCooperativeUserData, extendUserData, noAssignmentExtension } from '../protocol'
+import { type AssignmentExtension, noAssignmentExtension } from '../protocol'
 import { HandOver, type HandOverResult } from './hand-over'
 import type { Group, Membership } from './membership'
 import { Partitions } from './partitions'
 import type { Round } from './reporter'
 import { noHandOver } from './subscription'
-import { after, described, fakeMember, groupMember, kafkaError, never, t } from './testing/fake-group'
+import { after, fakeMember, never, t } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
@@ -190,7 +190,7 @@ test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => un
   member.handOver.announce()
   happen(member)
   expect(await timed(leaving)).toMatchObject([{ outcome, handedOver: outcome === 'complete' ? { t: [0, 1] } : {} }, 0])
-  expect([member.lines.length, member.membership.rejoinReason]).toEqual([1, null])
+  expect([member.lines.length, member.membership.rejoinReason]).toEqual([1, 'this member is about to stop'])
 })
 
 test.each([
@@ -209,26 +209,6 @@ test.each([
     expect([await timed(handOver.leave(ms)), lines]).toMatchObject([[{ outcome }, 0], []])
   },
 )
-
-const userData = extendUserData(encodeCooperativeUserData(1), { ...noHandOver, coPartitioned: [], revoked: [] })
-
-test.each([
-  ['is another client', 'b', async () => described([groupMember('c', { userData }), groupMember('b')]), false],
-  ['knows hand-overs', 'b', async () => described([groupMember('c'), groupMember('b', { userData })]), true],
-  ['may be changing', 'b', async () => described([groupMember('b')], 'PreparingRebalance'), true],
-  ['is gone', 'b', async () => described([]), true],
-  ['is itself', 'a', async () => described([groupMember('a')]), true],
-  ['is not revealed', 'b', () => Promise.reject(kafkaError('GROUP_AUTHORIZATION_FAILED')), true],
-  ['is not revealed in time', 'b', never, true],
-])('a leaving member whose leader %s (%s)', async (_, leaderId, describe, startsRound) => {
-  const { handOver, broker, membership } = running({}, { leaderId })
-  broker.describeGroups.mockImplementation(describe)
-  const [{ outcome }] = await timed(handOver.leave(600))
-  expect([outcome, membership.rejoinReason !== null]).toEqual([
-    startsRound ? 'timeout' : 'unsupported-leader',
-    startsRound,
-  ])
-})
 
 test.each([
   [0, 6000],

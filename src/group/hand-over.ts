@@ -1,14 +1,12 @@
-import { type AssignmentExtension, claimsOf, decodeSubscription } from '../protocol'
+import type { AssignmentExtension } from '../protocol'
 import { counted, type PartitionsByTopic, partitionsByTopic } from '../report/topics'
 import { timers, within } from '../timing'
 import type { Group, Membership } from './membership'
 import { listOf, type Partition } from './partitions'
 import type { Reporter, Round } from './reporter'
-import { cooperativeName, type HandOverFields } from './subscription'
+import type { HandOverFields } from './subscription'
 import { WarmUps } from './warm-up'
 
-/** How long a leaving member tries to find its leader with DescribeGroups. Without an answer, the next round tells. */
-const describeMs = 500
 /** The session timeout of a leaving member: the lowest that a broker accepts by default. */
 const leavingSessionMs = 6000
 
@@ -184,7 +182,7 @@ export class HandOver {
       timeoutMs,
       message: `Waiting for a successor to take ${counted(held.length, 'partition')}, for at most ${timeoutMs} ms`,
     })
-    void this.tellLeader(departure)
+    this.membership.rejoin('this member is about to stop')
     const outcome = (await within(ended, timeoutMs)) ?? 'timeout'
     if (outcome === 'timeout') this.reporter.handOverTimedOut('successor', timeoutMs, this.causeOfTimeout(departure))
     return resultOf(outcome, departure)
@@ -211,20 +209,6 @@ export class HandOver {
     if (lastRound?.leaderId === '') return 'unsupported-leader'
     if (options.version === null) return 'no-version'
     return this.keepsFailing() ? 'failing' : undefined
-  }
-
-  /** Starts a round, unless the leader's own subscription shows that it knows nothing of hand-overs. */
-  private async tellLeader(departure: Departure): Promise<void> {
-    const { membership } = this
-    const describe = () => within(this.group.coordinator.describeGroup(), describeMs).catch(() => undefined)
-    const description = await (membership.isLeader ? undefined : describe())
-    const leader = description?.members.find(({ memberId }) => memberId === membership.lastRound?.leaderId)
-    const isOtherClient =
-      description?.state === 'Stable' &&
-      leader &&
-      claimsOf(decodeSubscription(leader.memberMetadata), cooperativeName).leaving === undefined
-    if (isOtherClient) departure.end('unsupported-leader')
-    else if (!departure.isAnnounced) membership.rejoin('this member is about to stop')
   }
 
   private keepLeaving(departure: Departure, { hasSuccessor }: AssignmentExtension): void {

@@ -1,5 +1,5 @@
 import { Backoff, isFenced, isMembershipLost, isRebalancing, isUnknownMember } from '../cluster/failures'
-import { now } from '../timing'
+import { now, timers } from '../timing'
 import type { Coordinator } from './coordinator'
 import type { Membership } from './membership'
 
@@ -21,6 +21,7 @@ export interface HeartbeatListener {
 /** Sends heartbeats in the background, also while handlers run and during rebalances, and reports what they reveal. */
 export class Heartbeats {
   private readonly backoff = new Backoff()
+  private retryTimer: NodeJS.Timeout | undefined
 
   constructor(
     private readonly membership: Membership,
@@ -28,21 +29,29 @@ export class Heartbeats {
     private readonly listener: HeartbeatListener,
   ) {}
 
-  /** Resolves when the member has stopped or has had a fatal error. */
+  /**
+   * Resolves when the member has stopped or has had a fatal error. A heartbeat does not wait for the response to the one
+   * before, whose connection may have died unnoticed.
+   */
   async run(): Promise<void> {
     const { membership, coordinator, listener } = this
-    let due = membership.heartbeatDue.wait(this.intervalMs)
     while (membership.isAlive) {
-      await due
+      await membership.heartbeatDue.wait(this.intervalMs)
       listener.due()
-      const { lastContact, generation } = coordinator
-      const isMember = membership.isAlive && generation >= 0
-      const retryMs = isMember ? await this.send().catch(error => this.refused(error)) : undefined
-      if (membership.isAlive) due = membership.heartbeatDue.wait(retryMs ?? this.intervalMs)
-      // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response. That method may request another
-      // heartbeat at once. This loop would miss the request if `due` were not set already.
-      if (coordinator.lastContact > lastContact) membership.changed.notify()
+      if (membership.isAlive && coordinator.generation >= 0 && coordinator.isFreeForHeartbeat) void this.beat()
     }
+    timers.clearTimeout(this.retryTimer)
+  }
+
+  private async beat(): Promise<void> {
+    const { membership, coordinator } = this
+    const { lastContact } = coordinator
+    const retryMs = await this.send().catch(error => this.refused(error))
+    timers.clearTimeout(this.retryTimer)
+    if (retryMs !== undefined && membership.isAlive)
+      this.retryTimer = timers.setTimeout(() => membership.heartbeatDue.notify(), retryMs)
+    // Wake `Membership.catchUpHeartbeat()`, which waits for a heartbeat response.
+    if (coordinator.lastContact > lastContact) membership.changed.notify()
   }
 
   /** Sends one heartbeat. Returns a back-off in ms if it should be retried. Throws the errors that are not retried. */

@@ -7,7 +7,6 @@ import { betweenRoundsMs, Member, secondRoundMs } from './member'
 import { catchUpMs } from './membership'
 import { commitTimeoutMs } from './ownership'
 import { patienceMs } from './predecessors'
-import { ProtocolProbe } from './protocol-probe'
 import { StateDirectory } from './state-directory'
 import {
   after,
@@ -31,10 +30,6 @@ const pass = (ms: number) => jest.advanceTimersByTimeAsync(ms)
 function create(options: AssignorOptions = {}) {
   const parts = { ...fakeGroup(options), ...fakeConsumer() }
   const { broker, membership, listener } = parts
-  jest
-    .spyOn(ProtocolProbe.prototype, 'mayKeepPartitions')
-    .mockImplementation(async () => parts.subscription.isCooperative)
-  jest.spyOn(ProtocolProbe.prototype, 'isReloadCheckDue', 'get').mockReturnValue(false)
   broker.syncGroup.mockResolvedValue(synced(t(0, 1)))
   const member = new Member(membership, parts.group, parts.consumer, listener)
   const linesOf = (event: string) => parts.lines.filter(({ fields }) => fields.event === event)
@@ -162,7 +157,8 @@ test('a member with a stuck handler leaves once, and returns when that makes pro
 test.each([
   ['cooperative-sticky', false, [betweenRoundsMs, betweenRoundsMs]],
   ['cooperative-sticky', true, [betweenRoundsMs]],
-  [stockName, true, [betweenRoundsMs, 500]],
+  [stockName, false, [betweenRoundsMs, betweenRoundsMs]],
+  [stockName, true, [betweenRoundsMs]],
 ])(
   'when %s revokes a partition whose handler is busy: %s, the rounds are %j ms apart',
   async (groupProtocol, isBusy, expected) => {
@@ -347,4 +343,23 @@ test('a stop waits for onPartitionsLost, but not for a heartbeat if no partition
   const stopping = member.stop()
   await pass(0)
   expect([membership.state, await timed(stopping)]).toEqual(['out', [undefined, 1000]])
+})
+
+test('a member keeps its partitions until a round turns out to be eager, and joins the next without them', async () => {
+  const { broker, membership, partitions } = await started()
+  const phasesAt: Record<string, string[]>[] = []
+  const note = <Response>(request: string, response: Response) => {
+    phasesAt.push({ [request]: partitions.held.map(({ phase }) => phase) })
+    return response
+  }
+  broker.joinGroup.mockImplementation(async () => note('join', { ...joined, groupProtocol: stockName }))
+  broker.syncGroup.mockImplementation(async () => note('sync', synced(t(0))))
+  membership.rejoin('a stock member joins')
+  await pass(1000)
+  expect(phasesAt).toEqual([
+    { join: ['active', 'active'] },
+    { sync: ['draining', 'draining'] },
+    { join: [] },
+    { sync: [] },
+  ])
 })

@@ -7,6 +7,7 @@ import {
   isUnknownMember,
   typeOf,
 } from '../cluster/failures'
+import { stockName } from '../report/rebalance-report'
 import { now } from '../timing'
 import { logFailedJoin } from './failed-joins'
 import { HandOver } from './hand-over'
@@ -16,7 +17,6 @@ import { leaveGroup, sendLeaveGroup } from './leave'
 import type { Group, MemberListener, Membership, PartitionConsumer } from './membership'
 import { commitTimeoutMs, Ownership, secondRound } from './ownership'
 import { Predecessors } from './predecessors'
-import { ProtocolProbe } from './protocol-probe'
 import { Rounds } from './rounds'
 import { TopicWatch } from './topic-watch'
 import { Waits } from './waits'
@@ -48,7 +48,6 @@ export class Member {
   private readonly heartbeats: Heartbeats
   private readonly ownership: Ownership
   private readonly predecessors: Predecessors
-  private readonly probe: ProtocolProbe
   private readonly rounds: Rounds
   private readonly topicWatch: TopicWatch
   private readonly backoff = new JoinBackoff()
@@ -67,7 +66,6 @@ export class Member {
     this.ownership = new Ownership(membership, group, consumer, listener)
     this.handOver = new HandOver(membership, group, () => consumer.keepsFailing())
     this.predecessors = new Predecessors(membership.options.stateDirectory, group)
-    this.probe = new ProtocolProbe(membership, group)
     this.rounds = new Rounds(membership, group, this.handOver, this.topicWatch)
     this.heartbeats = new Heartbeats(membership, group.coordinator, {
       due: () => void (membership.isActive && consumer.isStuck() && this.waits.interrupt(stuck)),
@@ -76,6 +74,7 @@ export class Member {
         this.handOver.checkHandlers()
         if (membership.state !== 'consuming') return
         this.backoff.confirmed()
+        this.rejoinAfterReload()
         void this.topicWatch.checkForDeleted()
       },
       rebalancing: () => membership.rejoin(groupIsRebalancing),
@@ -130,15 +129,14 @@ export class Member {
 
   /** Waits until a round is needed. Meanwhile releases each revoked partition whose slow handler has returned. */
   private async consumeUntilRejoin(): Promise<void> {
-    const { membership, waits, probe } = this
+    const { membership, waits } = this
     // After a fatal error nothing is left to do, but to wait for the stop that follows it.
     if (membership.failure) await waits.forInterruption()
     await waits.forInterruption(this.backoff.retryAt)
     while (true) {
       this.ownership.releaseIdle()
       if (membership.rejoinReason) return
-      if (probe.isReloadCheckDue) await waits.forRequest(() => probe.checkAfterReload())
-      else await waits.forChange()
+      await waits.forChange()
     }
   }
 
@@ -152,12 +150,28 @@ export class Member {
     // and handlers may be waiting for one, so the member then joins with what it holds, as it did in that round.
     const mayJoin = () => !ownership.isReleasing || rounds.isUnfinished
     await waits.until(mayJoin, ownership.releasedAt + membership.options.drainTimeoutMs)
-    if (await waits.forRequest(() => this.probe.mayKeepPartitions())) return
+    if (this.keepsPartitions) return
     this.group.partitions.revokeAll()
     membership.revokedAllAt = now()
     await waits.until(() => !ownership.isDraining || rounds.isUnfinished)
     ownership.releaseIdle()
     await waits.until(mayJoin)
+  }
+
+  /**
+   * As in Java's client, nothing tells a member beforehand which protocol a round will use. So it keeps its partitions
+   * if its last round was cooperative, and releases them afterwards if this one is not.
+   */
+  private get keepsPartitions(): boolean {
+    const { subscription, partitions } = this.group
+    return subscription.isCooperative && (partitions.held.length === 0 || this.membership.lastRound!.isCooperative)
+  }
+
+  /** Keeps a rollback possible: in a round, the members tell a new coordinator that they offer stock's protocol too. */
+  private rejoinAfterReload(): void {
+    const { membership } = this
+    if (membership.isLeader && this.group.coordinator.mayHaveReloaded && membership.lastRound?.protocol !== stockName)
+      membership.rejoin('the coordinator may have restarted or moved')
   }
 
   /** Gets a member id, for which any round then waits. A member that starts also replaces those that have died here. */

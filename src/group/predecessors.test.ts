@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
 import * as client from 'prom-client'
 import { compile } from '../../test/support/compile'
-import type { Broker } from '../cluster/requests'
 import type { LogFields } from '../report/log-lines'
 import { prometheusMetrics } from '../report/prometheus'
 import type { Group } from './membership'
@@ -43,15 +42,18 @@ function dies(memberId: unknown, last: unknown) {
 /** Starts a member of a group whose coordinator is at `address`, and has `members`. */
 async function start(
   members: Set<string>,
-  { address = 'kafka1:9092', stateDirectory = directory as string | false } = {},
+  {
+    address = 'kafka1:9092',
+    stateDirectory = directory as string | false,
+    refusal = kafkaError('UNKNOWN_MEMBER_ID'),
+  } = {},
 ) {
   const asked: string[] = []
-  const leaveGroup = async ({ memberId }: { memberId: string }) => {
+  const removeMember = async (memberId: string) => {
     asked.push(memberId)
-    if (!members.delete(memberId)) throw new Error('UNKNOWN_MEMBER_ID')
+    if (!members.delete(memberId)) throw refusal
   }
-  const sendWithRetries = (request: (broker: Broker) => unknown) => request({ leaveGroup } as unknown as Broker)
-  const coordinator = { groupId: 'orders', memberId: 'new', address, sendWithRetries }
+  const coordinator = { groupId: 'orders', memberId: 'new', address, removeMember }
   const subscription = Object.assign(Object.create(Subscription.prototype), { topics: ['orders'], last: null })
   const lines: LogFields[] = []
   const log = (message: string, fields: object) => void lines.push({ message, ...fields })
@@ -63,6 +65,16 @@ async function start(
   const { values } = await registry.getSingleMetric('kafka_consumer_dead_members_removed_total')!.get()
   return { asked, last: subscription.last, lines, counted: values[0]?.value ?? 0 }
 }
+
+test('a broker that refuses to remove dead members costs one warning', async () => {
+  dies('orders-1', claims(7, [0]))
+  dies('orders-2', claims(7, [1]))
+  const { last, lines } = await start(new Set(), { refusal: kafkaError('GROUP_AUTHORIZATION_FAILED') })
+  expect([last, lines]).toMatchObject([
+    null,
+    [{ event: 'feature-unavailable', request: 'LeaveGroup for a dead member' }],
+  ])
+})
 
 test('a member removes its dead predecessor, claims its partitions, and logs and counts that', async () => {
   dies('orders-1', claims(7, [0, 1, 2]))

@@ -1,3 +1,4 @@
+import { isUnknownMember } from '../cluster/failures'
 import { describeError } from '../errors'
 import { predecessorLine } from '../report/log-lines'
 import { within } from '../timing'
@@ -101,10 +102,12 @@ export class Predecessors {
    * it may be from a group of the same name in another cluster.
    */
   private async remove({ memberId, last, file }: Dead): Promise<string[]> {
-    const { coordinator } = this.group
+    const { coordinator, reporter } = this.group
     try {
-      await coordinator.sendWithRetries(broker => broker.leaveGroup({ groupId: coordinator.groupId, memberId }))
-    } catch {
+      await coordinator.removeMember(memberId)
+    } catch (error) {
+      const consequence = 'a restart after a crash waits for sessionTimeout'
+      if (!isUnknownMember(error)) reporter.featureUnavailable('LeaveGroup for a dead member', error, consequence)
       return []
     }
     await (last?.partitions.length ? file.setLabel(coordinator.address) : file.take())

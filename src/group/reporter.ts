@@ -1,4 +1,5 @@
 import { channel } from 'node:diagnostics_channel'
+import { kindOf } from '../cluster/failures'
 import { describeError } from '../errors'
 import type { AssignorOptions } from '../options'
 import type { PartitionList } from '../protocol'
@@ -79,6 +80,17 @@ export class Reporter {
     if (this.logged.has(event)) return
     this.logged.add(event)
     this.warn(event, fields, message)
+  }
+
+  /**
+   * Warns, once for each `request`, that the broker does not serve a request that stock kafkajs does not need. An error
+   * of the network says nothing about that, and is not logged.
+   */
+  featureUnavailable(request: string, error: unknown, consequence: string): void {
+    if (kindOf(error) === 'unreachable' || this.logged.has(request)) return
+    this.logged.add(request)
+    const fields = { request, error: describeError(error) }
+    this.warn('feature-unavailable', fields, `${request} has failed (${fields.error}), so ${consequence}`)
   }
 
   forget(event: string): void {

@@ -150,7 +150,8 @@ test('a leader reports who has joined since its last plan, unless another member
   const lead = async (...ids: string[]) =>
     (await round(synced([]), { leaderId: 'a', members: ids.map(id => groupMember(id)) })).round.plan
   await lead('a')
-  coordinator.mayHaveReloaded = true
+  coordinator.failed(kafkaError('GROUP_LOAD_IN_PROGRESS'))
+  expect(coordinator.mayHaveReloaded).toBe(true)
   expect(await lead('a', 'c')).toMatchObject({ joined: ['c'], left: [], fallback: false })
   expect(coordinator.mayHaveReloaded).toBe(false)
   await round()

@@ -1,6 +1,5 @@
 import { expect, jest, test } from '@jest/globals'
 import { topicErrors } from '../cluster/requests'
-import { encodeAssignment, encodeSubscription } from '../protocol'
 import type { Group } from './membership'
 import { Partitions } from './partitions'
 import { withFakeTimers } from './testing/fake-timers'
@@ -21,14 +20,12 @@ function start(counts: Record<string, number>) {
     const missing = [...topics].filter(topic => !found.has(topic))
     return { found: new Map(found), failed: new Map<string, number>(missing.map(each => [each, topicErrors.unknown])) }
   })
-  const members: { memberMetadata: Uint8Array; memberAssignment: Uint8Array }[] = []
   const cached = new Map(found)
   const cluster = { maxAgeMs, partitions: (topic: string) => cached.get(topic) ?? [] }
   const partitions = new Partitions()
-  const describeGroup = jest.fn(async () => ({ members }))
-  const group = { cluster, partitions, topics: { read }, coordinator: { describeGroup } }
+  const group = { cluster, partitions, topics: { read } }
   const watch = new TopicWatch(group as unknown as Group, reason => reasons.push(reason))
-  return { watch, found, cached, read, reasons, members, partitions, describeGroup }
+  return { watch, found, cached, read, reasons, partitions }
 }
 
 test.each<[string, TopicRacks | null, TopicRacks | null, string | undefined]>([
@@ -80,37 +77,6 @@ test('a failed check is repeated, and one that a round overtakes starts no furth
   expect([read.mock.calls.length, reasons]).toEqual([2, []])
 })
 
-test.each([
-  [3, []],
-  [4, ['topic t went from 3 to 4 partitions']],
-])('a restarted static member counts 3 partitions that subscribers have, and finds %d', async (count, expected) => {
-  const { watch, members, reasons } = start({ t: count, u: 1 })
-  const add = (subscribed: string, assigned: Record<string, number[]>) =>
-    members.push({
-      memberMetadata: encodeSubscription({ topics: [subscribed] }),
-      memberAssignment: encodeAssignment({
-        partitions: Object.entries(assigned).map(([topic, partitions]) => ({ topic, partitions })),
-      }),
-    })
-  add('t', { t: [0, 1] })
-  add('t', { t: [2] })
-  add('u', { u: [0], t: [3] })
-  void watch.afterRestart(['t'])
-  await pass(2100)
-  expect(reasons).toEqual(expected)
-})
-
-test('a round that begins while a restarted static member counts ends its watch', async () => {
-  const { watch, read, describeGroup } = start({ t: 1 })
-  describeGroup.mockImplementationOnce(async () => {
-    watch.stop()
-    return { members: [] }
-  })
-  void watch.afterRestart(['t'])
-  await pass(2 * maxAgeMs)
-  expect([describeGroup.mock.calls.length, read.mock.calls.length]).toEqual([1, 0])
-})
-
 test('a member gives up a topic that has left its metadata only if the coordinator does not know it either', async () => {
   const { watch, found, cached, read, reasons, partitions } = start({ t: 1 })
   const check = () => Promise.all([watch.checkForDeleted(), watch.checkForDeleted(), pass(10)])
@@ -152,22 +118,4 @@ test('a topic that is unavailable for another reason does not count as deleted, 
   void watch.watch(['t'], new Map([['t', withoutRacks(1)]]))
   await pass(maxAgeMs)
   expect([read.mock.calls.length, reasons]).toEqual([3, []])
-})
-
-test('a restarted static member that cannot describe its group watches as a follower', async () => {
-  const { watch, read, describeGroup } = start({ t: 1 })
-  describeGroup.mockRejectedValue(new Error('denied'))
-  void watch.afterRestart(['t'])
-  await pass(2000 + maxAgeMs - 1)
-  expect(read).not.toHaveBeenCalled()
-  await pass(1)
-  expect(read.mock.calls).toEqual([[['t']]])
-})
-
-test('a restarted static member notices a topic that has appeared while it was down', async () => {
-  const { watch, members, reasons } = start({ t: 1 })
-  members.push({ memberMetadata: encodeSubscription({ topics: ['t'] }), memberAssignment: new Uint8Array() })
-  void watch.afterRestart(['t'])
-  await pass(2100)
-  expect(reasons).toEqual(['topic t has appeared'])
 })

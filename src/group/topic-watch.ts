@@ -1,11 +1,11 @@
 import { topicErrors } from '../cluster/requests'
-import { decodeAssignment, decodeSubscription } from '../protocol'
 import { timers } from '../timing'
 import type { Group } from './membership'
+import { checkAssignment } from './static-restart'
 import { type TopicRacks, type TopicStates, withoutRacks } from './topics'
 
-/** How long `afterRestart` waits before counting assigned partitions. It would miss those still changing owner. */
-const handOverMs = 2000
+/** How long `afterRestart` waits before its check, which a second round of the same rebalance makes needless. */
+const secondRoundMs = 2000
 
 /** Each topic's partitions as they were when the current plan was made. Null means that the topic was missing. */
 type Baseline = ReadonlyMap<string, TopicRacks | null>
@@ -29,12 +29,13 @@ export class TopicWatch {
    * Starts watching. The leader passes the topic metadata it `planned` with. A follower does not know those, so it uses
    * the result of its own first check. Its cached metadata will not do: that may be older than the leader's.
    */
-  async watch(topics: readonly string[], planned?: Baseline, firstMs = this.group.cluster.maxAgeMs): Promise<void> {
+  async watch(topics: readonly string[], planned?: Baseline): Promise<void> {
     const stops = this.stop()
     // A follower ignores the first change that it detects, so that the leader can act first.
     let mayRejoin = planned !== undefined
     let missingTopicMs = 500
-    for (let ms = firstMs; topics.length > 0; ms = this.group.cluster.maxAgeMs) {
+    while (topics.length > 0) {
+      let ms = this.group.cluster.maxAgeMs
       // A missing topic may be created soon. So check again after one second, then at doubling intervals.
       if (planned && [...planned.values()].includes(null)) ms = Math.min(ms, (missingTopicMs *= 2))
       await this.sleep(ms)
@@ -43,7 +44,7 @@ export class TopicWatch {
       // A check that fails is repeated at the next interval.
       if (!current) continue
       // A follower stores no racks, because only the leader knows whether the plan depends on them.
-      planned ??= baselineOf(topics, topic => current.found.get(topic)?.length)
+      planned ??= baselineOf(topics, current)
       const reason = firstChange(planned, current)
       if (reason && mayRejoin) return this.onChange(reason)
       mayRejoin ||= reason !== undefined
@@ -51,33 +52,17 @@ export class TopicWatch {
   }
 
   /**
-   * Starts watching as a static member after a restart. It may be the leader and have rejoined without a rebalance.
-   * Then it does not know which metadata the plan used, and a topic may have changed while it was down. To detect that,
-   * it compares each topic's partition count with the number assigned in the group.
+   * Starts watching as a static member after a restart, once it has found that the assignment is still right. It may be
+   * the leader although it has made no plan, so it watches the topics of the whole group.
    */
-  async afterRestart(subscribed: readonly string[]): Promise<void> {
+  async afterRestart(protocol: string): Promise<void> {
     const stops = this.stop()
-    await this.sleep(handOverMs)
-    const assigned = await this.countAssigned()
+    await this.sleep(secondRoundMs)
+    const verdict = await checkAssignment(this.group, protocol)
     if (stops !== this.stops) return
-    // No counts are known if DescribeGroups has failed, or if the group uses the new consumer protocol (KIP-848).
-    if (assigned.size === 0) return this.watch(subscribed)
-    const topics = [...assigned.keys()]
-    const planned = baselineOf(topics, topic => assigned.get(topic))
-    return this.watch(topics, planned, 0)
-  }
-
-  /** Counts each topic's partitions that are assigned to subscribers of that topic. Empty if DescribeGroups fails. */
-  private async countAssigned(): Promise<ReadonlyMap<string, number>> {
-    const counts = new Map<string, number>()
-    const description = await this.group.coordinator.describeGroup().catch(() => undefined)
-    for (const { memberMetadata, memberAssignment } of description?.members ?? []) {
-      const topics = new Set(decodeSubscription(memberMetadata).topics)
-      for (const topic of topics) if (!counts.has(topic)) counts.set(topic, 0)
-      for (const { topic, partitions } of decodeAssignment(memberAssignment).partitions)
-        if (topics.has(topic)) counts.set(topic, counts.get(topic)! + partitions.length)
-    }
-    return counts
+    if ('reason' in verdict) return this.onChange(verdict.reason)
+    const { topics, states } = verdict
+    return this.watch(topics, baselineOf(topics, states))
   }
 
   /**
@@ -113,9 +98,9 @@ export class TopicWatch {
   }
 }
 
-/** Turns partition counts into the metadata that later checks compare to. A count of 0 gives null: a missing topic. */
-const baselineOf = (topics: readonly string[], countOf: (topic: string) => number | undefined): Baseline =>
-  new Map(topics.map(topic => [topic, countOf(topic) ? withoutRacks(countOf(topic)!) : null]))
+/** The partition counts that later checks compare to. */
+const baselineOf = (topics: readonly string[], { found }: TopicStates): Baseline =>
+  new Map(topics.map(topic => [topic, found.has(topic) ? withoutRacks(found.get(topic)!.length) : null]))
 
 function firstChange(planned: Baseline, { found, failed }: TopicStates): string | undefined {
   for (const [topic, before] of planned) {

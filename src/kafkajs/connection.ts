@@ -1,4 +1,4 @@
-import { connectionClosed, kindOf } from '../cluster/failures'
+import { connectionClosed, isMisdirected, kindOf } from '../cluster/failures'
 import type { Address, Broker, Connect, ConnectionOptions, PartitionResults } from '../cluster/requests'
 import { now, timers } from '../timing'
 import { failedAssumptions } from './assumptions'
@@ -8,7 +8,15 @@ import type { KafkaJSBroker, KafkaJSCluster, KafkaJSConnection, ProtocolRequest 
 import { closeSilentConnections } from './silent-connections'
 
 /** An idle socket is closed after this time, before a firewall or load balancer silently drops it. */
-const defaultMaxIdleMs = 60_000
+const maxIdleMs = 60_000
+/**
+ * A socket is replaced once it has said `count` times, for over `ms`, that its requests belong to another broker. Each
+ * of them was sent after a new lookup, so the broker's name may have led to the wrong host when the socket was opened.
+ * A pause of `pauseMs` ends such a series.
+ */
+const misdirection = { count: 4, ms: 2000, pauseMs: 10_000 }
+/** JoinGroup's API key, and the version from which a broker issues member ids (KIP-394). */
+const joinGroup = { apiKey: 11, issuesIdsSince: 4 }
 /** For these requests, kafkajs throws if any partition has an error. `addPartitionErrors` keeps the rest usable. */
 const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
 
@@ -27,6 +35,7 @@ export function connectionsOf(cluster: KafkaJSCluster, sessionMs: () => number):
       send(request) {
         if (isClosed) return Promise.reject(closed())
         if (!socket?.isUsable) {
+          if (socket?.wasClosedByBroker) options.onClosedByBroker?.()
           socket?.close()
           socket = new Socket(cluster, address, options, closeIfSilent)
         }
@@ -49,15 +58,19 @@ export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Pro
 class Socket {
   private readonly broker: Promise<Broker>
   private connection: KafkaJSConnection | undefined
-  /** `denied` follows an authorization error for a partition. The next request reconnects with fresh credentials. */
-  private state: 'opening' | 'open' | 'denied' | 'closed' = 'opening'
+  /**
+   * `stale` follows an authorization error for a partition, or a `misdirection`. The next request reconnects, which
+   * resolves the broker's name again and uses fresh credentials.
+   */
+  private state: 'opening' | 'open' | 'stale' | 'closed' = 'opening'
+  private misdirected = { count: 0, since: 0, at: Number.NEGATIVE_INFINITY }
   /** The `reject` function of each request in flight, so that `close()` can fail them without waiting for responses. */
   private readonly inFlight = new Set<(error: unknown) => void>()
   private usedAt = now()
   private readonly idleTimer = timers
     .setInterval(() => {
       if (this.isExpired) this.close()
-    }, defaultMaxIdleMs / 2)
+    }, maxIdleMs / 2)
     .unref()
 
   constructor(
@@ -73,8 +86,12 @@ class Socket {
     return this.state === 'opening' || (this.state === 'open' && this.connection!.isConnected() && !this.isExpired)
   }
 
+  get wasClosedByBroker(): boolean {
+    return this.state === 'open' && !this.connection!.isConnected()
+  }
+
   private get isExpired(): boolean {
-    return this.inFlight.size === 0 && now() - this.usedAt >= (this.options.maxIdleMs ?? defaultMaxIdleMs)
+    return this.inFlight.size === 0 && now() - this.usedAt >= maxIdleMs
   }
 
   send<Response>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
@@ -86,6 +103,7 @@ class Socket {
           reject(error)
           if (this.state === 'opening' || kindOf(error) === 'unreachable' || kindOf(error) === 'denied')
             this.close(error)
+          else if (isMisdirected(error)) this.noteMisdirection()
         })
         .finally(() => {
           this.inFlight.delete(reject)
@@ -106,22 +124,31 @@ class Socket {
     socket?.destroy()
   }
 
-  private readonly noteDenial = (response: unknown): unknown => {
+  private readonly notePartitionErrors = (response: unknown): unknown => {
     const { responses = [] } = response as Partial<PartitionResults<unknown>>
-    for (const { partitions } of responses)
-      if (this.state === 'open' && partitions.some(({ error }) => error && kindOf(error) === 'denied'))
-        this.state = 'denied'
+    const has = (test: (error: unknown) => boolean) =>
+      responses.some(({ partitions }) => partitions.some(({ error }) => error && test(error)))
+    if (this.state === 'open' && has(error => kindOf(error) === 'denied')) this.state = 'stale'
+    if (has(isMisdirected)) this.noteMisdirection()
     return response
   }
 
+  private noteMisdirection(): void {
+    const at = now()
+    const { count, since } =
+      at - this.misdirected.at > misdirection.pauseMs ? { count: 0, since: at } : this.misdirected
+    this.misdirected = { count: count + 1, since, at }
+    if (this.state === 'open' && count + 1 >= misdirection.count && at - since > misdirection.ms) this.state = 'stale'
+  }
+
   private async open(cluster: KafkaJSCluster, address: Address | null): Promise<Broker> {
-    const { instanceIdOf, maxIdleMs: _, ...settings } = this.options
+    const { instanceId, onClosedByBroker: _, ...settings } = this.options
     const connectionPool = await cluster.connectionPoolBuilder.build(address ?? undefined)
     const connection = connectionPool.pool[0]!
     if (failedAssumptions({ connection }).length === 0) this.closeIfSilent(connection)
     const connect = connection.connect.bind(connection)
     connection.connect = () => (this.state === 'closed' ? Promise.reject(closed()) : connect())
-    connectionPool.send = request => connection.send(adapt(request)).then(this.noteDenial, keepMemberId)
+    connectionPool.send = request => connection.send(adapt(request)).then(this.notePartitionErrors, keepMemberId)
     this.connection = connection
     const broker = cluster.brokerPool.createBroker({
       logger: cluster.rootLogger,
@@ -131,7 +158,8 @@ class Socket {
     })
     await broker.connect()
     if (this.state === 'opening') this.state = 'open'
-    if (instanceIdOf) addInstanceId(broker, instanceIdOf)
+    if (instanceId) addInstanceId(broker, instanceId)
+    broker.issuesMemberIds = (broker.versions?.[joinGroup.apiKey]?.maxVersion ?? 0) >= joinGroup.issuesIdsSince
     broker.offsetForLeaderEpoch = epochEndsOf(broker, connectionPool)
     return broker
   }
@@ -177,11 +205,11 @@ function keepMemberId(error: Error): never {
 }
 
 /** Adds `group.instance.id` (KIP-345) to a broker's requests. kafkajs can encode it, but its `Broker` never sets it. */
-function addInstanceId(broker: KafkaJSBroker, instanceIdOf: NonNullable<ConnectionOptions['instanceIdOf']>): void {
+function addInstanceId(broker: KafkaJSBroker, groupInstanceId: string): void {
   const { lookupRequest } = broker
   broker.lookupRequest = (apiKey, formats) => {
     const encode = lookupRequest(apiKey, formats)
-    return content => encode({ ...content, groupInstanceId: instanceIdOf(content?.memberId) })
+    return content => encode({ ...content, groupInstanceId })
   }
 }
 

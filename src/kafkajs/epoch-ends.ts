@@ -1,4 +1,4 @@
-import type { Broker, OffsetsResponse } from '../cluster/requests'
+import type { Broker, OffsetsResponse, PartitionResults } from '../cluster/requests'
 import { Writer } from '../protocol/writer'
 import type { ConnectionPool, KafkaJSBroker } from './internals'
 import { fieldsOf } from './response-fields'
@@ -7,11 +7,14 @@ import { fieldsOf } from './response-fields'
 const api = { apiKey: 23, apiVersion: 3, apiName: 'OffsetForLeaderEpoch' }
 const consumerReplicaId = -1
 const unknownEpoch = -1
+/** The error codes for a partition whose leader is changing, and 0 for none. Any other is a refusal of the request. */
+const usualCodes = [0, 3, 5, 6, 9, 56, 74, 75]
 
 /** Implements the request OffsetForLeaderEpoch (KIP-320), which kafkajs lacks, for a connected broker. */
 export function epochEndsOf({ versions }: KafkaJSBroker, pool: ConnectionPool): Broker['offsetForLeaderEpoch'] {
   const { minVersion = 0, maxVersion = 0 } = versions?.[api.apiKey] ?? {}
-  if (minVersion > api.apiVersion || maxVersion < api.apiVersion) return async () => ({ responses: [] })
+  if (minVersion > api.apiVersion || maxVersion < api.apiVersion)
+    return () => Promise.reject(new Error(`the broker does not offer version ${api.apiVersion}`))
   return async ({ topics }) => {
     const writer = new Writer()
     writer.int32(consumerReplicaId)
@@ -25,17 +28,26 @@ export function epochEndsOf({ versions }: KafkaJSBroker, pool: ConnectionPool): 
     const buffer = Buffer.from(writer.written)
     // These two properties are all that kafkajs reads of an instance of its `Encoder`.
     const request = { ...api, encode: async () => ({ buf: buffer, buffer }) }
-    return (await pool.send({ request, response: { decode, parse: async data => data } })) as OffsetsResponse
+    return (await pool.send({ request, response: { decode, parse }, logResponseError: false })) as OffsetsResponse
   }
 }
 
-async function decode(bytes: Buffer): Promise<OffsetsResponse> {
+async function decode(bytes: Buffer) {
   const { skip, int16, int32, int64, string, array } = fieldsOf(bytes)
   const readPartition = () => {
     const [errorCode, partition, epoch, end] = [int16(), int32(), int32(), int64()]
-    return { partition, offset: errorCode === 0 && epoch !== unknownEpoch ? String(end) : '-1' }
+    return { partition, errorCode, offset: errorCode === 0 && epoch !== unknownEpoch ? String(end) : '-1' }
   }
   // The response begins with the throttle time.
   skip(4)
   return { responses: array(() => ({ topic: string(), partitions: array(readPartition) })) }
+}
+
+/** Throws if the broker has answered for no partition. */
+async function parse(data: unknown): Promise<unknown> {
+  const codes = (data as PartitionResults<{ errorCode: number }>).responses.flatMap(({ partitions }) =>
+    partitions.map(({ errorCode }) => errorCode),
+  )
+  if (codes.some(code => usualCodes.includes(code))) return data
+  throw new Error(codes.length > 0 ? `error code ${codes[0]}` : 'the response is empty')
 }

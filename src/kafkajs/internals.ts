@@ -106,10 +106,7 @@ export interface KafkaJSBroker extends Broker {
   connect(): Promise<void>
   disconnect(): Promise<void>
   /** Returns the encoder of a request type, in the highest version both sides support. Throws before `connect()`. */
-  lookupRequest(
-    apiKey: number,
-    formats: unknown,
-  ): (content: { memberId?: string; groupInstanceId?: string | null }) => ProtocolRequest
+  lookupRequest(apiKey: number, formats: unknown): (content: { groupInstanceId?: string }) => ProtocolRequest
 }
 
 export interface ProtocolRequest {

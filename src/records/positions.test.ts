@@ -221,19 +221,20 @@ test('a commit beyond the end of the log is withdrawn to the first uncommitted r
   expect(sentCommits()).toEqual(['0@4'])
 })
 
-test('a broker that hangs up at OffsetForLeaderEpoch twice in a row is no longer asked; one that refuses is', async () => {
-  const { a, lookUp, requestFor } = start(null)
+test('a check waits for a leader that cannot be reached, and goes on without one that refuses OffsetForLeaderEpoch', async () => {
+  const { a, lookUp, requestFor, reporter } = start(null)
   a.log.epoch = 0
-  const hangUp = connectionClosed('no')
+  const [down, refusal] = [connectionClosed('no'), new Error('error code 35')]
   const outcomes: string[] = []
-  for (const error of [hangUp, null, kafkaError(35), hangUp, hangUp, null]) {
+  for (const error of [down, down, down, refusal, null]) {
     Object.assign(a, { lookup: 'bounds', retryAt: 0 })
     await lookUp(logOf(0, 9))
     const asked = requestFor('epochEnd')
     await (error ? asked?.fail(error) : asked?.respond({}))
     outcomes.push(asked ? (a.lookup ? 'failed' : 'checked') : 'not asked')
   }
-  expect(outcomes).toEqual(['failed', 'checked', 'checked', 'failed', 'failed', 'not asked'])
+  expect(outcomes).toEqual(['failed', 'failed', 'failed', 'checked', 'checked'])
+  expect(reporter.featureUnavailable.mock.calls).toEqual([['OffsetForLeaderEpoch', refusal, expect.any(String)]])
 })
 
 test('a rewind goes to a pending commit rather than to the stored one, and asks once', async () => {

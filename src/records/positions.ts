@@ -16,8 +16,11 @@ export const overdueMs = 1000
  * end of the log, so no service relies on the rewind, and one that never commits would repeat all that it has read.
  */
 export const firstCommitMs = 60_000
-/** Brokers that answer ListOffsets, but not the OffsetForLeaderEpoch after it, are asked only so often in a row. */
-const maxUnanswered = 2
+/**
+ * How long partitions wait for OffsetForLeaderEpoch, beyond the time of the ListOffsets before it. After a failure the
+ * request is still sent each time, as the network may have been at fault, but it is given less time.
+ */
+const epochEndsMs = { usual: 500, afterFailure: 50 }
 /** Stands for an end of the log that is not known, and so cuts no offset off. */
 const unbounded = 2n ** 63n
 
@@ -31,8 +34,7 @@ export class Positions {
    * the partition gets another leader meanwhile, `update()` sends a new request without waiting for the old one.
    */
   private readonly inFlight = new Map<PartitionState, number | 'coordinator'>()
-  /** How many OffsetForLeaderEpoch requests in a row have got no response. Concurrent ones count once. */
-  private unanswered = 0
+  private epochEndsMs = epochEndsMs.usual
 
   constructor(
     private readonly run: RunState,
@@ -130,17 +132,20 @@ export class Positions {
       const response = cluster.send(leader, broker => broker.listOffsets({ isolationLevel, topics }))
       return byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh(needing)))
     }
+    const startedAt = now()
     const [starts, ends, highWatermarks] = await Promise.all([
       list(['earliest', 'zero', 'bounds', 'range'], earliest, service.fetch.isolationLevel),
       list(['latest', 'zero', 'bounds', 'range'], latest, service.fetch.isolationLevel),
       list(['bounds', 'range'], latest, 0),
     ])
-    const epochEnds = await this.fetchEpochEnds(leader, states.filter(isChecked))
+    const tookMs = now() - startedAt
+    const isLedHere = ({ name }: PartitionState) => !errorOf(starts.get(name))
+    const epochEnds = await this.fetchEpochEnds(leader, states.filter(isChecked).filter(isLedHere), tookMs)
     // A recreated topic can be in the same epoch as the old one, and reports the end of its log as that epoch's end.
     // Only after an election does the leader know the next epoch too.
     const mayBeRecreated = ({ name, topic, position, log }: PartitionState) =>
       service.fromBeginning(topic) && log.hasLost(position, BigInt(epochEnds.get(name)?.offset ?? -1))
-    const nextEpochEnds = await this.fetchEpochEnds(leader, states.filter(mayBeRecreated), 1)
+    const nextEpochEnds = await this.fetchEpochEnds(leader, states.filter(mayBeRecreated), tookMs, 1)
     const boundsOf = (state: PartitionState): LogBounds => {
       const { name, position, lookup, log } = state
       const start = offsetOf(starts, state)
@@ -163,26 +168,30 @@ export class Positions {
     }
   }
 
-  /**
-   * Asks where each partition's last fetched epoch ends. A broker that refuses to say is read all the same. So is a
-   * proxy that offers the request, as its broker does, but hangs up at it or ignores it.
-   */
-  private async fetchEpochEnds(leader: Address, states: readonly PartitionState[], epochsLater = 0) {
-    const { cluster } = this.run
-    const { unanswered } = this
+  /** Asks where each partition's last fetched epoch ends. A broker that does not say is read all the same. */
+  private async fetchEpochEnds(
+    leader: Address,
+    states: readonly PartitionState[],
+    listOffsetsMs: number,
+    epochsLater = 0,
+  ) {
+    const { cluster, reporter } = this.run
     const none = new Map<string, never>()
     const asked = states.filter(({ log }) => log.epoch >= 0)
-    if (asked.length === 0 || unanswered >= maxUnanswered) return none
+    if (asked.length === 0) return none
     const topics = byTopic(asked, ({ partition, log }) => ({ partition: partition.id, epoch: log.epoch + epochsLater }))
     try {
-      const response = cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics }))
+      const limitMs = this.epochEndsMs + listOffsetsMs
+      const response = cluster.sendOptional(leader, broker => broker.offsetForLeaderEpoch({ topics }), limitMs)
       const results = byName(await whileOverdue(response, { dueMs: overdueMs }, () => cluster.refresh(asked)))
-      this.unanswered = 0
+      this.epochEndsMs = epochEndsMs.usual
       return results
     } catch (error) {
-      if (kindOf(error) !== 'unreachable') return none
-      this.unanswered = unanswered + 1
-      throw error
+      if (kindOf(error) === 'unreachable') throw error
+      this.epochEndsMs = epochEndsMs.afterFailure
+      const consequence = 'a truncated log is noticed only while it is shorter than the position'
+      reporter.featureUnavailable('OffsetForLeaderEpoch', error, consequence)
+      return none
     }
   }
 

@@ -21,6 +21,7 @@ export class ServiceFunctions {
   private readonly limitsMs = { brokers: 0, socketFactory: 0, sasl: 0 }
   /** The functions whose failure has been logged, and that have not succeeded since. */
   private readonly failing = new Set<Name>()
+  private readonly succeededAt = { brokers: 0, socketFactory: 0, sasl: 0 }
 
   constructor(
     private readonly isRunning: () => boolean,
@@ -41,13 +42,17 @@ export class ServiceFunctions {
           .finally(() => (this.limitsMs[name] = 2 * (now() - startedAt)))
       })
       this.failing.delete(name)
+      this.succeededAt[name] = now()
       return result
     } catch (error) {
       const { name: errorName, message } = Object(error)
       if (!this.isRunning() || (/^KafkaJS/.test(errorName) && !aboutTheService.test(message))) throw error
       const text = `The function for the kafkajs option "${name}" has failed (${describeError(error)})`
-      if (!this.failing.has(name)) this.reporter.warn('cannot-connect', { option: name }, `${text}; retrying`)
-      this.failing.add(name)
+      // A call that a later one has overtaken belongs to an outage that is over.
+      if (!this.failing.has(name) && startedAt >= this.succeededAt[name]) {
+        this.reporter.warn('cannot-connect', { option: name }, `${text}; retrying`)
+        this.failing.add(name)
+      }
       throw connectionClosed(text)
     } finally {
       timers.clearTimeout(timer)

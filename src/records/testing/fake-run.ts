@@ -143,6 +143,7 @@ export function fakeRun(options: Options = {}) {
   const cluster = {
     brokers,
     send: (_: unknown, request: () => unknown) => send(request),
+    sendOptional: (_: unknown, request: () => unknown) => send(request),
     connect: jest.fn(() => ({ send, close })),
     leaderOf: (_: string, id: number) => brokers.get(leaders[id]!),
     partitions: () => leaders,
@@ -150,7 +151,7 @@ export function fakeRun(options: Options = {}) {
     refreshIfOld: jest.fn(),
     maxAgeMs: 300_000,
   }
-  const reporter = { warnOnce: jest.fn(), forget: jest.fn() }
+  const reporter = { warnOnce: jest.fn(), featureUnavailable: jest.fn(), forget: jest.fn() }
   const coordinator = { send, failed: jest.fn() }
   const passes: (number[] | 'all')[] = []
   const update = (changed: readonly PartitionState[], isAll: boolean) =>

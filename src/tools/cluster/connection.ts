@@ -48,7 +48,7 @@ export class GroupConnection {
    */
   async run<Result>(work: () => Promise<Result>, ms = this.settings.timeoutMs): Promise<Result> {
     const { coordinator, settings } = this
-    coordinator.lastFailure = null
+    const earlierFailure = coordinator.lastFailure
     const connected = this.bootstrap().then(async () => ({ result: await work() }))
     try {
       const finished = await within(connected, ms)
@@ -60,7 +60,8 @@ export class GroupConnection {
       // tries all bootstrap brokers but throws only the last error, so the message says that all of them failed.
       throw new CommandError(failure.code, `none of the brokers can be reached; the last one tried: ${failure.message}`)
     }
-    const why = coordinator.lastFailure ? `: ${this.explain(coordinator.lastFailure, settings).message}` : ''
+    const { lastFailure } = coordinator
+    const why = lastFailure !== earlierFailure ? `: ${this.explain(lastFailure, settings).message}` : ''
     const message = `no response for group ${JSON.stringify(settings.groupId)} within ${ms} ms${why}`
     throw new CommandError('STICKY_ERR_TIMEOUT', message)
   }

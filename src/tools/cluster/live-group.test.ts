@@ -104,7 +104,7 @@ test.each([
 test('fails with the address of a broker that does not respond', async () => {
   responding([stable])
   jest.spyOn(Coordinator.prototype, 'send').mockImplementation(function (this: Coordinator) {
-    this.lastFailure = new KafkaJSConnectionError('Connection timeout', { broker: 'a:1' })
+    this.failed(new KafkaJSConnectionError('Connection timeout', { broker: 'a:1' }))
     return new Promise<never>(() => {})
   })
   const message = 'no response for group "g" within 50 ms: broker a:1 cannot be reached: timed out'

@@ -54,8 +54,12 @@ export class Cluster {
   saslLifetime = 0
   /** The broker setting group.min.session.timeout.ms. */
   minSessionTimeout = 0
-  /** How the coordinator answers a JoinGroup with made-up ids, if not as Apache Kafka does: see requests.ts. */
-  unknownJoin?: 'accepts' | 'closes' | 'ignores' | number | undefined
+  /** The reason that brokers give with `refusals.authentication`. */
+  authenticationMessage = 'Invalid username or password'
+  /** Whether brokers offer DescribeGroups. */
+  describesGroups = true
+  /** Changes the group in a DescribeGroups response. */
+  distortGroup?: <Group extends { members: object[] }>(group: Group) => Group
   /** Changes each partition of a Fetch response, as Apache Kafka never would. Returning null leaves it out. */
   distortFetch?: ((partition: FetchedPartition, broker: Broker) => FetchedPartition | null) | undefined
   /** Whether brokers respond to a Fetch at once, whatever its `maxWait`. */

@@ -37,8 +37,7 @@ export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
       const result = error === undefined ? '' : ` = ${errorName(error)}`
       cluster.log(`b${broker.id} < ${link.process.name} ${api.name} ${text}${result}`)
     }
-    const isProbe = api.name === 'JoinGroup' && body.includes('sticky-assignor-probe')
-    const loss = link.process.lossOf?.(isProbe ? 'Probe' : api.name)
+    const loss = link.process.lossOf?.(api.name)
     if (loss?.what === 'request') return link.lose(loss)
     const respond = (response: object) => {
       busy = false
@@ -50,6 +49,7 @@ export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
       next()
     }
     link.lastRequest = api.name
+    link.apis.add(api.name)
     link.process.onRequest?.(api.name, link)
     // The compiler cannot see that the handler and the schema belong to the same API.
     handlers[api.name](decode(api.schema, body) as never, { broker, cluster, clientId, link, log, respond })

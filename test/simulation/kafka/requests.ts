@@ -22,15 +22,15 @@ const coordinatorError = (cluster: Cluster, broker: Broker) =>
 
 /** Each handler gets the decoded request and a context from connection.ts, and calls its `respond`, now or later. */
 export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Context<Name>) => void } = {
-  ApiVersions: (_, { cluster, respond }) =>
-    respond({
-      apis: versionRanges.filter(({ key }) => cluster.knowsEpochs || key !== requests.OffsetForLeaderEpoch.key),
-    }),
+  ApiVersions(_, { cluster: { knowsEpochs, describesGroups }, respond }) {
+    const lacking = [!knowsEpochs && requests.OffsetForLeaderEpoch.key, !describesGroups && requests.DescribeGroups.key]
+    respond({ apis: versionRanges.filter(({ key }) => !lacking.includes(key)) })
+  },
   SaslHandshake: ({ mechanism }, { respond }) => respond({ mechanisms: [mechanism] }),
 
   SaslAuthenticate(_, { cluster, log, respond }) {
     const error = cluster.refusals.authentication
-    const message = error ? 'Invalid username or password' : null
+    const message = error ? cluster.authenticationMessage : null
     log('', error)
     respond({ error, message, authBytes: noBytes, lifetimeMs: cluster.saslLifetime })
   },
@@ -81,26 +81,20 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
   },
 
   JoinGroup(request, { broker, cluster, clientId, link, log, respond }) {
-    const { group, unknownJoin } = cluster
-    const { memberId, instanceId, protocols } = request
+    const { group } = cluster
+    const { memberId, protocols } = request
     log(`as ${memberId || 'new'} with ${protocols.map(p => p.name)}`)
     link.process.member?.onJoinRequest()
     const joined = (response: JoinResponse) => {
       log(`as ${response.memberId} generation ${response.generation}`, response.error)
       respond(response)
     }
-    const isUnknown = memberId && instanceId && !group.all.some(m => m.instanceId === instanceId)
     const error = coordinatorError(cluster, broker)
     if (error) joined(joinError(error, memberId))
     else if (cluster.refusals.join) joined(joinError(cluster.refusals.join, memberId || 'never-admitted'))
     else if (request.sessionTimeout < cluster.minSessionTimeout)
       joined(joinError(errors.invalidSessionTimeout, memberId))
-    else if (!isUnknown || !unknownJoin) group.join({ ...request, clientId }, joined)
-    // The package finds out a group's protocols by sending a JoinGroup with made-up ids (src/group/protocol-probe.ts).
-    // `cluster.unknownJoin` simulates non-Apache brokers that accept it, hang up, ignore it, or return a given error.
-    else if (unknownJoin === 'accepts') group.join({ ...request, clientId, memberId: '' }, joined)
-    else if (unknownJoin === 'closes') link.reset(false)
-    else if (unknownJoin !== 'ignores') joined(joinError(unknownJoin, memberId))
+    else group.join({ ...request, clientId }, joined)
   },
 
   SyncGroup(request, { broker, cluster, log, respond }) {
@@ -136,7 +130,8 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     const describe = (member: GroupMember) => ({ ...member, ...client, metadata: member.protocols[0]?.metadata })
     const [state, members] = error ? ['', []] : [stateNames[group.state], group.all.map(describe)]
     log(group.state, error)
-    respond({ groups: [{ error, id: 'group', state, type: 'consumer', protocol: group.protocol ?? '', members }] })
+    const description = { error, id: 'group', state, type: 'consumer', protocol: group.protocol ?? '', members }
+    respond({ groups: [cluster.distortGroup?.(description) ?? description] })
   },
 
   OffsetCommit(request, { broker, cluster, link, log, respond }) {

@@ -94,6 +94,8 @@ export class Link {
   peer: Peer | null = null
   /** The name of the API of the latest request. */
   lastRequest?: string
+  /** The names of the APIs of all its requests. */
+  readonly apis = new Set<string>()
   private readonly lastArrival: [number, number] = [0, 0]
   /** If true, all packets of this connection are dropped in both directions without an error, as by a firewall. */
   isBlackholed = false

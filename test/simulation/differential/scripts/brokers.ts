@@ -4,34 +4,6 @@ import { errors } from '../../kafka/protocol'
 import { atLeast, below, quick, range, sleep } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 
-const invalidRequest = 42
-
-/**
- * To learn if all members are cooperative, the package sends a JoinGroup with an unknown member id and reads the error
- * code. In this test the broker reacts to it as `unknownJoin` says (undefined: as Apache Kafka does). No record may be
- * lost or repeated. If the broker differs from Apache Kafka, `first` must warn once that it is not cooperative.
- */
-function treatsProbe(unknownJoin: Cluster['unknownJoin']): Script {
-  return async testbed => {
-    const sim = testbed({ partitions: 6, ...(unknownJoin && { difference: 'rebalance' }) })
-    sim.cluster.unknownJoin = unknownJoin
-    const end = sim.stream(500)
-    const start = () => sim.start({ eachMessage: () => sleep(450) }, quick)
-    const first = await start()
-    await start()
-    await sleep(12_000)
-    sim.assigner = 'stock'
-    await start()
-    await sleep(6000)
-    await first.consumer.disconnect()
-    await sleep(6000)
-    end()
-    await sim.until(() => sim.unhandled === 0)
-    sim.expect({ unhandled: 0, duplicates: 0, crashes: 0, members: 2 })
-    sim.check('warnings', first.lines.filter(({ event }) => event === 'not-cooperative').length, unknownJoin ? 1 : 0)
-  }
-}
-
 /**
  * Builds a test that freezes the broker with the id `broker`; broker 1 is also the group coordinator. Other brokers
  * take over after 9 s, and records that are produced from then on must be handled within 3 s.
@@ -123,14 +95,6 @@ function refuses(kind: 'join' | 'commit', error: keyof typeof errors, reason: Re
 const eightSecondsOrNone = () => (Math.random() < 0.5 ? 8000 : 0)
 
 export default {
-  'with Apache Kafka a member is cooperative': treatsProbe(undefined),
-  'a member is safe with a broker that checks ids before protocols': treatsProbe(errors.unknownMemberId),
-  'a member is safe if unknown ids get INCONSISTENT_GROUP_PROTOCOL': treatsProbe(errors.inconsistentProtocol),
-  'a member is safe if unknown ids get INVALID_REQUEST': treatsProbe(invalidRequest),
-  'a member is safe with a broker that closes the connection at unknown ids': treatsProbe('closes'),
-  'a member is safe with a broker that ignores unknown ids': treatsProbe('ignores'),
-  'a member is safe with a broker that accepts unknown ids': treatsProbe('accepts'),
-
   'a partition is read from its new leader soon after the old leader has frozen': freezes(2),
   'a partition is read from its new leader soon after the broker of the coordinator has frozen': freezes(1),
 

@@ -1,6 +1,7 @@
 import type { Scripts } from '../script'
 import brokers from './brokers'
 import commits from './commits'
+import connections from './connections'
 import failures from './failures'
 import handOvers from './hand-overs'
 import handlers from './handlers'
@@ -15,6 +16,7 @@ import rebalances from './rebalances'
 import scale from './scale'
 import sinks from './sinks'
 import speed from './speed'
+import staticMembers from './static-members'
 import stops from './stops'
 import surroundings from './surroundings'
 
@@ -35,7 +37,9 @@ export const scripts: Scripts = {
   ...commits,
   ...rebalances,
   ...membership,
+  ...staticMembers,
   ...failures,
+  ...connections,
   ...brokers,
   ...lifecycle,
   ...surroundings,

@@ -80,7 +80,7 @@ function staysShort(fromBeginning: boolean): Script {
 
 /**
  * Builds a test of three clean changes of leader, at brokers that `prepare` makes unhelpful. No record may be repeated.
- * After the first change, in which the consumer may have to find that out, none may wait for long.
+ * No record may wait for long, and after the first change, in which the consumer finds that out, hardly at all.
  */
 function changesLeader(prepare: (sim: Testbed, client: Client) => void): Script {
   return async testbed => {
@@ -100,6 +100,7 @@ function changesLeader(prepare: (sim: Testbed, client: Client) => void): Script 
     sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
     const waitMs = sim.longestWait(({ offset }) => offset >= firstEndedAt)
     sim.check('waitMs', waitMs, below(1000))
+    sim.check('firstWaitMs', sim.longestWait(), below(2000))
   }
 }
 const losesEpochRequests = (loss: Loss) =>

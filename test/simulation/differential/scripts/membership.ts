@@ -308,19 +308,4 @@ export default {
 
   'a group is assigned its partitions after a plan has failed': failsToPlan(false),
   'a group is assigned its partitions after a plan has failed, with plansOnly': failsToPlan(true),
-
-  "a leader's check of the group's protocols does not abort its own JoinGroup": withoutStock(async testbed => {
-    const sim = testbed({ assigner: 'sticky' })
-    const leader = await sim.start({}, { metadataMaxAge: 200 })
-    // While the first probe is under way, the topic grows. The next round waits for a member that is cut off.
-    leader.atNext('JoinGroup', link => {
-      sim.delayResponse(link, 1500)
-      sim.createTopic(topic, 2)
-      const slow = sim.service()
-      slow.atNext('JoinGroup', () => sim.network.cuts.set(slow.name, sim.now + 6000))
-      void slow.start()
-    })
-    await sleep(5000)
-    sim.check('joinConnections', new Set(leader.sent('JoinGroup').map(({ link }) => link)).size, 1)
-  }),
 } satisfies Scripts

@@ -35,7 +35,7 @@ const faultSteps = [...frequentFaults, ...frequentFaults, ...rareFaults]
 /** The requests that `lose` picks from. Those of a round count double, because a member sends few of them. */
 const requests = [
   ...['ApiVersions', 'Metadata', 'FindCoordinator', 'ListOffsets', 'OffsetFetch', 'Fetch', 'OffsetCommit', 'Heartbeat'],
-  ...['JoinGroup', 'JoinGroup', 'SyncGroup', 'SyncGroup', 'Probe', 'LeaveGroup', 'DescribeGroups'],
+  ...['JoinGroup', 'JoinGroup', 'SyncGroup', 'SyncGroup', 'LeaveGroup', 'DescribeGroups'],
 ]
 
 export function randomScenario(seed: number, options: RandomOptions): Scenario {

@@ -162,18 +162,15 @@ const steps = {
     sim.log(`a connection of ${link.process.name} to broker ${link.server?.id} breaks`)
     link.reset(true)
   },
-  /** Silently drops all packets on a member's connection if its last request was a `request`, such as 'SyncGroup'. */
+  /** Silently drops all packets on a member's connection if it has carried a `request`, such as 'SyncGroup'. */
   blackhole: onMember((sim, { name, process }, { request }: { request: string }) => {
     for (const link of sim.network.links) {
-      if (link.process !== process || link.lastRequest !== request) continue
+      if (link.process !== process || !link.apis.has(request)) continue
       sim.log(`the connection of ${name} for ${request} is blackholed`)
       link.isBlackholed = true
     }
   }),
-  /**
-   * Loses a member's next request of the type `request`, or its response. With `skip`, that many get through first. The
-   * JoinGroup with which the package asks for the group's protocols is of the type 'Probe'.
-   */
+  /** Loses a member's next request of the type `request`, or its response. With `skip`, that many get through first. */
   lose: onMember((sim, member, { request, skip = 0, ...loss }: { request: string; skip?: number } & Loss) => {
     member.process.lossOf = api => {
       // kafkajs never replaces a connection of its own that has died silently, and until `run()` there are no others.

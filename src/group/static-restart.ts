@@ -1,0 +1,57 @@
+import type { GroupDescription } from '../cluster/requests'
+import { planInSlices } from '../planner'
+import type { PlanMember, TopicSpec } from '../planner/types'
+import { claimsOf, decodeAssignment, decodeSubscription, NameTable, type PartitionList } from '../protocol'
+import { sizeOf, subtract } from '../report/topics'
+import { yieldToEventLoop } from '../timing'
+import { instanceOf } from './coordinator'
+import type { Group } from './membership'
+import { strategyOf } from './subscription'
+import type { TopicStates } from './topics'
+
+/** Either the reason to start a round, or the group's topics, for which the present assignment is right. */
+type Verdict = { readonly reason: string } | { readonly topics: readonly string[]; readonly states: TopicStates }
+
+/**
+ * A static member that restarts gets its old partitions back without a round (KIP-345), although its subscription or
+ * the topics may have changed, or it may have died in the middle of a rebalance. So it computes the plan for the group
+ * as DescribeGroups shows it. A round is needed unless that plan is the present assignment. Never rejects.
+ */
+export async function checkAssignment(
+  { coordinator, topics, reporter }: Pick<Group, 'coordinator' | 'topics' | 'reporter'>,
+  protocol: string,
+): Promise<Verdict> {
+  try {
+    const group = await coordinator.describeGroup()
+    if (/Rebalance/.test(group?.state ?? '')) return { reason: 'the group is rebalancing' }
+    const members = membersOf(group, protocol, coordinator.memberId)
+    const subscribed = [...new Set(members.flatMap(each => each.topics))]
+    const states = await topics.read(subscribed)
+    const specs: Record<string, TopicSpec> = Object.fromEntries(states.found)
+    const plan = await planInSlices({ strategy: strategyOf(protocol), topics: specs, members }, yieldToEventLoop)
+    const isRight = members.every(({ memberId, released }) => isSame(released, plan.assignment(memberId)))
+    return isRight ? { topics: subscribed, states } : { reason: 'the assignment is out of date after a restart' }
+  } catch (error) {
+    reporter.featureUnavailable('DescribeGroups', error, 'each restart of a static member causes a rebalance')
+    return { reason: 'the assignment cannot be checked after a restart' }
+  }
+}
+
+function membersOf(group: GroupDescription | undefined, protocol: string, ownId: string) {
+  const members = group?.members ?? []
+  if (!members.some(({ memberId }) => memberId === ownId)) throw new Error('the response does not list this member')
+  if (members.every(({ memberAssignment }) => !memberAssignment?.length))
+    throw new Error('the response has no assignments')
+  const names = new NameTable()
+  return members.map(({ memberId, memberMetadata, memberAssignment }) => {
+    const subscription = decodeSubscription(memberMetadata, names)
+    const { topics, rackId } = subscription
+    const { coPartitioned } = claimsOf(subscription, protocol, names)
+    const released = decodeAssignment(memberAssignment).partitions
+    // The response has no instance ids, by which `range` and `roundrobin` order static members.
+    return { memberId, instanceId: instanceOf(memberId), topics, rackId, coPartitioned, released } satisfies PlanMember
+  })
+}
+
+const isSame = (a: readonly PartitionList[], b: readonly PartitionList[]) =>
+  sizeOf(a) === sizeOf(b) && sizeOf(subtract(a, b)) === 0
