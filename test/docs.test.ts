@@ -126,10 +126,19 @@ test('every link leads to a file of the project, and to a heading that it has', 
   expect(broken).toEqual([])
 })
 
+const withoutTimes = (text: string) => text.replace(/\d+\.\d s/g, '…')
+
+test('the README shows the line that a rebalance logs', () => {
+  const three = new ReportedGroup('sticky')
+  three.round(['orders-1', 'orders-2'], { orders: 12 })
+  three.round(['orders-1', 'orders-2', 'orders-3'], { orders: 12 }, { stableAt: now() })
+  const { message } = three.lines.findLast(({ fields }) => fields.event === 'rebalance')!
+  expect(withoutTimes(read('README.md'))).toContain(`[StickyAssignor] ${withoutTimes(message)}\n`)
+})
+
 test('the README shows the line that a hand-over logs', () => {
   const at = now()
   const arrived = Array(9).fill({ from: 'orders-5f6c8-q9w4z', announcedAt: at, readyAt: at, revokedAt: at })
   const { message } = handOverLine({ memberId: 'orders-7d4b9-x2k8p', generation: 1 }, arrived)
-  const withoutTimes = (text: string) => text.replace(/\d+\.\d s/g, '…')
   expect(withoutTimes(read('README.md'))).toContain(`[StickyAssignor] ${withoutTimes(message)}\n`)
 })
