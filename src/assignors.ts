@@ -1,5 +1,5 @@
 import { type Consumer, consumerOf } from './consumer'
-import type { HandOverResult } from './group/hand-over'
+import type { HandOverResult } from './group/hand-over/hand-over'
 import { type ConsumerStatus, notStarted } from './health'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { invalidOption, validateAgainst } from './option-checks'

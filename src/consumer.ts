@@ -1,9 +1,8 @@
 import { Cluster } from './cluster/cluster'
 import type { Broker } from './cluster/requests'
 import { StickyAssignorError } from './errors'
-import type { HandOverResult } from './group/hand-over'
+import type { HandOverResult } from './group/hand-over/hand-over'
 import { createGroup, type Group } from './group/membership'
-import { Reporter } from './group/reporter'
 import { checkSubscription } from './group/units'
 import { type ConsumerStatus, Health } from './health'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
@@ -11,17 +10,18 @@ import { assume } from './kafkajs/assumptions'
 import { clientIdOf, connectionsOf } from './kafkajs/connection'
 import { hookRunner } from './kafkajs/hook'
 import type { KafkaJSCluster, Modules, Runner } from './kafkajs/internals'
+import { PlansOnlyMember } from './kafkajs/plans-only-member'
 import { repair } from './kafkajs/repairs'
 import { ServiceFunctions } from './kafkajs/repairs/service-functions'
 import { Run } from './kafkajs/run'
 import { Runs } from './kafkajs/runs'
 import { metadataMaxAgeOf, settingsOf } from './kafkajs/settings'
-import { StockMember } from './kafkajs/stock-member'
 import { invalidOption } from './option-checks'
 import { type AssignorOptions, memberOptions, mergeOptions } from './options'
 import { environment } from './permissions'
 import type { Strategy } from './planner/types'
 import { stockName } from './report/rebalance-report'
+import { Reporter } from './report/reporter'
 import { partitionsByTopic } from './report/topics'
 import { hasMockTimers } from './timing'
 
@@ -32,7 +32,7 @@ const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 export class Consumer {
   private readonly group: Group
   private readonly health: Health
-  private readonly stockMember: StockMember
+  private readonly plansOnlyMember: PlansOnlyMember
   private readonly runs: Runs
   /**
    * Why this package could not take over the consume loop, usually the name of a missing kafkajs internal; null if no
@@ -51,23 +51,23 @@ export class Consumer {
     this.group = createGroup(cluster, reporter)
     this.health = new Health(this.group.partitions, reporter)
     this.runs = new Runs(logger, (error, willRestart) => this.health.crashed(error, willRestart))
-    this.stockMember = new StockMember(this.group, () => this.warnOfFallback())
+    this.plansOnlyMember = new PlansOnlyMember(this.group, () => this.warnOfFallback())
     void clientIdOf(kafkajs).then(clientId => {
       reporter.clientId = clientId
     })
     if (options.plansOnly) this.missing = null
     else this.takeOver(kafkajs)
-    this.stockMember.install(kafkajs, () => this.ownCoordinator())
+    this.plansOnlyMember.install(kafkajs, () => this.ownCoordinator())
   }
 
   status(): ConsumerStatus {
-    return { ...this.health.status(), ...this.stockMember.status() }
+    return { ...this.health.status(), ...this.plansOnlyMember.status() }
   }
 
   async handOver(timeoutMs: number): Promise<HandOverResult> {
     if (this.runs.latest) return this.runs.latest.handOver(timeoutMs)
-    const { assigned } = this.stockMember
-    const mayGetPartitions = this.options.plansOnly || 'state' in this.stockMember.status()
+    const { assigned } = this.plansOnlyMember
+    const mayGetPartitions = this.options.plansOnly || 'state' in this.plansOnlyMember.status()
     return {
       outcome: mayGetPartitions ? 'eager' : 'complete',
       handedOver: partitionsByTopic([]),
@@ -95,7 +95,7 @@ export class Consumer {
         subscription.topics = topics
         return subscription.under(name)
       },
-      assign: ({ members }) => this.stockMember.assign(members),
+      assign: ({ members }) => this.plansOnlyMember.assign(members),
     }
   }
 

@@ -2,11 +2,11 @@ import { kindOf } from './cluster/failures'
 import { describeError } from './errors'
 import type { MemberState, Membership } from './group/membership'
 import type { Partition, Partitions } from './group/partitions'
-import type { Reporter } from './group/reporter'
 import type { Commits } from './records/commits'
 import type { Obstacle, Progress } from './records/progress'
 import type { RunState } from './records/state'
 import type { HandOverState } from './report/rebalance-report'
+import type { Reporter } from './report/reporter'
 import { dateOf, now, timers } from './timing'
 
 export const checkEveryMs = 1000
@@ -124,7 +124,7 @@ export class Health {
     if (this.failure) return describeError(this.failure)
     if (membership.state === 'stuck') return `no progress for ${maxPollIntervalMs} ms: the consumer has left the group`
     if (longestSilenceMs > maxPollIntervalMs) return `a handler has made no progress for ${seconds(longestSilenceMs)}`
-    return membership.isActive ? membership.splitUnit : null
+    return (membership.isActive && membership.lastRound?.splitUnit) || null
   }
 
   private schedule(): void {
@@ -145,7 +145,7 @@ export class Health {
    */
   private check({ membership, progress }: Watched, blockedMs: number): void {
     const { sessionTimeout } = membership.config
-    membership.longestBlockMs = Math.max(membership.longestBlockMs, blockedMs)
+    membership.eventLoopWasBlocked(blockedMs)
     const before = this.standstills
     this.standstills = new Map()
     for (const partition of this.partitions.held) {

@@ -8,7 +8,7 @@ export {
   stickyAssignor,
 } from './assignors'
 export { type ErrorCode, StickyAssignorError } from './errors'
-export type { HandOverResult } from './group/hand-over'
+export type { HandOverResult } from './group/hand-over/hand-over'
 export type { MemberState } from './group/membership'
 export type { ConsumerStatus } from './health'
 export type {

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import { legalName } from './cluster/requests'
-import { defaultStateDirectory } from './group/note-folder'
+import { defaultStateDirectory } from './group/crash-recovery/note-folder'
 import { type Check, describeValue, hasMethods, invalidOption, validateAgainst } from './option-checks'
 import { environment, isGranted } from './permissions'
 import type { FieldsFirstLogger } from './report/log-lines'

@@ -54,7 +54,7 @@ test('every export is named in docs/api.md', () => {
 test('the tables of docs/api.md have the error codes, the outcomes of handOver() and the fields of status()', () => {
   const named = (heading: string) => column(api, heading).sort()
   expect(named('Errors')).toEqual(found(source('errors.ts'), /'(STICKY_\w+)'/g))
-  const [outcomes] = found(source('group/hand-over.ts'), /readonly outcome:(.*?)\/\*/gs)
+  const [outcomes] = found(source('group/hand-over/hand-over.ts'), /readonly outcome:(.*?)\/\*/gs)
   expect(named('`assignor.handOver()`')).toEqual(found(outcomes!, /'(.+?)'/g))
   expect(named('`assignor.status()`')).toEqual(Object.keys(notStarted).sort())
 })

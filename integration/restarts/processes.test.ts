@@ -8,7 +8,7 @@ import { until } from '../../test/support/wait'
 import { temporaryDirectory } from '../../test/support/watchdog'
 
 const consumer = { sessionTimeout: 600_000, rebalanceTimeout: 600_000 }
-const deaths = ({ logs }: MemberProcess) => logs.filter(({ fields }) => fields.event === 'predecessor-died')
+const deaths = ({ logs }: MemberProcess) => logs.filter(({ fields }) => fields.event === 'member-died')
 
 /** Kills a member once a note has `text`, by default its partitions. Notes are written in the background. */
 async function kill(

@@ -2,9 +2,9 @@ import { describeError } from '../errors'
 import type { AssignorOptions, PartitionsEvent } from '../options'
 import type { PartitionList } from '../protocol'
 import type { RebalanceReport } from '../report/rebalance-report'
+import type { Reporter } from '../report/reporter'
 import { partitionsByTopic } from '../report/topics'
 import { timers, within } from '../timing'
-import type { Reporter } from './reporter'
 
 /** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */
 export const onRebalanceMs = 30_000

@@ -2,7 +2,17 @@ import { expect, jest, test } from '@jest/globals'
 import type { Cluster } from '../cluster/cluster'
 import { backoffMs, connectionClosed } from '../cluster/failures'
 import { Coordinator, isOfInstance } from './coordinator'
-import { after, type FakeGroup, fakeGroup, fakeMember, host, joined, kafkaError, never } from './testing/fake-group'
+import {
+  after,
+  type FakeGroup,
+  fakeGroup,
+  fakeMember,
+  host,
+  joined,
+  kafkaError,
+  never,
+  pretend,
+} from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
 const { createErrorFromCode } = require('kafkajs/src/protocol/error')
@@ -171,7 +181,7 @@ test('a fenced static member ends with an error that names the option, unless it
     message: expect.stringContaining('group orders-service with groupInstanceId pod'),
   })
   const sending = coordinator.heartbeat()
-  coordinator.memberId = 'newer'
+  pretend(coordinator, { memberId: 'newer' })
   await expect(sending).rejects.toMatchObject({ retriable: true })
 })
 
@@ -212,6 +222,6 @@ test.each([
     () => 'fails',
   )
   expect(coordinator.memberId).toBe('')
-  coordinator.memberId = meanwhile
+  pretend(coordinator, { memberId: meanwhile })
   expect([await leaving, coordinator.memberId]).toEqual([how, expected])
 })

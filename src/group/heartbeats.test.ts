@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals'
 import { backoffMs } from '../cluster/failures'
 import { now } from '../timing'
 import { Heartbeats, minHeartbeatMs } from './heartbeats'
-import { type FakeGroup, fakeMember, kafkaError } from './testing/fake-group'
+import { type FakeGroup, fakeMember, kafkaError, pretend } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
@@ -10,7 +10,7 @@ withFakeTimers()
 /** Starts the heartbeats of a member whose last round was long ago. `events` has all that they report. */
 function start(prepare: (member: FakeGroup) => unknown = () => {}) {
   const member = fakeMember()
-  member.membership.syncedAt = -60_000
+  jest.spyOn(member.membership, 'syncedAt', 'get').mockReturnValue(-60_000)
   prepare(member)
   const events: string[] = []
   const dueAt: number[] = []
@@ -27,9 +27,9 @@ function start(prepare: (member: FakeGroup) => unknown = () => {}) {
 
 const states = {
   stable() {},
-  'in a round': ({ membership }: FakeGroup) => (membership.isInRound = true),
+  'in a round': ({ membership }: FakeGroup) => membership.roundReached('joining'),
   'about to repeat a JoinGroup': ({ coordinator }: FakeGroup) => (coordinator.hasUnansweredJoin = true),
-  'a generation further': ({ coordinator }: FakeGroup) => coordinator.generation++,
+  'a generation further': ({ coordinator }: FakeGroup) => pretend(coordinator, { generation: 2 }),
 }
 
 test.each<[string, keyof typeof states, string[]]>([
@@ -55,18 +55,21 @@ test.each<[string, keyof typeof states, string[]]>([
 })
 
 test.each([
-  ['at the configured interval', {}, [1000, 2000]],
-  ['three times in a short session', { sessionMs: 900 }, [300, 600]],
-  ['three times in a short rebalanceTimeout', { config: { rebalanceTimeout: 900 } }, [300, 600]],
-  ['with a pause even in a tiny session', { sessionMs: 3 }, [minHeartbeatMs, 2 * minHeartbeatMs]],
-])('heartbeats are sent %s', async (_, state, expected) => {
-  const { dueAt, membership, events } = start(({ membership }) => Object.assign(membership, state))
+  ['at the configured interval', 30_000, 60_000, [1000, 2000]],
+  ['three times in a short session', 900, 60_000, [300, 600]],
+  ['three times in a short rebalanceTimeout', 30_000, 900, [300, 600]],
+  ['with a pause even in a tiny session', 3, 60_000, [minHeartbeatMs, 2 * minHeartbeatMs]],
+])('heartbeats are sent %s', async (_, sessionMs, rebalanceTimeout, expected) => {
+  const { dueAt, membership, events } = start(({ membership }) => {
+    membership.joinGroupSent(sessionMs)
+    Object.assign(membership.config, { rebalanceTimeout })
+  })
   await jest.advanceTimersByTimeAsync(expected[1]!)
   expect([dueAt, membership.stableAt, events]).toEqual([expected, expected[1], ['acknowledged', 'acknowledged']])
 })
 
 test('heartbeats are frequent after a round, and slow down to the configured interval', async () => {
-  const { dueAt } = start(({ membership }) => (membership.syncedAt = 0))
+  const { dueAt } = start(({ membership }) => jest.spyOn(membership, 'syncedAt', 'get').mockReturnValue(0))
   await jest.advanceTimersByTimeAsync(20_000)
   const gaps = dueAt.map((at, i) => at - (dueAt[i - 1] ?? 0))
   expect([gaps[0], gaps.at(-1), gaps[1]! < 2 * minHeartbeatMs]).toEqual([minHeartbeatMs, 1000, true])
@@ -89,9 +92,11 @@ test('a failed heartbeat is retried after a back-off, which a success resets, an
 })
 
 test('no heartbeat is sent without a generation or after a stop, which leaves no timer', async () => {
-  const { broker, coordinator, membership, running } = start(({ coordinator }) => (coordinator.generation = -1))
+  const { broker, coordinator, membership, running } = start(({ coordinator }) =>
+    pretend(coordinator, { generation: -1 }),
+  )
   await jest.advanceTimersByTimeAsync(1000)
-  coordinator.generation = 0
+  pretend(coordinator, { generation: 0 })
   await jest.advanceTimersByTimeAsync(1000)
   membership.enter('out')
   await timed(running)

@@ -72,7 +72,7 @@ export class Heartbeats {
       if (isRebalancing(error) || isMembershipLost(error)) throw error
       return backoff.failed(error)
     }
-    membership.stableAt = Math.max(membership.stableAt, sentAt)
+    membership.heartbeatSucceeded(sentAt)
     backoff.succeeded()
     listener.acknowledged()
     return undefined

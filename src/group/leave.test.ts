@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import type { AssignorOptions } from '../options'
 import { lastPlanMs, leaveGroup, memberIdMs, timeoutMs } from './leave'
-import { type FakeGroup, fakeGroup, fakeMember, kafkaError, never } from './testing/fake-group'
+import { type FakeGroup, fakeGroup, fakeMember, kafkaError, never, pretend } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
@@ -36,29 +36,37 @@ test.each([
 
 test('a fenced member neither leaves nor remains', async () => {
   const member = fakeMember({ groupInstanceId: 'pod' })
-  member.membership.failure = kafkaError('FENCED_INSTANCE_ID')
+  member.membership.failed(kafkaError('FENCED_INSTANCE_ID'))
   expect([await stop(member), member.coordinator.memberId]).toEqual([{ remains: false, ms: 0, left: [] }, ''])
 })
 
 test.each<[string, number, string[], (member: FakeGroup) => unknown]>([
   ['nothing', 0, [], () => {}],
-  ['its member id in vain', memberIdMs, [], ({ membership }) => (membership.isInRound = true)],
+  ['its member id in vain', memberIdMs, [], ({ membership }) => membership.roundReached('joining')],
   [
     'its member id',
     50,
     ['a'],
     ({ membership, coordinator }) => {
-      membership.isInRound = true
-      setTimeout(() => (coordinator.memberId = 'a'), 40)
+      membership.roundReached('joining')
+      setTimeout(() => pretend(coordinator, { memberId: 'a' }), 40)
     },
   ],
-  ['the response to its plan', lastPlanMs, [], ({ membership }) => (membership.isSendingPlan = true)],
+  [
+    'the response to its plan',
+    lastPlanMs,
+    ['a'],
+    ({ membership, coordinator }) => {
+      pretend(coordinator, { memberId: 'a' })
+      membership.roundReached('sending-plan')
+    },
+  ],
   [
     'the response to LeaveGroup',
     timeoutMs,
     ['a'],
     ({ coordinator, broker }) => {
-      coordinator.memberId = 'a'
+      pretend(coordinator, { memberId: 'a' })
       broker.leaveGroup.mockImplementation(never)
     },
   ],

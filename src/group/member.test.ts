@@ -3,11 +3,11 @@ import { backoffMs } from '../cluster/failures'
 import type { AssignorOptions } from '../options'
 import { stockName } from '../report/rebalance-report'
 import { now } from '../timing'
+import { patienceMs } from './crash-recovery/dead-members'
+import { StateDirectory } from './crash-recovery/state-directory'
 import { betweenRoundsMs, Member, secondRoundMs } from './member'
 import { catchUpMs } from './membership'
 import { commitTimeoutMs } from './ownership'
-import { patienceMs } from './predecessors'
-import { StateDirectory } from './state-directory'
 import {
   after,
   fakeConsumer,
@@ -214,7 +214,7 @@ test.each([
   async (sessionMs, silenceMs, ms) => {
     const { member, broker, membership, consumer } = await started()
     broker.heartbeat.mockImplementation(never)
-    membership.sessionMs = sessionMs
+    membership.joinGroupSent(sessionMs)
     await pass(silenceMs)
     expect([await timed(member.stop()), consumer.flush.mock.calls]).toEqual([[undefined, ms], []])
   },
@@ -327,7 +327,7 @@ test('a stop waits for a late heartbeat only until it is answered, and then comm
   const { member, broker, membership, consumer } = await started()
   const answered = after(8000)
   broker.heartbeat.mockImplementation(() => answered)
-  membership.sessionMs = 6000
+  membership.joinGroupSent(6000)
   await pass(7000)
   expect((await timed(member.stop()))[1]).toBeLessThanOrEqual(2000)
   expect(consumer.flush).toHaveBeenCalled()
@@ -338,7 +338,7 @@ test('a stop waits for onPartitionsLost, but not for a heartbeat if no partition
   const { member, broker, membership } = await started({ onPartitionsLost })
   broker.heartbeat.mockRejectedValueOnce(kafkaError('ILLEGAL_GENERATION'))
   broker.joinGroup.mockImplementation(never)
-  membership.sessionMs = 6000
+  membership.joinGroupSent(6000)
   await pass(7000 - now())
   const stopping = member.stop()
   await pass(0)

@@ -9,14 +9,14 @@ import {
 } from '../cluster/failures'
 import { stockName } from '../report/rebalance-report'
 import { now } from '../timing'
+import { DeadMembers } from './crash-recovery/dead-members'
 import { logFailedJoin } from './failed-joins'
-import { HandOver } from './hand-over'
+import { HandOver } from './hand-over/hand-over'
 import { Heartbeats } from './heartbeats'
 import { JoinBackoff } from './join-backoff'
 import { leaveGroup, sendLeaveGroup } from './leave'
 import type { Group, MemberListener, Membership, PartitionConsumer } from './membership'
 import { commitTimeoutMs, Ownership, secondRound } from './ownership'
-import { Predecessors } from './predecessors'
 import { Rounds } from './rounds'
 import { TopicWatch } from './topic-watch'
 import { Waits } from './waits'
@@ -47,7 +47,7 @@ export class Member {
   private readonly waits: Waits
   private readonly heartbeats: Heartbeats
   private readonly ownership: Ownership
-  private readonly predecessors: Predecessors
+  private readonly deadMembers: DeadMembers
   private readonly rounds: Rounds
   private readonly topicWatch: TopicWatch
   private readonly backoff = new JoinBackoff()
@@ -65,7 +65,7 @@ export class Member {
     this.topicWatch = new TopicWatch(group, reason => membership.rejoin(reason))
     this.ownership = new Ownership(membership, group, consumer, listener)
     this.handOver = new HandOver(membership, group, () => consumer.keepsFailing())
-    this.predecessors = new Predecessors(membership.options.stateDirectory, group)
+    this.deadMembers = new DeadMembers(membership.options.stateDirectory, group)
     this.rounds = new Rounds(membership, group, this.handOver, this.topicWatch)
     this.heartbeats = new Heartbeats(membership, group.coordinator, {
       due: () => void (membership.isActive && consumer.isStuck() && this.waits.interrupt(stuck)),
@@ -115,7 +115,7 @@ export class Member {
         await this.releaseBeforeJoin()
         if (!coordinator.memberId && !coordinator.instanceId) await this.getIdAndReplaceTheDead()
         const gained = await this.joinAndSync()
-        this.predecessors.leaveNote()
+        this.deadMembers.leaveNote()
         await this.releaseRevoked()
         void this.ownership.accept(gained)
       } catch (problem) {
@@ -123,8 +123,8 @@ export class Member {
       }
     }
     await this.leave()
-    await Promise.all([heartbeats, this.predecessors.deleteNote()])
-    coordinator.generation = -1
+    await Promise.all([heartbeats, this.deadMembers.deleteNote()])
+    coordinator.forgetGeneration()
   }
 
   /** Waits until a round is needed. Meanwhile releases each revoked partition whose slow handler has returned. */
@@ -152,7 +152,7 @@ export class Member {
     await waits.until(mayJoin, ownership.releasedAt + membership.options.drainTimeoutMs)
     if (this.keepsPartitions) return
     this.group.partitions.revokeAll()
-    membership.revokedAllAt = now()
+    membership.revokedAll()
     await waits.until(() => !ownership.isDraining || rounds.isUnfinished)
     ownership.releaseIdle()
     await waits.until(mayJoin)
@@ -176,11 +176,11 @@ export class Member {
 
   /** Gets a member id, for which any round then waits. A member that starts also replaces those that have died here. */
   private async getIdAndReplaceTheDead(): Promise<void> {
-    const { membership, predecessors } = this
+    const { membership, deadMembers } = this
     await this.waits.forRequest(() => {
       membership.enter('joining')
-      const hasId = this.rounds.requestMemberId().then(() => predecessors.leaveNote())
-      return Promise.all([hasId, membership.lastRound ? null : predecessors.replace(hasId)])
+      const hasId = this.rounds.requestMemberId().then(() => deadMembers.leaveNote())
+      return Promise.all([hasId, membership.lastRound ? null : deadMembers.replace(hasId)])
     })
   }
 
@@ -195,7 +195,6 @@ export class Member {
       return rounds.joinAndSync()
     })
     this.backoff.joined()
-    membership.joinError = null
     const { round, gained, assignedTopics } = rounds.apply(synced)
     membership.enter('consuming')
     membership.heartbeatDue.notify()
@@ -228,21 +227,21 @@ export class Member {
     const { membership } = this
     const { coordinator } = this.group
     if (problem === stopped || membership.failure) return
-    if (problem !== stuck) membership.joinError = problem
+    if (problem !== stuck) membership.joinFailed(problem)
     if (problem === stuck) {
       membership.enter('stuck')
       this.lose('no progress within maxPollIntervalMs')
     } else if (isRebalancing(problem)) this.rejoinAfterRefusal(groupIsRebalancing)
     else if (isMembershipLost(problem)) {
       const reason = `the coordinator responded with ${typeOf(problem)}`
-      if (isUnknownMember(problem)) coordinator.memberId = ''
+      if (isUnknownMember(problem)) coordinator.forgetMemberId()
       this.lose(reason)
       this.rejoinAfterRefusal(reason)
     } else if (isFenced(problem) && !membership.lastRound && !this.wasFenced) {
       // FENCED_INSTANCE_ID normally means that another process has this instance id. But at start-up, a coordinator
       // that just took over may still map it to the old process. A join without a member id replaces that entry.
       this.wasFenced = true
-      coordinator.memberId = ''
+      coordinator.forgetMemberId()
       this.lose('the new coordinator does not know this member')
       membership.rejoin('the new coordinator does not know this member')
     } else if (problem instanceof Fatal) this.fail(problem.error)
@@ -265,16 +264,15 @@ export class Member {
 
   private fail(error: unknown): void {
     if (isFenced(error)) this.lose('another consumer has the same groupInstanceId')
-    this.membership.failure = error
-    this.membership.changed.notify()
+    this.membership.failed(error)
     this.listener.failed(error)
   }
 
   private lose(reason: string): void {
     const { coordinator, partitions, reporter } = this.group
     if (this.membership.isInRound) coordinator.abortJoin()
-    coordinator.generation = -1
-    this.membership.wasLost = true
+    coordinator.forgetGeneration()
+    this.membership.lost()
     if (partitions.held.length > 0) reporter.lost(reason, partitions.held.length)
     this.handOver.lost()
     this.ownership.lose()

@@ -20,7 +20,7 @@ test.each<[MemberState, boolean, boolean]>([
   const { membership } = fakeGroup()
   membership.enter(state)
   expect(membership).toMatchObject({ isActive, isAlive })
-  membership.failure = new Error('fatal')
+  membership.failed(new Error('fatal'))
   expect(membership).toMatchObject({ isActive: false, isAlive: false })
 })
 
@@ -55,7 +55,7 @@ test.each([
     const { membership, coordinator, cluster } = fakeMember()
     await coordinator.heartbeat()
     jest.advanceTimersByTime(silenceMs)
-    membership.sessionMs = sessionMs
+    membership.joinGroupSent(sessionMs)
     cluster.respondedAt = silenceMs - ms
     expect(membership).toMatchObject(expected)
   },

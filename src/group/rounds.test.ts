@@ -3,7 +3,7 @@ import type { JoinGroupResponse } from '../cluster/requests'
 import type { AssignorOptions } from '../options'
 import { decodeAssignment } from '../protocol'
 import { stockName } from '../report/rebalance-report'
-import { HandOver } from './hand-over'
+import { HandOver } from './hand-over/hand-over'
 import { Rounds } from './rounds'
 import { after, fakeGroup, groupMember, host, joined, kafkaError, metadata, synced, t } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
@@ -30,7 +30,7 @@ const leading = { leaderId: 'a', members: [groupMember('a')] }
 
 test('a round is reported with its reason, its times and the assignment before it', async () => {
   const { round, membership, subscription } = start()
-  membership.wasLost = true
+  membership.lost()
   const first = await round(synced([...t(0, 1), { topic: 'other', partitions: [0] }]))
   expect(first).toMatchObject({
     round: { reason: 'first join', afterLoss: true, before: [], assigned: t(0, 1), plan: null, sessionMs: 30_000 },

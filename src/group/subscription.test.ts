@@ -31,7 +31,7 @@ test('a new member sends no user data, except for the generation that Java expec
 test('a member claims no partition that has vanished, but one that its metadata have never had', () => {
   const { subscription, partitions, cluster } = fakeGroup()
   const held = partitions.assign([...t(0, 4, 5), { topic: 'other', partitions: [0] }], 3)
-  subscription.last = { generation: 3, partitions: t(0, 4, 5) }
+  subscription.wasAssigned(3, t(0, 4, 5))
   subscription.rackId = 'east'
   for (const partition of held.slice(0, 2)) partition.wasInMetadata = true
   expect(sent(subscription, 'range')).toMatchObject({
@@ -48,7 +48,8 @@ test('a member claims no partition that has vanished, but one that its metadata 
 
 test('a member names its revoked partitions and the co-partitioned lists that it subscribes to in full', () => {
   const { subscription, partitions } = fakeMember()
-  Object.assign(subscription, { topics: ['t', 'u'], revoked: t(2) })
+  subscription.topics = ['t', 'u']
+  subscription.wasRevoked(t(2))
   expect(['cooperative-sticky', 'sticky'].map(name => claims(subscription, name).revoked)).toEqual([t(2), undefined])
   subscription.coPartitioned = [
     ['t', 'u'],

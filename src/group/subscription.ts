@@ -27,6 +27,15 @@ export const noHandOver: HandOverFields = {
   waitingSince: null,
 }
 
+/**
+ * An assignment and its generation, which are set together, after SyncGroup. With a new generation beside an old
+ * assignment, the leader would take the latter for current (KAFKA-13419, KAFKA-14639).
+ */
+export interface LastAssignment {
+  readonly generation: number
+  readonly partitions: readonly PartitionList[]
+}
+
 /** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions it asks to keep). */
 export class Subscription {
   rackId: string | null = null
@@ -34,18 +43,31 @@ export class Subscription {
   coPartitioned: readonly (readonly string[])[] = []
   /** The names of the consumer's `partitionAssigners`, in their order. */
   strategies: readonly string[] = []
-  /**
-   * The last assignment and its generation, reported on rejoining. Both are set together, after SyncGroup. With a new
-   * generation beside an old assignment, the leader would take the latter for current (KAFKA-13419, KAFKA-14639).
-   */
-  last: { readonly generation: number; readonly partitions: readonly PartitionList[] } | null = null
-  /** The partitions that this member still held in its last round, and was not assigned. They have no new owner yet. */
-  revoked: readonly PartitionList[] = []
+  #last: LastAssignment | null = null
+  #revoked: readonly PartitionList[] = []
 
   constructor(
     private readonly partitions: Partitions,
     private readonly cluster: Cluster,
   ) {}
+
+  /** The last assignment, which the member reports when it rejoins. */
+  get last(): LastAssignment | null {
+    return this.#last
+  }
+
+  /** The partitions that this member still held in its last round, and was not assigned. They have no new owner yet. */
+  get revoked(): readonly PartitionList[] {
+    return this.#revoked
+  }
+
+  wasAssigned(generation: number, partitions: readonly PartitionList[]): void {
+    this.#last = { generation, partitions }
+  }
+
+  wasRevoked(partitions: readonly PartitionList[]): void {
+    this.#revoked = partitions
+  }
 
   /** The protocols for JoinGroup: the configured assignors, then stock kafkajs', so stock members can join too. */
   protocols(handOver: HandOverFields | null = null): GroupProtocol[] {

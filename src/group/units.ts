@@ -8,8 +8,8 @@ import { listsOf } from '../planner/claims'
 import { readCoPartitioning, topicsTogether } from '../planner/co-partitioning'
 import { partitionsOf } from '../planner/numbered-group'
 import type { PartitionList, Plan, PlanRequest } from '../planner/types'
+import type { Reporter } from '../report/reporter'
 import type { Partition } from './partitions'
-import type { Reporter } from './reporter'
 
 type Lists = readonly (readonly string[])[]
 

@@ -2,8 +2,8 @@ import type { MemberIdentity, Offsets } from '../cluster/requests'
 import { describeError } from '../errors'
 import type { Group } from '../group/membership'
 import { listOf, type Partition } from '../group/partitions'
-import type { Round } from '../group/reporter'
 import type { BatchSummary, RecordEvents } from '../records/service'
+import type { Round } from '../report/reporter'
 import type { Runner } from './internals'
 
 /** The names of kafkajs' consumer events, without the prefix `consumer.`. */

@@ -127,11 +127,11 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
 }
 
 /**
- * Builds the log line `predecessor-died`. This member has `removed` some dead members from the group, and has `claimed`
- * the partitions of `predecessor`, which it or another member has removed.
+ * Builds the log line `member-died`. This member has `removed` some dead members from the group, and has `claimed`
+ * the partitions of `deadMember`, which it or another member has removed.
  */
-export function predecessorLine(
-  predecessor: string,
+export function memberDiedLine(
+  deadMember: string,
   removed: readonly string[],
   claimed: readonly PartitionList[],
 ): LogLine {
@@ -140,8 +140,8 @@ export function predecessorLine(
     removed.length > 0 && `removed ${counted(removed.length, 'dead member')} from the group`,
     partitions > 0 && `takes back ${counted(partitions, 'partition')}: ${describePartitions(claimed, 60)}`,
   ]
-  const message = `${clients([predecessor])} has died on this host without leaving the group; this member ${deeds.filter(Boolean).join(', and ')}`
-  return { event: 'predecessor-died', predecessor, removed: removed.length, partitions, message }
+  const message = `${clients([deadMember])} has died on this host without leaving the group; this member ${deeds.filter(Boolean).join(', and ')}`
+  return { event: 'member-died', deadMember, removed: removed.length, partitions, message }
 }
 
 /** Builds the log line of a consumer that has stopped: `away` if it `remains` in the group, otherwise `left`. */

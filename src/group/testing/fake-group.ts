@@ -10,10 +10,11 @@ import {
   type PartitionList,
   type SubscriptionFields,
 } from '../../protocol'
+import type { Round } from '../../report/reporter'
 import { Condition } from '../../timing'
+import type { Coordinator } from '../coordinator'
 import { createGroup, Membership, type PartitionConsumer } from '../membership'
 import type { Partition } from '../partitions'
-import type { Round } from '../reporter'
 import { toBuffer } from '../subscription'
 import { ReportedGroup } from './reported-group'
 
@@ -102,13 +103,17 @@ export function fakeGroup(options: AssignorOptions = {}) {
   return { ...group, group, membership, broker, connections, lines }
 }
 
+/** Gives a member an id or a generation, as a JoinGroup response would. */
+export const pretend = (coordinator: Coordinator, identity: { memberId?: string; generation?: number }) =>
+  Object.assign(Reflect.get(coordinator, 'own'), identity)
+
 /** Like `fakeGroup`, but as the member `a`, which has got t-0 and t-1 from the leader `b` in generation 1. */
 export function fakeMember(options: AssignorOptions = {}, round: Partial<Round> = {}) {
   const member = fakeGroup(options)
-  Object.assign(member.coordinator, { memberId: 'a', generation: 1 })
+  pretend(member.coordinator, { memberId: 'a', generation: 1 })
   member.membership.enter('consuming')
-  member.membership.rejoinReason = null
-  member.membership.lastRound = { generation: 1, leaderId: 'b', isCooperative: true, ...round } as Round
+  member.membership.joinGroupSent(member.membership.sessionMs)
+  member.membership.synced({ generation: 1, leaderId: 'b', isCooperative: true, ...round } as Round)
   member.partitions.assign(t(0, 1), 1)
   return member
 }

@@ -2,8 +2,8 @@
 import cluster from 'node:cluster'
 import { writeSync } from 'node:fs'
 import { isMainThread, Worker } from 'node:worker_threads'
-import { remedyFor } from '../note-folder'
-import { StateDirectory } from '../state-directory'
+import { remedyFor } from '../crash-recovery/note-folder'
+import { StateDirectory } from '../crash-recovery/state-directory'
 
 const [directory = '', how = '', json] = process.argv.slice(2)
 const say = (text: unknown) => writeSync(1, String(text))

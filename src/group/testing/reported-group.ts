@@ -4,9 +4,9 @@ import type { PartitionList, PlanMember, Strategy } from '../../planner/types'
 import { runAtOnce } from '../../planner/work'
 import type { LogFields } from '../../report/log-lines'
 import type { RebalanceReport } from '../../report/rebalance-report'
-import { changesSince, type PlannedGroup, plannedGroup } from '../changes'
-import { Owners } from '../owners'
-import { Reporter } from '../reporter'
+import { Reporter } from '../../report/reporter'
+import { changesSince, type PlannedGroup, plannedGroup } from '../leader/changes'
+import { Owners } from '../leader/owners'
 
 /** Test helper: plans rounds with the real planner, passes them to a Reporter, and collects its output. */
 export class ReportedGroup {

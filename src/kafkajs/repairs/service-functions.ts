@@ -1,6 +1,6 @@
 import { connectionClosed } from '../../cluster/failures'
 import { describeError } from '../../errors'
-import type { Reporter } from '../../group/reporter'
+import type { Reporter } from '../../report/reporter'
 import { now, timers } from '../../timing'
 import type { KafkaJSConnection } from '../internals'
 

@@ -81,7 +81,7 @@ export async function restartStatic(group: CheckGroup, limit: TimeLimit): Promis
   return works(`a member restarted with its ${partitions(ids.length)}, and the group did not rebalance`)
 }
 
-/** A member is killed, and gets the LeaveGroup that a restarted process sends for its dead predecessor. */
+/** A member is killed, and gets the LeaveGroup that a restarted process sends for the dead member. */
 export async function removeCrashed(
   group: CheckGroup,
   limit: TimeLimit,

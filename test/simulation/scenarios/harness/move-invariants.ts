@@ -36,7 +36,7 @@ interface Owner {
   wasAdded: boolean
 }
 
-type LogFields = { predecessor?: string } & Partial<
+type LogFields = { deadMember?: string } & Partial<
   Record<'partitions' | 'generation' | 'moved' | 'minimumMoves', number>
 >
 
@@ -152,7 +152,7 @@ export class MoveInvariants {
   }
 
   /** Called with the fields of each log line. */
-  logged(pod: PodFacts, { predecessor, partitions, generation, moved, minimumMoves }: LogFields) {
+  logged(pod: PodFacts, { deadMember: predecessor, partitions, generation, moved, minimumMoves }: LogFields) {
     if (predecessor && partitions) {
       const dead = this.podOf(predecessor)
       this.predecessors.set(pod, [dead, ...(this.predecessors.get(dead) ?? [])])

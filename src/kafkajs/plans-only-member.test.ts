@@ -5,7 +5,7 @@ import { createGroup } from '../group/membership'
 import { toBuffer } from '../group/subscription'
 import { ReportedGroup } from '../group/testing/reported-group'
 import { encodeAssignment, encodeSubscription } from '../protocol'
-import { StockMember } from './stock-member'
+import { PlansOnlyMember } from './plans-only-member'
 
 const memberMetadata = toBuffer(encodeSubscription({ topics: ['orders'] }))
 const memberAssignment = toBuffer(encodeAssignment({ partitions: [{ topic: 'orders', partitions: [0] }] }))
@@ -19,16 +19,16 @@ test('a plan whose SyncGroup failed is not reported with the next round', async 
     onPartitionsAssigned: ({ memberId }) => void assigned.push(memberId),
   })
   group.topics.read = async () => ({ found: new Map([['orders', [[], []]]]), failed: new Map() })
-  const stockMember = new StockMember(group, () => {})
+  const plansOnlyMember = new PlansOnlyMember(group, () => {})
   let leaderId = 'a'
   const rebalancing = Object.assign(new Error(), { type: 'REBALANCE_IN_PROGRESS' })
-  const coordinator = stockMember.observe({
+  const coordinator = plansOnlyMember.observe({
     joinGroup: async () => ({ memberId: 'a', leaderId, groupProtocol: 'sticky' }) as JoinGroupResponse,
     syncGroup: async () => (leaderId === 'a' ? Promise.reject(rebalancing) : { memberAssignment }),
   } as unknown as Broker)
 
   await coordinator.joinGroup({ groupProtocols: [], sessionTimeout: 1000 } as unknown as JoinGroupRequest)
-  await stockMember.assign([{ memberId: 'a', memberMetadata }])
+  await plansOnlyMember.assign([{ memberId: 'a', memberMetadata }])
   await expect(coordinator.syncGroup({} as SyncGroupRequest)).rejects.toBe(rebalancing)
   leaderId = 'b'
   await coordinator.joinGroup({ groupProtocols: [], sessionTimeout: 1000 } as unknown as JoinGroupRequest)
@@ -42,9 +42,9 @@ test('a new leader reports that the former one has left, but not after a restart
   const group = createGroup(new Cluster(null as never, 1000), reporter)
   group.callbacks.configure({ onRebalance: report => void reports.push(report) })
   group.topics.read = async () => ({ found: new Map([['orders', [[], []]]]), failed: new Map() })
-  const stockMember = new StockMember(group, () => {})
+  const plansOnlyMember = new PlansOnlyMember(group, () => {})
   let leaderId = ''
-  const coordinator = stockMember.observe({
+  const coordinator = plansOnlyMember.observe({
     joinGroup: async () => ({ memberId: 'a', leaderId, groupProtocol: 'sticky' }) as JoinGroupResponse,
     syncGroup: async () => ({ memberAssignment }),
     leaveGroup: async () => {},
@@ -52,7 +52,7 @@ test('a new leader reports that the former one has left, but not after a restart
   async function roundLedBy(leader: string) {
     leaderId = leader
     await coordinator.joinGroup({ groupProtocols: [], sessionTimeout: 1000 } as unknown as JoinGroupRequest)
-    if (leader === 'a') await stockMember.assign([{ memberId: 'a', memberMetadata }])
+    if (leader === 'a') await plansOnlyMember.assign([{ memberId: 'a', memberMetadata }])
     await coordinator.syncGroup({ memberId: 'a', generationId: reports.length + 1 } as SyncGroupRequest)
     return reports.at(-1)
   }

@@ -1,11 +1,11 @@
-import { isUnknownMember } from '../cluster/failures'
-import { describeError } from '../errors'
-import { predecessorLine } from '../report/log-lines'
-import { within } from '../timing'
-import type { Group } from './membership'
+import { isUnknownMember } from '../../cluster/failures'
+import { describeError } from '../../errors'
+import { memberDiedLine } from '../../report/log-lines'
+import { within } from '../../timing'
+import type { Group } from '../membership'
+import type { LastAssignment } from '../subscription'
 import { remedyFor } from './note-folder'
 import { type DeadNote, StateDirectory } from './state-directory'
-import type { Subscription } from './subscription'
 
 /** How long a start or a stop waits for files. The work goes on in the background. */
 export const patienceMs = 500
@@ -17,7 +17,7 @@ const memberIdMs = 1000
 /** What a member leaves behind if its process dies. */
 interface Note {
   readonly memberId: string
-  readonly last: Subscription['last']
+  readonly last: LastAssignment | null
 }
 
 type Dead = Note & { readonly file: DeadNote }
@@ -27,7 +27,7 @@ type Dead = Note & { readonly file: DeadNote }
  * partitions. The group would otherwise wait for the dead member's session timeout. Kafka accepts a LeaveGroup for any
  * member id, and `StateDirectory` has the proof of the death. Without a proof, and after any failure, nothing is done.
  */
-export class Predecessors {
+export class DeadMembers {
   private readonly notes: StateDirectory | undefined
 
   constructor(
@@ -45,7 +45,7 @@ export class Predecessors {
     )
   }
 
-  /** Notes this member's id and last assignment for its successor. Call it whenever one of the two has changed. */
+  /** Notes this member's id and last assignment for the process that starts here next. Call it whenever one of the two has changed. */
   leaveNote(): void {
     const { memberId, instanceId } = this.group.coordinator
     const note: Note = { memberId, last: this.group.subscription.last }
@@ -87,18 +87,18 @@ export class Predecessors {
   private async removeAndInherit(dead: readonly Dead[]): Promise<void> {
     const { subscription, reporter } = this.group
     if (dead.length === 0) return
-    // Any dead member would hold up the round, so all of them go, also those whose successors have yet to start.
+    // Any dead member would hold up the round, so all of them go, also those that have yet to be restarted.
     const removals = dead.filter(({ file }) => !file.isLabelled).map(each => this.remove(each))
     const removed = (await Promise.all(removals)).flat()
-    const predecessor = await this.inherit()
-    if (removed.length === 0 && !predecessor) return
-    const claimed = subscription.subscribed(predecessor?.last?.partitions ?? [])
-    reporter.predecessorsDied(predecessorLine(predecessor?.memberId ?? removed[0]!, removed, claimed), removed.length)
+    const deadMember = await this.inherit()
+    if (removed.length === 0 && !deadMember) return
+    const claimed = subscription.subscribed(deadMember?.last?.partitions ?? [])
+    reporter.membersDied(memberDiedLine(deadMember?.memberId ?? removed[0]!, removed, claimed), removed.length)
   }
 
   /**
    * Sends LeaveGroup for a dead member, and returns its id if that has removed it. Its note is then labelled with the
-   * coordinator's address, and waits for a successor. If the coordinator does not know the id, the note is left alone:
+   * coordinator's address, and waits for a member to claim it. If the coordinator does not know the id, the note is left alone:
    * it may be from a group of the same name in another cluster.
    */
   private async remove({ memberId, last, file }: Dead): Promise<string[]> {
@@ -122,7 +122,7 @@ export class Predecessors {
     const newestFirst = (await this.findDead()).filter(fits).sort((a, b) => b.last!.generation - a.last!.generation)
     for (const dead of newestFirst) {
       if (subscription.last || !(await dead.file.take())) continue
-      subscription.last ??= dead.last
+      if (!subscription.last) subscription.wasAssigned(dead.last!.generation, dead.last!.partitions)
       this.leaveNote()
       return dead
     }

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs/promises'
 import { hostname, platform, tmpdir } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
-import { environment, isAllGranted, isGranted } from '../permissions'
+import { environment, isAllGranted, isGranted } from '../../permissions'
 
 /** A problem that another `stateDirectory` would not solve. */
 class NotPermitted extends Error {

@@ -3,7 +3,7 @@ import * as fs from 'node:fs/promises'
 import { connect, createServer, type Server } from 'node:net'
 import { platform } from 'node:os'
 import { join } from 'node:path'
-import { timers } from '../timing'
+import { timers } from '../../timing'
 import { codeOf, openFolder, userId } from './note-folder'
 
 /** A running member renews its files at this interval. Whoever starts deletes files that are `staleMs` old. */

@@ -1,8 +1,8 @@
-import { listsOf } from '../planner/claims'
-import type { ClaimedPartitions, Plan, PlanMember } from '../planner/types'
-import type { Work } from '../planner/work'
-import type { OwnerChanges } from '../report/rebalance-report'
-import { subtract } from '../report/topics'
+import { listsOf } from '../../planner/claims'
+import type { ClaimedPartitions, Plan, PlanMember } from '../../planner/types'
+import type { Work } from '../../planner/work'
+import type { OwnerChanges } from '../../report/rebalance-report'
+import { subtract } from '../../report/topics'
 
 /** A member, with what its subscription says about the past. */
 export interface MemberHistory extends PlanMember {
@@ -101,7 +101,7 @@ export class Owners {
 
   /**
    * Enters the remembered owners among the claims, unless a claim is at least as new. So a member that is back under a
-   * new id, or has taken over the claims of its dead predecessor, is still the owner if nobody has got them since.
+   * new id, or has taken over the claims of a dead member, is still the owner if nobody has got them since.
    */
   private *recall(table: Table): Work<Table> {
     for (const [topic, owners] of table) {

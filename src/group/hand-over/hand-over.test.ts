@@ -1,20 +1,20 @@
 import { expect, jest, test } from '@jest/globals'
-import type { AssignorOptions } from '../options'
-import { type AssignmentExtension, noAssignmentExtension } from '../protocol'
+import type { AssignorOptions } from '../../options'
+import { type AssignmentExtension, noAssignmentExtension } from '../../protocol'
+import type { Round } from '../../report/reporter'
+import type { Group, Membership } from '../membership'
+import { Partitions } from '../partitions'
+import { noHandOver } from '../subscription'
+import { after, fakeMember, never, t } from '../testing/fake-group'
+import { timed, withFakeTimers } from '../testing/fake-timers'
 import { HandOver, type HandOverResult } from './hand-over'
-import type { Group, Membership } from './membership'
-import { Partitions } from './partitions'
-import type { Round } from './reporter'
-import { noHandOver } from './subscription'
-import { after, fakeMember, never, t } from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
 
 /** Makes the `HandOver` of a new member, with a timeout of 1 s. `round(told)` ends a round with the leader's words. */
 function start() {
   const rejoin = jest.fn()
-  const reporter = { log() {}, stateChanged() {}, handOverTimedOut() {} }
+  const reporter = { log() {}, handOverTimedOut() {} }
   const options = { handOverTimeoutMs: 1000, version: '2', onWarmUp: () => new Promise(() => {}) }
   const partitions = new Partitions()
   const group = {
@@ -23,7 +23,8 @@ function start() {
     subscription: { isCooperative: true, revoked: [] },
     coordinator: { instanceId: null },
   }
-  const membership = { options, rejoin, isActive: true, isLeader: true, handOver: null, lastRound: { leaderId: 'a' } }
+  const handOverChanged = jest.fn()
+  const membership = { options, rejoin, handOverChanged, isActive: true, lastRound: { leaderId: 'a' } }
   const handOver = new HandOver(membership as unknown as Membership, group as unknown as Group, () => false)
   const round = (told: Partial<AssignmentExtension>) =>
     handOver.roundEnded({ generation: 1 } as Round, { ...noAssignmentExtension, ...told }, [])
@@ -47,7 +48,7 @@ test('a new member reports that it waits, then that it warms up, and offers to w
   const { handOver, round, membership } = start()
   const stateAfter = (told: Partial<AssignmentExtension>) => {
     round(told)
-    return [membership.handOver, handOver.announce()?.waiting]
+    return [membership.handOverChanged.mock.lastCall?.[0], handOver.announce()?.waiting]
   }
   expect(stateAfter({ waiting: true })).toEqual(['waiting', true])
   expect(stateAfter({ incoming: [{ topic: 't', partitions: [0], from: 'a', isRevoked: false }] })).toEqual([
@@ -102,7 +103,7 @@ test('what a member tells its leader', () => {
   expect(membership.rejoinReason).toEqual(saying('is ready'))
   round({})
   expect(handOver.announce()).toEqual(noHandOver)
-  group.subscription.last = { generation: 1, partitions: t(0) }
+  group.subscription.wasAssigned(1, t(0))
   expect(new HandOver(membership, group, () => false).announce()?.waiting).toBe(false)
   expect(running({ groupInstanceId: 'pod', onWarmUp() {} }).handOver.announce()).toMatchObject({
     waiting: false,
@@ -205,7 +206,7 @@ test.each([
     handler.isFailing = isFailing
     handOver.checkHandlers()
     partitions.giveUp(partitions.held.slice(held))
-    membership.lastRound = null
+    jest.spyOn(membership, 'lastRound', 'get').mockReturnValue(null)
     expect([await timed(handOver.leave(ms)), lines]).toMatchObject([[{ outcome }, 0], []])
   },
 )
@@ -216,7 +217,7 @@ test.each([
   [20_000, 30_000],
 ])('after the event loop was blocked for %d ms, a leaving member has a session of %d ms', (blockMs, sessionMs) => {
   const { handOver, membership } = running()
-  membership.longestBlockMs = blockMs
+  membership.eventLoopWasBlocked(blockMs)
   expect(handOver.sessionMs).toBe(30_000)
   void handOver.leave(500)
   expect(handOver.sessionMs).toBe(sessionMs)

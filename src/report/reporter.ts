@@ -3,14 +3,14 @@ import { kindOf } from '../cluster/failures'
 import { describeError } from '../errors'
 import type { AssignorOptions } from '../options'
 import type { PartitionList } from '../protocol'
-import { type PlannedRound, RebalanceCauses } from '../report/finished-rebalance'
-import type { Arrival, LogFields, LogLine } from '../report/log-lines'
-import { assignmentLine, handOverLine, leftLine, rebalanceLine, roundLine } from '../report/log-lines'
-import type { ConsumerLabels, HandOverWait, RebalanceMetrics } from '../report/rebalance-report'
-import { type RebalanceReport, stockName } from '../report/rebalance-report'
-import { StormWatch } from '../report/storm-watch'
-import { partitionsByTopic, subtract } from '../report/topics'
 import { now } from '../timing'
+import { type PlannedRound, RebalanceCauses } from './finished-rebalance'
+import type { Arrival, LogFields, LogLine } from './log-lines'
+import { assignmentLine, handOverLine, leftLine, rebalanceLine, roundLine } from './log-lines'
+import type { ConsumerLabels, HandOverWait, RebalanceMetrics } from './rebalance-report'
+import { type RebalanceReport, stockName } from './rebalance-report'
+import { StormWatch } from './storm-watch'
+import { partitionsByTopic, subtract } from './topics'
 
 const stateChannel = channel('kafkajs-sticky-assignor:state')
 const rebalanceChannel = channel('kafkajs-sticky-assignor:rebalance')
@@ -32,6 +32,8 @@ export interface Round extends SyncedRound, Pick<RebalanceReport, 'memberId' | '
   /** The ms spent in the service's partition callbacks since the previous round. */
   readonly callbackMs: { readonly revoke: number; readonly assign: number }
   readonly afterLoss: boolean
+  /** Describes co-partitioned partitions of which this member was assigned only a part, if there are any. */
+  readonly splitUnit?: string | null
   /** `before` is this member's assignment from the previous round, and `assigned` is its assignment from this round. */
   readonly before: readonly PartitionList[]
   readonly assigned: readonly PartitionList[]
@@ -200,7 +202,7 @@ export class Reporter {
   }
 
   /** Logs `line`, and counts the dead members that this one has `removed` from the group. */
-  predecessorsDied(line: LogLine, removed: number): void {
+  membersDied(line: LogLine, removed: number): void {
     this.log('warn', line)
     this.measure(metrics => metrics.deadMembersRemoved?.(this.labels, removed))
   }

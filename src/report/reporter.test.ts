@@ -1,10 +1,10 @@
 import { channel } from 'node:diagnostics_channel'
 import { beforeEach, expect, jest, test } from '@jest/globals'
+import { ReportedGroup } from '../group/testing/reported-group'
 import type { AssignorOptions } from '../options'
-import { stockName } from '../report/rebalance-report'
 import { timers } from '../timing'
+import { stockName } from './rebalance-report'
 import type { Round } from './reporter'
-import { ReportedGroup } from './testing/reported-group'
 
 const memberId = (n: number) => `orders-${n}-2da6b6b8-c552-4e3e-ac1a-2c374b5cca3b`
 const [a, b, c] = [memberId(1), memberId(2), memberId(3)]
@@ -311,7 +311,7 @@ test('metrics may lack the optional methods, and those that throw are logged onc
   const { reporter, lines } = new ReportedGroup('sticky', { metrics: required })
   reporter.tookOver({ memberId: a } as Round, [{ from: b, announcedAt: now, readyAt: now, revokedAt: now }])
   reporter.handOverTimedOut('warm-up', 1, '')
-  reporter.predecessorsDied({ event: 'predecessor-died', message: '' }, 1)
+  reporter.membersDied({ event: 'member-died', message: '' }, 1)
   expect(lines.map(({ level }) => level)).toEqual(['info', 'warn', 'warn'])
   required.callbackFailed.mockImplementation(() => {
     throw new Error('full')

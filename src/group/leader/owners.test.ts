@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
-import { plan } from '../planner'
-import type { Plan } from '../planner/types'
-import { runAtOnce } from '../planner/work'
+import { plan } from '../../planner'
+import type { Plan } from '../../planner/types'
+import { runAtOnce } from '../../planner/work'
 import { type MemberHistory, Owners } from './owners'
 
 const t = (...partitions: number[]) => [{ topic: 't', partitions }]

@@ -1,6 +1,6 @@
-import { partitionsOf } from '../planner/numbered-group'
-import type { PlanRequest } from '../planner/types'
-import { isOfInstance } from './coordinator'
+import { partitionsOf } from '../../planner/numbered-group'
+import type { PlanRequest } from '../../planner/types'
+import { isOfInstance } from '../coordinator'
 
 /** The members and topics that a plan was computed for. The leader compares two of these to report what has changed. */
 export interface PlannedGroup {

@@ -1,16 +1,16 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import { expect, test } from '@jest/globals'
-import { topicErrors } from '../cluster/requests'
-import { decodeAssignment, encodeSubscription } from '../protocol'
-import { timers } from '../timing'
+import { topicErrors } from '../../cluster/requests'
+import { decodeAssignment, encodeSubscription } from '../../protocol'
+import { timers } from '../../timing'
+import { toBuffer } from '../subscription'
+import { fakeGroup, groupMember, t } from '../testing/fake-group'
+import { ReportedGroup } from '../testing/reported-group'
 import { Leader } from './leader'
-import { toBuffer } from './subscription'
-import { fakeGroup, groupMember, t } from './testing/fake-group'
-import { ReportedGroup } from './testing/reported-group'
 
 // `jest.mock()` must be hoisted above the imports. That works only with the global `jest`, not with an imported one.
 declare const jest: typeof import('@jest/globals').jest
-jest.mock('../planner/sticky', () => ({
+jest.mock('../../planner/sticky', () => ({
   planSticky: () => {
     throw new Error('a bug')
   },

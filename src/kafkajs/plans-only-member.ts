@@ -1,7 +1,7 @@
 import { isMembershipLost, retriableError } from '../cluster/failures'
 import type { Broker, GroupMember, JoinGroupRequest, JoinGroupResponse, SyncGroupRequest } from '../cluster/requests'
 import type { PartitionsCallbackName } from '../group/callbacks'
-import { type GroupPlan, noPlan } from '../group/leader'
+import { type GroupPlan, noPlan } from '../group/leader/leader'
 import type { Group } from '../group/membership'
 import { holdsPartitions, strategyOf, toBuffer } from '../group/subscription'
 import { checkSubscription, reportSplitUnit } from '../group/units'
@@ -20,7 +20,7 @@ const planAgain = () => Object.assign(retriableError('Planning failed'), { type:
  * then joins, fetches and commits by itself. This class observes kafkajs' group requests, so that the member can still
  * claim its partitions in the next round, and the service still gets its partition callbacks and rebalance reports.
  */
-export class StockMember {
+export class PlansOnlyMember {
   private state: State = 'out'
   private since = 0
   private wasLost = false
@@ -156,7 +156,7 @@ export class StockMember {
     callbacks.rebalanced(report)
     if (plan) plan.accepted()
     else leader.follow()
-    subscription.last = { generation: request.generationId, partitions }
+    subscription.wasAssigned(request.generationId, partitions)
     this.splitUnit = reportSplitUnit(subscription.coPartitioned, partitions, this.group)
     this.wasLost = false
     this.hasJoined = true

@@ -3,22 +3,24 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
 import * as client from 'prom-client'
-import { compile } from '../../test/support/compile'
-import type { LogFields } from '../report/log-lines'
-import { prometheusMetrics } from '../report/prometheus'
-import type { Group } from './membership'
-import { Predecessors } from './predecessors'
-import { Reporter } from './reporter'
+import { compile } from '../../../test/support/compile'
+import type { LogFields } from '../../report/log-lines'
+import { prometheusMetrics } from '../../report/prometheus'
+import { Reporter } from '../../report/reporter'
+import type { Group } from '../membership'
+import { fakeGroup, fakeMember, kafkaError, pretend } from '../testing/fake-group'
+import { DeadMembers } from './dead-members'
 import { type DeadNote, StateDirectory } from './state-directory'
-import { Subscription } from './subscription'
-import { fakeGroup, fakeMember, kafkaError } from './testing/fake-group'
 
 jest.setTimeout(120_000)
 // A member joins without waiting for slow files. These tests wait, however busy the machine is.
-jest.mock('../timing', () => ({ ...jest.requireActual<object>('../timing'), within: (promise: unknown) => promise }))
+jest.mock('../../timing', () => ({
+  ...jest.requireActual<object>('../../timing'),
+  within: (promise: unknown) => promise,
+}))
 
 let directory: string
-const started: Predecessors[] = []
+const started: DeadMembers[] = []
 
 beforeEach(() => {
   directory = mkdtempSync('/tmp/notes-')
@@ -54,13 +56,13 @@ async function start(
     if (!members.delete(memberId)) throw refusal
   }
   const coordinator = { groupId: 'orders', memberId: 'new', address, removeMember }
-  const subscription = Object.assign(Object.create(Subscription.prototype), { topics: ['orders'], last: null })
+  const subscription = Object.assign(fakeGroup().subscription, { topics: ['orders'] })
   const lines: LogFields[] = []
   const log = (message: string, fields: object) => void lines.push({ message, ...fields })
   const reporter = new Reporter('orders', { debug: log, info: log, warn: log, error: log })
   const registry = new client.Registry()
   reporter.configure({ metrics: prometheusMetrics({ client, registry }) })
-  started.push(new Predecessors(stateDirectory, { coordinator, subscription, reporter } as unknown as Group))
+  started.push(new DeadMembers(stateDirectory, { coordinator, subscription, reporter } as unknown as Group))
   await started.at(-1)!.replace(Promise.resolve())
   const { values } = await registry.getSingleMetric('kafka_consumer_dead_members_removed_total')!.get()
   return { asked, last: subscription.last, lines, counted: values[0]?.value ?? 0 }
@@ -76,15 +78,15 @@ test('a broker that refuses to remove dead members costs one warning', async () 
   ])
 })
 
-test('a member removes its dead predecessor, claims its partitions, and logs and counts that', async () => {
+test('a member removes one that has died here, claims its partitions, and logs and counts that', async () => {
   dies('orders-1', claims(7, [0, 1, 2]))
   const { last, lines, counted } = await start(new Set(['orders-1']))
   expect([last, counted]).toEqual([claims(7, [0, 1, 2]), 1])
   expect(lines).toEqual([
     {
-      event: 'predecessor-died',
+      event: 'member-died',
       groupId: 'orders',
-      predecessor: 'orders-1',
+      deadMember: 'orders-1',
       removed: 1,
       partitions: 3,
       message:
@@ -136,14 +138,14 @@ test('with stateDirectory false nobody is removed, and a directory that cannot b
 /** A member that finds these notes without any process having died. `isTaken` means that others are faster. */
 function finding(contents: unknown[], isTaken = false) {
   const member = fakeGroup()
-  member.coordinator.memberId = 'new'
+  pretend(member.coordinator, { memberId: 'new' })
   const keep = jest.spyOn(StateDirectory.prototype, 'keep').mockResolvedValue()
   const take = jest.fn(async () => !isTaken)
   const file = { isLabelled: false, hasLabel: () => true, setLabel: async () => {}, take }
   jest
     .spyOn(StateDirectory.prototype, 'findDead')
     .mockResolvedValue(contents.map((content): DeadNote => ({ content, ...file })))
-  return { ...member, keep, take, predecessors: new Predecessors(directory, member.group) }
+  return { ...member, keep, take, deadMembers: new DeadMembers(directory, member.group) }
 }
 
 test.each([
@@ -155,43 +157,43 @@ test.each([
   [{ generation: 1, partitions: [{ topic: 't', partitions: 0 }] }, 0],
   [{ generation: 1, partitions: [{ topic: 't', partitions: [0] }, null] }, 0],
 ])('a note with the claims %j removes %d members', async (last, removed) => {
-  const { predecessors, broker } = finding([{ memberId: 'a', last }])
-  await predecessors.replace(Promise.resolve())
+  const { deadMembers, broker } = finding([{ memberId: 'a', last }])
+  await deadMembers.replace(Promise.resolve())
   expect(broker.leaveGroup).toHaveBeenCalledTimes(removed)
 })
 
 test('inherited claims are noted at once, and the newest win in whichever order the notes are found', async () => {
   const notes = [2, 3, 1].map(generation => ({ memberId: `m${generation}`, last: claims(generation, [0], 't') }))
-  const { predecessors, keep, take, lines } = finding(notes)
-  await predecessors.replace(Promise.resolve())
+  const { deadMembers, keep, take, lines } = finding(notes)
+  await deadMembers.replace(Promise.resolve())
   expect([keep.mock.calls, take.mock.calls.length]).toEqual([[[{ memberId: 'new', last: notes[1]!.last }]], 1])
-  expect(lines).toMatchObject([{ level: 'warn', fields: { predecessor: 'm3', removed: 3 } }])
+  expect(lines).toMatchObject([{ level: 'warn', fields: { deadMember: 'm3', removed: 3 } }])
 })
 
 test.each([
   ['has claims of its own', claims(1, [1], 't'), false, 0],
   ['loses the race for the note', null, true, 1],
 ])('a member that %s removes the dead one, but inherits nothing', async (_, last, isTaken, takes) => {
-  const { predecessors, subscription, take, lines } = finding([{ memberId: 'a', last: claims(7, [0], 't') }], isTaken)
-  subscription.last = last
-  await predecessors.replace(Promise.resolve())
+  const { deadMembers, subscription, take, lines } = finding([{ memberId: 'a', last: claims(7, [0], 't') }], isTaken)
+  if (last) subscription.wasAssigned(last.generation, last.partitions)
+  await deadMembers.replace(Promise.resolve())
   expect([subscription.last, take.mock.calls.length]).toEqual([last, takes])
-  expect(lines).toMatchObject([{ fields: { predecessor: 'a', removed: 1, partitions: 0 } }])
+  expect(lines).toMatchObject([{ fields: { deadMember: 'a', removed: 1, partitions: 0 } }])
 })
 
 test('a note without claims is deleted with its member, but not before this one has an id', async () => {
-  const { predecessors, broker, take } = finding(
+  const { deadMembers, broker, take } = finding(
     [null, { generation: 1, partitions: [] }].map(last => ({ memberId: 'a', last })),
   )
-  await predecessors.replace(Promise.reject(kafkaError('GROUP_LOAD_IN_PROGRESS')))
+  await deadMembers.replace(Promise.reject(kafkaError('GROUP_LOAD_IN_PROGRESS')))
   expect(broker.leaveGroup).not.toHaveBeenCalled()
-  await predecessors.replace(Promise.resolve())
+  await deadMembers.replace(Promise.resolve())
   expect(take).toHaveBeenCalledTimes(2)
 })
 
 test('only a dynamic member with an id leaves a note', () => {
   const { keep } = finding([])
   for (const { group } of [fakeGroup(), fakeMember({ groupInstanceId: 'pod' }), fakeMember()])
-    new Predecessors(directory, group).leaveNote()
+    new DeadMembers(directory, group).leaveNote()
   expect(keep.mock.calls).toEqual([[{ memberId: 'a', last: null }]])
 })

@@ -1,10 +1,10 @@
-import type { AssignmentExtension } from '../protocol'
-import { counted, type PartitionsByTopic, partitionsByTopic } from '../report/topics'
-import { timers, within } from '../timing'
-import type { Group, Membership } from './membership'
-import { listOf, type Partition } from './partitions'
-import type { Reporter, Round } from './reporter'
-import type { HandOverFields } from './subscription'
+import type { AssignmentExtension } from '../../protocol'
+import type { Reporter, Round } from '../../report/reporter'
+import { counted, type PartitionsByTopic, partitionsByTopic } from '../../report/topics'
+import { timers, within } from '../../timing'
+import type { Group, Membership } from '../membership'
+import { listOf, type Partition } from '../partitions'
+import type { HandOverFields } from '../subscription'
 import { WarmUps } from './warm-up'
 
 /** The session timeout of a leaving member: the lowest that a broker accepts by default. */
@@ -239,9 +239,7 @@ export class HandOver {
 
   private publishState(): void {
     const asNewMember = this.warmUps.isRunning ? 'warming-up' : this.isWaiting ? 'waiting' : null
-    const state = this.isStopped ? null : this.departure ? 'leaving' : asNewMember
-    if (state !== this.membership.handOver) this.reporter.stateChanged('hand-over', state ?? 'none')
-    this.membership.handOver = state
+    this.membership.handOverChanged(this.isStopped ? null : this.departure ? 'leaving' : asNewMember)
   }
 }
 

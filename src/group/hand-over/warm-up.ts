@@ -1,12 +1,12 @@
-import { nameOf } from '../cluster/requests'
-import { describeError } from '../errors'
-import type { MemberOptions } from '../options'
-import type { AssignmentExtension, PartitionList } from '../protocol'
-import type { Arrival } from '../report/log-lines'
-import { counted, partitionsByTopic } from '../report/topics'
-import { now, timers } from '../timing'
-import { listOf } from './partitions'
-import type { Reporter } from './reporter'
+import { nameOf } from '../../cluster/requests'
+import { describeError } from '../../errors'
+import type { MemberOptions } from '../../options'
+import type { AssignmentExtension, PartitionList } from '../../protocol'
+import type { Arrival } from '../../report/log-lines'
+import type { Reporter } from '../../report/reporter'
+import { counted, partitionsByTopic } from '../../report/topics'
+import { now, timers } from '../../timing'
+import { listOf } from '../partitions'
 
 /** A partition that is on its way to this member. */
 type Incoming = Arrival & { readonly topic: string; readonly id: number }

@@ -1,8 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
-import type { MemberOptions, WarmUpEvent } from '../options'
-import type { Reporter } from './reporter'
-import { after, fakeGroup, never, t } from './testing/fake-group'
-import { withFakeTimers } from './testing/fake-timers'
+import type { MemberOptions, WarmUpEvent } from '../../options'
+import type { Reporter } from '../../report/reporter'
+import { after, fakeGroup, never, t } from '../testing/fake-group'
+import { withFakeTimers } from '../testing/fake-timers'
 import { WarmUps } from './warm-up'
 
 withFakeTimers()
