@@ -55,7 +55,10 @@ export interface AssignorOptions {
   readonly onPartitionsRevoked?: PartitionsCallback | undefined
   /** Called with newly assigned partitions, before any of their records is handled. */
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
-  /** Called instead of `onPartitionsRevoked` when the membership was lost: others may already own the partitions. */
+  /**
+   * Called instead of `onPartitionsRevoked` when the membership was lost: others may already own the partitions. It
+   * comes after their running handler calls, for which it waits up to half of `sessionTimeout`.
+   */
   readonly onPartitionsLost?: PartitionsCallback | undefined
   /** This consumer's rack, like Java's `client.rack` (KIP-881). It preferably gets partitions with a replica there. */
   readonly rackId?: string | undefined

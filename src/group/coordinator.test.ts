@@ -2,6 +2,7 @@ import { expect, jest, test } from '@jest/globals'
 import type { Cluster } from '../cluster/cluster'
 import { backoffMs, connectionClosed } from '../cluster/failures'
 import { Coordinator, isOfInstance } from './coordinator'
+import { overdueMs } from './coordinator-connections'
 import {
   after,
   type FakeGroup,
@@ -125,12 +126,12 @@ test('an abandoned JoinGroup does not count as a failure of the coordinator', as
   expect(member.broker.findGroupCoordinator).toHaveBeenCalledTimes(1)
 })
 
-test('a request that a frozen coordinator does not answer fails a second later, if another has taken over', async () => {
+test('a request that a frozen coordinator does not answer fails once it is overdue, if another has taken over', async () => {
   const { coordinator, broker } = fakeMember()
   await coordinator.heartbeat()
   broker.heartbeat.mockImplementation(never)
   broker.findGroupCoordinator.mockResolvedValue({ coordinator: host(2) })
-  expect(await timed(coordinator.heartbeat().catch(() => 'failed'))).toEqual(['failed', expect.closeTo(1000, -1)])
+  expect(await timed(coordinator.heartbeat().catch(() => 'failed'))).toEqual(['failed', expect.closeTo(overdueMs, -1)])
   expect(coordinator).toMatchObject({ address: 'kafka2:9092', mayHaveReloaded: true })
 })
 

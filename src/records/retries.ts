@@ -82,8 +82,8 @@ export class Retries {
   }
 
   /**
-   * Makes further `attempts`, `maxWaitTimeInMs` apart, before the consumer crashes. In stock kafkajs each retry can wait
-   * that long for the Fetch of an idle broker, and a service must not crash in an outage that it used to outlast.
+   * Makes further `attempts`, `maxWaitTimeInMs` apart, before the consumer crashes. In stock kafkajs each retry can
+   * wait that long for the Fetch of an idle broker, and a service must not crash in an outage that it used to outlast.
    */
   private async postpone(crash: unknown, attempts: number, state: PartitionState, streak: Streak): Promise<void> {
     const { run } = this

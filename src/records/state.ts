@@ -122,7 +122,7 @@ export class RunState {
   isRunning = false
   /** True from REBALANCING until the listeners have had their time, if uncommitted records are then delivered again. */
   isRewindDue = false
-  /** Since when REBALANCING and GROUP_JOIN have waited for the running handlers, by `now()`; Infinity if they do not. */
+  /** Since when REBALANCING and GROUP_JOIN have waited for running handlers, by `now()`; Infinity if they do not. */
   eventsDueAt = Number.POSITIVE_INFINITY
   stoppedAt = Number.POSITIVE_INFINITY
   /** When a handler last finished a record; 0 if none has. */
