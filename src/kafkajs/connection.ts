@@ -9,12 +9,6 @@ import { closeSilentConnections } from './silent-connections'
 
 /** An idle socket is closed after this time, before a firewall or load balancer silently drops it. */
 const maxIdleMs = 60_000
-/**
- * A socket is replaced once it has said `count` times, for over `ms`, that its requests belong to another broker. Each
- * of them was sent after a new lookup, so the broker's name may have led to the wrong host when the socket was opened.
- * A pause of `pauseMs` ends such a series.
- */
-const misdirection = { count: 4, ms: 2000, pauseMs: 10_000 }
 /** JoinGroup's API key, and the version from which a broker issues member ids (KIP-394). */
 const joinGroup = { apiKey: 11, issuesIdsSince: 4 }
 /** For these requests, kafkajs throws if any partition has an error. `addPartitionErrors` keeps the rest usable. */
@@ -31,13 +25,14 @@ export function connectionsOf(cluster: KafkaJSCluster, sessionMs: () => number):
   return (address, options = {}) => {
     let socket: Socket | undefined
     let isClosed = false
+    const misdirection = new Misdirection()
     return {
       send(request) {
         if (isClosed) return Promise.reject(closed())
         if (!socket?.isUsable) {
           if (socket?.wasClosedByBroker) options.onClosedByBroker?.()
           socket?.close()
-          socket = new Socket(cluster, address, options, closeIfSilent)
+          socket = new Socket(cluster, address, options, closeIfSilent, misdirection)
         }
         return socket.send(request)
       },
@@ -54,16 +49,37 @@ export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Pro
   return (await connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 }))?.clientId ?? ''
 }
 
+/**
+ * A series of responses which say that their requests belong to another broker. Each request was sent after a new
+ * lookup. So if the series lasts, the broker's name may have led to the wrong host when the socket was opened.
+ */
+class Misdirection {
+  private series = { count: 0, since: 0, dueAt: 0, lastAt: Number.NEGATIVE_INFINITY }
+
+  /**
+   * Counts such a response, and returns whether to replace the socket: after four of them in over 2 s, and then ever
+   * more rarely, because a broker that is still creating its partitions responds in the same way.
+   */
+  isLasting(): boolean {
+    const at = now()
+    if (at - this.series.lastAt > 10_000) this.series = { count: 0, since: at, dueAt: at + 2000, lastAt: at }
+    const { series } = this
+    series.lastAt = at
+    if (++series.count < 4 || at < series.dueAt) return false
+    series.dueAt = at + Math.min(at - series.since, 30_000)
+    return true
+  }
+}
+
 /** A kafkajs `Broker` on a single socket. It never reconnects, so that no half-read response can survive a failure. */
 class Socket {
   private readonly broker: Promise<Broker>
   private connection: KafkaJSConnection | undefined
   /**
-   * `stale` follows an authorization error for a partition, or a `misdirection`. The next request reconnects, which
+   * `stale` follows an authorization error for a partition, or a `Misdirection`. The next request reconnects, which
    * resolves the broker's name again and uses fresh credentials.
    */
   private state: 'opening' | 'open' | 'stale' | 'closed' = 'opening'
-  private misdirected = { count: 0, since: 0, at: Number.NEGATIVE_INFINITY }
   /** The `reject` function of each request in flight, so that `close()` can fail them without waiting for responses. */
   private readonly inFlight = new Set<(error: unknown) => void>()
   private usedAt = now()
@@ -78,6 +94,7 @@ class Socket {
     address: Address | null,
     private readonly options: ConnectionOptions,
     private readonly closeIfSilent: (connection: KafkaJSConnection) => void,
+    private readonly misdirection: Misdirection,
   ) {
     this.broker = this.open(cluster, address)
   }
@@ -134,11 +151,7 @@ class Socket {
   }
 
   private noteMisdirection(): void {
-    const at = now()
-    const { count, since } =
-      at - this.misdirected.at > misdirection.pauseMs ? { count: 0, since: at } : this.misdirected
-    this.misdirected = { count: count + 1, since, at }
-    if (this.state === 'open' && count + 1 >= misdirection.count && at - since > misdirection.ms) this.state = 'stale'
+    if (this.state === 'open' && this.misdirection.isLasting()) this.state = 'stale'
   }
 
   private async open(cluster: KafkaJSCluster, address: Address | null): Promise<Broker> {
