@@ -9,7 +9,7 @@ import { codeOf, openFolder, userId } from './note-folder'
 /** A running member renews its files at this interval. Whoever starts deletes files that are `staleMs` old. */
 const renewMs = 60_000
 const staleMs = 10 * renewMs
-/** At how many files of other subjects a start looks. It adds two itself, so stale ones cannot pile up. */
+/** How many files a start checks for their age. It adds two itself, so stale ones cannot pile up. */
 const sampleSize = 16
 /** The longest path of a Unix socket on macOS; Linux allows four bytes more. Node would silently cut a longer one. */
 const maxSocketPathBytes = 103
@@ -89,15 +89,12 @@ export class StateDirectory {
     try {
       const { folder, scope } = await this.open()
       const names = (await fs.readdir(folder)).filter(name => fileName.test(name))
-      const others = sampleOf(names.filter(name => !name.startsWith(scope)))
-      await Promise.allSettled(others.map(name => removeIfStale(join(folder, name))))
+      await Promise.allSettled(sampleOf(names).map(name => removeIfStale(join(folder, name))))
       for (const name of names.filter(name => name.startsWith(scope))) {
         const [base, kind] = name.split('.') as [string, string]
+        if (kind === 'sock' || kind === 'new') continue
         // Other processes rename and delete files meanwhile, and a file may be torn. Such a file proves nothing.
-        try {
-          if (await removeIfStale(join(folder, name))) continue
-          if (kind !== 'sock' && kind !== 'new') dead.push(...(await readIfDead(join(folder, base), kind)))
-        } catch {}
+        dead.push(...(await readIfDead(join(folder, base), kind).catch(() => [])))
       }
     } catch (error) {
       this.onError(error)
@@ -159,7 +156,7 @@ async function listen(base: string): Promise<Listener> {
 
 async function readIfDead(base: string, kind: string): Promise<DeadNote[]> {
   const [path, socket] = [`${base}.${kind}`, `${base}.sock`]
-  if (!(await isRefused(socket))) return []
+  if (!(await isRefused(socket)) || (await removeIfStale(path))) return []
   const { inode, pid, content } = JSON.parse(await readOwnFile(path))
   // A copy of a living socket's file refuses connections too.
   if (inode !== (await inodeOf(socket))) return []
