@@ -126,6 +126,13 @@ test('every link leads to a file of the project, and to a heading that it has', 
   expect(broken).toEqual([])
 })
 
+test('every source file that docs/design.md names exists', () => {
+  const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' }).map(file => `/src/${file}`)
+  const named = found(read('docs/design.md'), /([\w-][\w/-]*\.ts)\b/g)
+  expect(named).toContain('src/assignors.ts')
+  expect(named.filter(name => !files.some(file => file.endsWith(`/${name}`)))).toEqual([])
+})
+
 const withoutTimes = (text: string) => text.replace(/\d+\.\d s/g, '…')
 
 test('the README shows the line that a rebalance logs', () => {
