@@ -104,8 +104,11 @@ export class CoordinatorConnections {
    * @param repeatAfterMs how long the request may be unanswered by this broker
    */
   async sendInRound<Response>(request: Request<Response>, repeatAfterMs: (broker: Broker) => number) {
+    const isFirst = !this.channels
     const channels = this.channels ?? (await this.find())
-    const { join, address } = channels
+    const { main, join, address } = channels
+    // The round or the first lookup after it needs `main`, so the two sockets open side by side.
+    if (isFirst) main.connection.send(async () => {}).catch(() => {})
     join.isInRound = true
     try {
       while (true) {
