@@ -26,7 +26,10 @@ jobs:
           - name: chaos
             run: npm run chaos -- --minutes 30 --seed "$SEED"
           - name: old releases
-            run: npx tsx integration/versions/main.ts
+            run: npx tsx integration/versions/main.ts --only kafka
+          - name: other brokers
+            # The runner has Go and cargo, which build them.
+            run: npx tsx integration/versions/main.ts --only kfake,tansu
           - name: long tests
             run: npm run test:full
     env:

@@ -252,7 +252,8 @@ export class GroupDriver {
     // After a change of leader, the assignments can already match while the new leader has not reported its join yet.
     // So the group counts as stable only once exactly one member reports that it is the leader.
     const leaders = running.filter(member => member.leader)
-    ok(leaders.length === 1, `${leaders.length} members report that they lead`)
+    const mostLeaders = this.kafka.namesSeveralLeaders ? running.length : 1
+    ok(leaders.length >= 1 && leaders.length <= mostLeaders, `${leaders.length} members report that they lead`)
     return { owners: await this.reportedOwners(), leader: leaders[0]! }
   }
 

@@ -7,7 +7,7 @@ import { spawnWatched } from '../watchdog'
 import { freePort } from './ports'
 import { KafkaUnavailable, type RunningKafka } from './types'
 
-export type RunningBroker = Pick<RunningKafka, 'brokers' | 'hidesAssignments' | 'remove'>
+export type RunningBroker = Omit<RunningKafka, 'nodes'>
 
 const kfakeSource = join(root, 'test/support/kafka/kfake')
 export const tansuVersion = '0.6.0'
@@ -19,7 +19,8 @@ export async function startKfake(): Promise<RunningBroker> {
     build('go', ['build', '-C', kfakeSource, '-buildvcs=false', '-o', join(staging, 'kfake')]),
   )
   const ports = await Promise.all([freePort(), freePort(), freePort()])
-  return start(join(folder, 'kfake'), ports.map(String), ports)
+  // When the leader has left, kfake names each member as the leader in its own JoinGroup response.
+  return { ...(await start(join(folder, 'kfake'), ports.map(String), ports)), namesSeveralLeaders: true }
 }
 
 /** Starts Tansu. It needs Rust's cargo, and the first call compiles for several minutes. */

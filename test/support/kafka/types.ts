@@ -42,6 +42,8 @@ export interface KafkaAddress {
   readonly brokers: string[]
   /** True if the broker's description of a group lacks the members' assignments. */
   readonly hidesAssignments?: boolean
+  /** True if the broker may tell several members of one generation that they lead. */
+  readonly namesSeveralLeaders?: boolean
   /**
    * Set only if Kafka runs in containers: their image, the Docker network that another container has to join, and the
    * brokers' addresses in it. A container that carries `labels` is removed together with the cluster.
