@@ -91,6 +91,11 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     expect(taken).toEqual(Array(3).fill('onPartitionsRevoked'))
     const refused = { status: 1, stderr: expect.stringContaining('KIP-848') }
     expect(await runCommand(['inspect', ...groupFlags(group)])).toMatchObject(refused)
+    // DescribeGroups calls this group dead, and `check` must not take it for a free one.
+    expect(await runCommand(['check', ...groupFlags(group), '--topic', 'kip-848'])).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('another protocol'),
+    })
     await newcomer.kill()
     // The killed Java member was the only one on the KIP-848 protocol, where the broker assigns partitions. Without it
     // the broker returns the group to the classic protocol, so our member has to become the leader.

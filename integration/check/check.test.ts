@@ -45,16 +45,17 @@ test('an empty topic with one partition is enough, and --config takes an ES modu
 })
 
 test.concurrent.each([
-  ['drops claims', 'sticky assignment', 1],
-  ['ends the generation at each rebalance', 'cooperative rebalance', 1],
-  ['drops userData', 'hand-over', 0],
-  ['has no instance ids', 'static membership', 0],
-  ['refuses LeaveGroup for others', 'removal of a crashed member', 0],
-  ['has no leader epochs', 'detection of truncated logs', 0],
-])('if the broker %s, %s fails and the exit status is %i', async (flaw, feature, status) => {
+  ['drops claims', 'sticky assignment', 1, 'did not learn'],
+  ['ends the generation at each rebalance', 'cooperative rebalance', 1, 'ILLEGAL_GENERATION'],
+  ['drops userData', 'hand-over', 0, 'did not wait'],
+  ['has no instance ids', 'static membership', 0, 'the group rebalanced'],
+  ['refuses LeaveGroup for others', 'removal of a crashed member', 0, 'GROUP_AUTHORIZATION_FAILED'],
+  ['has no leader epochs', 'detection of truncated logs', 0, 'does not offer'],
+])('if the broker %s, %s fails and the exit status is %i', async (flaw, feature, status, seen) => {
   const result = await checkWith(flaw, sharedKafka, '--topic', topic)
   const verdicts = { ...(status === 0 && allWork), [feature]: 'fails' }
   expect(result).toMatchObject({ status, verdicts, stdout: expect.stringContaining('The group was deleted') })
+  expect(result.stdout).toMatch(new RegExp(`^${feature} .*${seen}`, 'm'))
 })
 
 test('refuses a group with members, one with offsets, and one that it cannot describe', async () => {

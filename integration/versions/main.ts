@@ -49,8 +49,8 @@ async function runOn(broker: Broker): Promise<string[]> {
   const running = await broker.start()
   try {
     const outcomes = Object.keys(scenarios).map(async name => {
-      if (broker.triesStock && !(await passes(running, name, 'stock'))) return 'stock fails'
-      return (await passes(running, name, 'cooperative-sticky')) ? 'passed' : 'failed'
+      if (broker.triesStock && (await outcomeOf(running, name, 'stock')) === 'failed') return 'stock fails'
+      return outcomeOf(running, name, 'cooperative-sticky')
     })
     return await Promise.all(outcomes)
   } finally {
@@ -58,19 +58,19 @@ async function runOn(broker: Broker): Promise<string[]> {
   }
 }
 
-async function passes(kafka: KafkaAddress, name: string, assigner: 'stock' | 'cooperative-sticky'): Promise<boolean> {
+async function outcomeOf(kafka: KafkaAddress, name: string, assigner: 'stock' | 'cooperative-sticky'): Promise<string> {
   const topic = `${name.replaceAll(' ', '-')}-${assigner}`
   // `transactions` gets no background traffic, because it produces its own records and checks their offsets.
   const traffic = name === 'transactions' ? 0 : 24
   const group = await GroupDriver.start(kafka, { topics: { [topic]: 12 }, traffic, assigner })
   try {
-    await scenarios[name as keyof typeof scenarios](group, topic)
+    const remark = await scenarios[name as keyof typeof scenarios](group, topic)
     await group.everyRecordOnce()
     for (const { config, crashes } of group.members) if (config.assigner !== 'stock') deepEqual(crashes, [])
-    return true
+    return remark ? `passed, ${remark}` : 'passed'
   } catch (error) {
     console.error(`${name}, with ${assigner}:`, error, `\n${group.describe()}`)
-    return false
+    return 'failed'
   } finally {
     await group.close()
   }

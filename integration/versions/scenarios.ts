@@ -2,13 +2,17 @@
  * The scenarios that `npx tsx integration/versions/main.ts` runs on each broker. Each scenario gets a new consumer group
  * and a topic with twelve partitions. A group of stock kafkajs goes through the same steps, and only has to keep working.
  */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, ok } from 'node:assert/strict'
 import { clientOf } from '../../test/support/broker-view'
 import type { GroupDriver } from '../../test/support/driver'
+import type { MemberProcess } from '../../test/support/member-process'
 import { until } from '../../test/support/wait'
 
 const ours = 'cooperative-sticky'
 const stock = 'stock'
+
+/** What the table says after "passed", if a quirk of the broker has cost a feature. */
+type Remark = string | undefined
 
 const runsStock = (group: GroupDriver) => group.options.assigner === stock
 
@@ -43,7 +47,7 @@ async function join(group: GroupDriver, topic: string): Promise<void> {
   equal(revoked().length - before, 4)
 }
 
-export async function changeOverAndBack(group: GroupDriver): Promise<void> {
+export async function changeOverAndBack(group: GroupDriver): Promise<Remark> {
   await Promise.all(['a', 'b'].map(name => group.addWith(name, { assigner: stock })))
   await working(group)
   const protocols: string[] = []
@@ -53,7 +57,10 @@ export async function changeOverAndBack(group: GroupDriver): Promise<void> {
       await group.addWith(`${member.name}-next`, { assigner })
       protocols.push((await working(group)).protocol)
     }
-  if (!runsStock(group)) deepEqual(protocols, ['RoundRobinAssigner', ours, 'RoundRobinAssigner', 'RoundRobinAssigner'])
+  const staysEager = runsStock(group) || group.kafka.quirks?.keepsFirstProtocol
+  const eager = 'RoundRobinAssigner'
+  deepEqual(protocols, [eager, staysEager ? eager : ours, eager, eager])
+  return staysEager ? 'but stays eager' : undefined
 }
 
 export const withInstanceId = (groupInstanceId: string) => ({
@@ -63,22 +70,32 @@ export const withInstanceId = (groupInstanceId: string) => ({
   consumer: { sessionTimeout: 300_000 },
 })
 
+/** Returns the generation of the member's next heartbeat. A round that changes nothing shows in no other event. */
+async function generationOf({ name, events }: MemberProcess): Promise<unknown> {
+  const seen = events.length
+  return (await until(`a heartbeat of ${name}`, () => events[seen])).payload.groupGenerationId
+}
+
 /** @param order the first member to join is the leader. `command` runs `stays`, which must not have to rejoin. */
 export async function restartStaticMember(group: GroupDriver, order = ['stays', 'killed'], command?: string[]) {
   // Stock kafkajs has no instance ids, so its group waits for the killed member's usual session.
-  const configOf = runsStock(group) ? () => ({}) : withInstanceId
+  const configOf = (id: string) => (runsStock(group) ? {} : { ...withInstanceId(id), events: ['HEARTBEAT' as const] })
   for (const name of order) {
     await group.addWith(name, configOf(name), name === 'stays' ? command : undefined)
     await working(group)
   }
   const [stays, killed] = [group.member('stays'), group.member('killed')]
   const joins = stays.joins.length
+  const generation = runsStock(group) || (await generationOf(killed))
   await killed.kill()
   const restarted = await group.addWith('restarted', configOf('killed'))
   await working(group)
-  if (runsStock(group)) return
+  if (runsStock(group)) return undefined
   deepEqual(restarted.assignment, killed.assignment)
   equal(stays.joins.length, joins)
+  if ((await generationOf(restarted)) === generation) return undefined
+  ok(group.kafka.quirks?.rebalancesStaticMembers, 'the restart has caused a round')
+  return 'with a round'
 }
 
 export async function transactions(group: GroupDriver, topic: string): Promise<void> {

@@ -247,12 +247,12 @@ export class GroupDriver {
     for (const { memberId, assignment } of await stableMembers(this.admin, this.groupId, running.length)) {
       const member = running.find(each => each.memberId === memberId)
       ok(member, `${memberId} is not a running member`)
-      if (!this.kafka.hidesAssignments) deepEqual(partitionKeys(member.assignment), partitionKeys(assignment))
+      if (!this.kafka.quirks?.hidesAssignments) deepEqual(partitionKeys(member.assignment), partitionKeys(assignment))
     }
     // After a change of leader, the assignments can already match while the new leader has not reported its join yet.
     // So the group counts as stable only once exactly one member reports that it is the leader.
     const leaders = running.filter(member => member.leader)
-    const mostLeaders = this.kafka.namesSeveralLeaders ? running.length : 1
+    const mostLeaders = this.kafka.quirks?.namesSeveralLeaders ? running.length : 1
     ok(leaders.length >= 1 && leaders.length <= mostLeaders, `${leaders.length} members report that they lead`)
     return { owners: await this.reportedOwners(), leader: leaders[0]! }
   }

@@ -14,8 +14,8 @@ import { findEpochEnd } from './truncation'
 
 /** The time for the first two members, which may each need several slow sign-ins. */
 const joinMs = 35_000
-/** The time for each later trial. It is well below the members' session of 30 s, whose end must not pass for success. */
-const trialMs = 15_000
+/** The time for each later trial. It is below the members' session of 30 s, whose end must not pass for success. */
+const trialMs = 20_000
 /** The time in which the members leave at the end, and again for deleting the group. */
 const cleanUpMs = 5000
 

@@ -3,7 +3,7 @@ export const features = {
   'sticky assignment': 'a rebalance moves more partitions than it has to',
   'cooperative rebalance': 'all partitions pause in a rebalance, as in stock kafkajs',
   'hand-over': 'a deploy moves each partition about twice, and onWarmUp cannot prepare it',
-  'static membership': 'a restart causes a rebalance even with groupInstanceId',
+  'static membership': 'groupInstanceId does not spare a deploy its rebalances',
   'removal of a crashed member': 'partitions wait for sessionTimeout after a crash, as in stock kafkajs',
   'detection of truncated logs': 'an unclean leader election can hide new records, as in stock kafkajs',
 } as const

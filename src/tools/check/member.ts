@@ -31,7 +31,7 @@ export class CheckMember {
   private readonly consumer: Consumer
   private readonly sockets = new Set<Socket>()
 
-  /** Starts the consumer. `onWarning` gets the name of each warning that it logs, with the Kafka errors in it. */
+  /** Starts the consumer. `onWarning` gets the name of each warning that it logs, with the request and the Kafka errors in it. */
   constructor(
     { groupId, client }: ConnectionSettings,
     topic: string,
@@ -41,9 +41,9 @@ export class CheckMember {
     const release = ({ partitions }: PartitionsEvent) => {
       for (const id of partitions[topic] ?? []) if (this.held.delete(id)) this.gaveUp.push(id)
     }
-    const warn = (fields: LogFields, message: string) => {
-      const errors = kafkaErrorsIn(message).join(', ')
-      if (this.isRunning) onWarning(`${fields.event}${errors && ` (${errors})`}`)
+    const warn = ({ event, request }: LogFields, message: string) => {
+      const details = [...(request ? [request] : []), ...kafkaErrorsIn(message)].join(', ')
+      if (this.isRunning) onWarning(`${event}${details && ` (${details})`}`)
     }
     this.assignor = cooperativeStickyAssignor({
       ...options,

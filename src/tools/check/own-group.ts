@@ -26,11 +26,12 @@ export async function useOf(connection: GroupConnection): Promise<GroupUse> {
   const { coordinator, settings } = connection
   const { state, members } = await describeWhenStable(connection, now() + settings.timeoutMs)
   if (members.length > 0 || /Rebalance/.test(state)) return 'members'
-  if (await hasOffsets(connection)) return 'offsets'
   const { groups } = await coordinator.sendWithRetries(broker => broker.listGroups())
-  if (!groups.some(({ groupId }) => groupId === settings.groupId)) return 'none'
+  const exists = groups.some(({ groupId }) => groupId === settings.groupId)
   // DescribeGroups calls a group of the new consumer protocol (KIP-848) dead, even if it has members.
-  return state === 'Dead' ? 'another protocol' : 'empty'
+  if (exists && state === 'Dead') return 'another protocol'
+  if (await hasOffsets(connection)) return 'offsets'
+  return exists ? 'empty' : 'none'
 }
 
 export async function hasOffsets({ coordinator, settings: { groupId } }: GroupConnection): Promise<boolean> {

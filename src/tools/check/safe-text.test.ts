@@ -18,6 +18,7 @@ test.each([
   [notConnected('Connection error: no response for 2 s', 'ETIMEDOUT'), 'the broker did not answer'],
   [new errors.KafkaJSNumberOfRetriesExceeded(createErrorFromCode(26), {}), 'answered INVALID_SESSION_TIMEOUT'],
   [new errors.KafkaJSServerDoesNotSupportApiKey('', {}), 'the broker does not offer the request'],
+  [new Error('error code 29'), 'the broker answered TOPIC_AUTHORIZATION_FAILED'],
   [new TypeError(secret), 'TypeError was thrown'],
   [secret, 'Error was thrown'],
 ])('explains %p without its text: %s', async (thrown, explanation) => {

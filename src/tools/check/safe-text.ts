@@ -7,11 +7,15 @@ import { clusterError, rootCause } from '../cluster/failure'
 import { CommandError } from '../command'
 import type { ConnectionSettings } from '../connection-flags'
 
-/** Returns the names of the Kafka error codes that `text` names, or describes in the words of kafkajs. */
+type KafkaError = { type: string; code: number; message: string }
+
+/** Returns the names of the Kafka errors that `text` has by name, by number, or in the words of kafkajs. */
 export function kafkaErrorsIn(text: string): string[] {
-  const { errorCodes }: { errorCodes: { type: string; message: string }[] } = require('kafkajs/src/protocol/error')
   const words = new Set(text.split(/\W+/))
-  return errorCodes.filter(({ type, message }) => words.has(type) || text.includes(message)).map(({ type }) => type)
+  const isIn = ({ type, code, message }: KafkaError) =>
+    words.has(type) || text.includes(message) || text.match(/\berror code (-?\d+)/)?.[1] === String(code)
+  const known: KafkaError[] = require('kafkajs/src/protocol/error').errorCodes
+  return known.filter(isIn).map(({ type }) => type)
 }
 
 /** Explains a failure in one line, which has no text from a broker or from the user's code. */
@@ -23,7 +27,9 @@ export function safeError(thrown: unknown, settings: ConnectionSettings): Comman
   if (name === 'KafkaJSSASLAuthenticationError')
     return failure(`the SASL authentication has failed${kafkaError ? ` (${kafkaError})` : ''}; ${whereToSee}`)
   if (kafkaError) return failure(`the broker answered ${kafkaError}`)
-  if (name === 'KafkaJSServerDoesNotSupportApiKey') return failure('the broker does not offer the request')
+  if (name === 'KafkaJSServerDoesNotSupportApiKey' || message.startsWith('the broker does not offer'))
+    return failure('the broker does not offer the request')
+  if (message === 'the response is empty') return failure(message)
   if (name === 'KafkaJSRequestTimeoutError' || /no response for \d+ s$/.test(message))
     return failure('the broker did not answer')
   const systemCode = /^[A-Z_]+$/.test(String(code)) ? String(code) : undefined

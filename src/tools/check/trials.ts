@@ -15,6 +15,15 @@ const quietMs = 2000
 const partitions = (count: number) => counted(count, 'partition')
 const hasExactly = ({ held }: CheckMember, ids: number[]) => held.size === ids.length && ids.every(id => held.has(id))
 
+/** Waits for a member's first round, or until `isPointless`. Throws the member's error if it crashes. */
+async function joined(member: CheckMember, limit: TimeLimit, isPointless = () => false): Promise<void> {
+  await limit.until(
+    () => member.rounds.length > 0 || member.failure !== undefined || isPointless(),
+    () => 'a new member has not joined',
+  )
+  if (member.failure) throw member.failure
+}
+
 /** A second member joins the first. Returns the findings for sticky assignment and for cooperative rebalancing. */
 export async function join(group: CheckGroup, limit: TimeLimit): Promise<[Finding, Finding]> {
   const first = group.add({ version: 'old' })
@@ -45,9 +54,10 @@ export async function handOver(group: CheckGroup, limit: TimeLimit): Promise<Fin
   const ids = [...old.held]
   const successor = group.add({ version: 'new' })
   try {
-    await group.settled(limit)
+    await joined(successor, limit)
     if (successor.assignor.status().handOver !== 'waiting') return fails('the new member did not wait for the old one')
-    const { outcome } = await limit.wait(old.assignor.handOver(), 'handOver() has not returned')
+    const { outcome } = await limit.wait(old.assignor.handOver(), 'the hand-over has not ended')
+    if (outcome === 'timeout') return fails('the rounds took longer than handOver() waits by default')
     if (outcome !== 'complete') return fails(`handOver() ended with "${outcome}"`)
   } finally {
     void old.stop()
@@ -70,11 +80,7 @@ export async function restartStatic(group: CheckGroup, limit: TimeLimit): Promis
     group.running.some(({ rounds }) => rounds.some(round => round.generation > generation))
   killed.cutOff()
   const restarted = group.add(options)
-  await limit.until(
-    () => restarted.rounds.length > 0 || restarted.failure !== undefined || isDisturbed(),
-    () => 'the restarted member has not joined',
-  )
-  if (restarted.failure) throw restarted.failure
+  await joined(restarted, limit, isDisturbed)
   if (!isDisturbed()) await sleep(quietMs)
   if (isDisturbed()) return fails('the group rebalanced when a member restarted with its groupInstanceId')
   if (!hasExactly(restarted, ids)) return fails('the restarted member did not get its partitions back')

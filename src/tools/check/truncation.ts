@@ -30,14 +30,12 @@ export async function findEpochEnd(
   try {
     const topics = [{ topic, partitions: [{ partition, epoch }] }]
     const { responses } = await cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics }))
-    const result = responses[0]?.partitions[0]
-    if (!result) return fails('the broker does not offer OffsetForLeaderEpoch v3, or its response is empty')
-    if (result.error) throw result.error
-    if (BigInt(result.offset) < 0n)
+    const end = BigInt(responses[0]?.partitions[0]?.offset ?? -1)
+    if (end < 0n)
       return (batch ? fails : untested)(
         `OffsetForLeaderEpoch names no end for the epoch ${batch ? 'of the last record' : 'of an empty partition'}`,
       )
-    if (BigInt(result.offset) < nextOffset) return fails(`OffsetForLeaderEpoch ends epoch ${epoch} before its records`)
+    if (end < nextOffset) return fails(`OffsetForLeaderEpoch ends epoch ${epoch} before its records`)
     return works(`the broker says where a leader epoch ends${batch ? '' : ' (the topic has no record to compare)'}`)
   } catch (error) {
     return fails(`OffsetForLeaderEpoch: ${explain(error)}`)

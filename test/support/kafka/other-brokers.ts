@@ -5,7 +5,7 @@ import { cached, contentHash, run } from '../cache'
 import { root } from '../root'
 import { spawnWatched } from '../watchdog'
 import { freePort } from './ports'
-import { KafkaUnavailable, type RunningKafka } from './types'
+import { KafkaUnavailable, type Quirks, type RunningKafka } from './types'
 
 export type RunningBroker = Omit<RunningKafka, 'nodes'>
 
@@ -19,8 +19,8 @@ export async function startKfake(): Promise<RunningBroker> {
     build('go', ['build', '-C', kfakeSource, '-buildvcs=false', '-o', join(staging, 'kfake')]),
   )
   const ports = await Promise.all([freePort(), freePort(), freePort()])
-  // When the leader has left, kfake names each member as the leader in its own JoinGroup response.
-  return { ...(await start(join(folder, 'kfake'), ports.map(String), ports)), namesSeveralLeaders: true }
+  const quirks: Quirks = { namesSeveralLeaders: true, rebalancesStaticMembers: true }
+  return { ...(await start(join(folder, 'kfake'), ports.map(String), ports)), quirks }
 }
 
 /** Starts Tansu. It needs Rust's cargo, and the first call compiles for several minutes. */
@@ -32,7 +32,8 @@ export async function startTansu(): Promise<RunningBroker> {
   const port = await freePort()
   const urls = ['--listener-url', '--advertised-listener-url'].flatMap(flag => [flag, `tcp://127.0.0.1:${port}`])
   const args = ['broker', ...urls, '--storage-engine', 'memory://tansu/']
-  return { ...(await start(join(folder, 'bin/tansu'), args, [port])), hidesAssignments: true }
+  const quirks: Quirks = { hidesAssignments: true, keepsFirstProtocol: true, lacksProducerIds: true }
+  return { ...(await start(join(folder, 'bin/tansu'), args, [port])), quirks }
 }
 
 function build(tool: string, args: string[]): Promise<unknown> {

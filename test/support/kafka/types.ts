@@ -34,16 +34,27 @@ export interface KafkaNode {
   log(): Promise<string>
 }
 
+/** How a broker differs from Apache Kafka in what the tests themselves rely on. */
+export interface Quirks {
+  /** Its description of a group lacks the members' assignments. */
+  readonly hidesAssignments?: true
+  /** It may tell several members of one generation that they lead. */
+  readonly namesSeveralLeaders?: true
+  /** It starts a round when a static member returns with other bytes in its subscription, such as no claims. */
+  readonly rebalancesStaticMembers?: true
+  /** A group never changes the protocol that its first member has chosen. */
+  readonly keepsFirstProtocol?: true
+  /** It refuses kafkajs' idempotent producer. */
+  readonly lacksProducerIds?: true
+}
+
 export interface KafkaAddress {
   /** The options that a kafkajs client needs to connect, if the brokers require TLS and SASL. */
   readonly credentials?: Pick<KafkaConfig, 'ssl' | 'sasl' | 'reauthenticationThreshold' | 'socketFactory'>
   /** The properties that a Java client needs to connect, if the brokers require TLS and SASL. */
   readonly javaCredentials?: Record<string, string>
   readonly brokers: string[]
-  /** True if the broker's description of a group lacks the members' assignments. */
-  readonly hidesAssignments?: boolean
-  /** True if the broker may tell several members of one generation that they lead. */
-  readonly namesSeveralLeaders?: boolean
+  readonly quirks?: Quirks
   /**
    * Set only if Kafka runs in containers: their image, the Docker network that another container has to join, and the
    * brokers' addresses in it. A container that carries `labels` is removed together with the cluster.
