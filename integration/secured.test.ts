@@ -145,7 +145,7 @@ secured(`TLS, SASL and ACLs${javaMissing ? ` (${javaMissing})` : ''}`, () => {
 
   test.each<[string, string, string | undefined, RegExp]>([
     ['a denied topic', '--topic audit --group trial', undefined, /no permission to DESCRIBE topic "audit"/],
-    ['a denied random group', '--topic orders', undefined, /GROUP_AUTHORIZATION_FAILED.* give one with --group/],
+    ['a denied random group', '--topic orders', undefined, /give one with --group.*GROUP_AUTHORIZATION_FAILED/],
     ['a group that it may not look at', '--topic orders --group other', undefined, /is in use, so it is left alone/],
     ['a wrong password', '--topic orders', 'guess', /the SASL authentication has failed/],
   ])('check: %s gives one error line and exit status 1', async (_, flags, password, message) => {

@@ -1,12 +1,12 @@
 import { topicErrors } from '../../cluster/requests'
 import { counted } from '../../report/topics'
-import { within } from '../../timing'
+import { now, within } from '../../timing'
 import { GroupConnection } from '../cluster/connection'
 import { CommandError, UsageError } from '../command'
 import type { ConnectionSettings } from '../connection-flags'
 import { type Feature, type Finding, fails, lineOf, untested } from './findings'
 import { CheckGroup } from './group'
-import { deleteGroup, findCoordinator, hasOffsets, useOf } from './own-group'
+import { deleteGroup, hasOffsets, useOf } from './own-group'
 import { safeError } from './safe-text'
 import { Aborted, TimedOut, TimeLimit } from './time-limit'
 import { handOver, join, removeCrashed, restartStatic, type Trial } from './trials'
@@ -16,8 +16,9 @@ import { findEpochEnd } from './truncation'
 const joinMs = 35_000
 /** The time for each later trial. It is below the members' session of 30 s, whose end must not pass for success. */
 const trialMs = 20_000
-/** The time in which the members leave at the end, and again for deleting the group. */
-const cleanUpMs = 5000
+/** The time for the clean-up, and the part of it for which the members' LeaveGroup requests are awaited. */
+const cleanUpMs = 10_000
+const leaveMs = 4000
 
 const noAnswer = 'the broker has not answered'
 
@@ -56,9 +57,10 @@ export class Check {
       try {
         return await this.tryFeatures(group)
       } finally {
-        await within(group.stop(), cleanUpMs)
+        const end = now() + cleanUpMs
+        await within(group.stop(), leaveMs)
         print('')
-        print(mayDelete ? await this.cleanUp() : 'The group was not deleted, because it existed before.')
+        print(mayDelete ? await this.cleanUp(end) : 'The group was not deleted, because it existed before.')
       }
     } finally {
       this.connection.close()
@@ -84,9 +86,10 @@ export class Check {
     const group = `group ${JSON.stringify(settings.groupId)}`
     if (!isGroupNamed) {
       // A missing permission shows here at once. A consumer would retry for 10 s.
+      const request = { groupId: settings.groupId, coordinatorType: 0 }
       await this.ask(
-        () => findCoordinator(connection),
-        `cannot use the ${group}; if ACLs limit the names of groups, give one with --group`,
+        () => connection.coordinator.sendWithRetries(broker => broker.findGroupCoordinator(request)),
+        `cannot use the ${group} (if ACLs limit the names of groups, give one with --group)`,
       )
       return true
     }
@@ -104,7 +107,7 @@ export class Check {
       return await new TimeLimit(Number.POSITIVE_INFINITY, this.request.signal).wait(this.connection.run(work), '')
     } catch (error) {
       const problem = this.explain(error)
-      throw new CommandError('STICKY_ERR_CLUSTER', consequence ? `${problem}: ${consequence}` : problem)
+      throw new CommandError('STICKY_ERR_CLUSTER', consequence ? `${consequence}: ${problem}` : problem)
     }
   }
 
@@ -148,17 +151,17 @@ export class Check {
     return error instanceof Aborted ? untested(error.message) : fails(this.explain(error))
   }
 
-  /** Deletes the group, and says how that went. */
-  private async cleanUp(): Promise<string> {
+  /** Deletes the group by the time `end`, and says how that went. */
+  private async cleanUp(end: number): Promise<string> {
     const { connection } = this
     const deleting = async () => {
       // The members of `check` commit nothing.
       if (this.request.isGroupNamed && (await hasOffsets(connection)))
         return 'The group was not deleted, because another consumer has committed offsets to it.'
-      await deleteGroup(connection)
+      await deleteGroup(connection, end)
       return 'The group was deleted.'
     }
-    return new TimeLimit(cleanUpMs)
+    return new TimeLimit(end - now())
       .wait(deleting(), noAnswer)
       .catch(error => `The group was not deleted: ${this.explain(error)}. Kafka drops it by itself once it is empty.`)
   }

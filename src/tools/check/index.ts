@@ -7,7 +7,7 @@ import { printable } from '../printable'
 import { Check } from './check'
 
 /** When the trials are ended, counted from the start of the command. With the clean-up, that is under a minute. */
-const trialsEndMs = 45_000
+const trialsEndMs = 44_000
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 const help = `Usage: kafkajs-sticky-assignor check --brokers host:port,… --topic NAME [--group ID] [options]

@@ -1,6 +1,6 @@
 /** Makes sure that `check` joins and deletes no group that somebody needs. */
-import { backoffMs, isTransient, typeOf } from '../../cluster/failures'
-import type { Address, Broker } from '../../cluster/requests'
+import { typeOf } from '../../cluster/failures'
+import type { Broker } from '../../cluster/requests'
 import { now } from '../../timing'
 import type { GroupConnection } from '../cluster/connection'
 import { describeWhenStable } from '../cluster/live-group'
@@ -10,8 +10,8 @@ interface DeletingBroker extends Broker {
   deleteGroups(groupIds: string[]): Promise<{ results: { error?: unknown }[] }>
 }
 
-/** How long the deletion is retried, for example while the broker still counts a member that is leaving. */
-const retryMs = 2000
+/** The time between two attempts to delete the group. */
+const retryMs = 250
 
 const isNotFound = (error: unknown) => typeOf(error) === 'GROUP_ID_NOT_FOUND'
 
@@ -44,26 +44,21 @@ export async function hasOffsets({ coordinator, settings: { groupId } }: GroupCo
   return results.some(({ offset }) => Number(offset) >= 0)
 }
 
-export async function findCoordinator({ coordinator, settings: { groupId } }: GroupConnection): Promise<Address> {
-  const request = { groupId, coordinatorType: 0 }
-  return (await coordinator.sendWithRetries(broker => broker.findGroupCoordinator(request))).coordinator
-}
-
-/** Throws the last error if the group stays. */
-export async function deleteGroup(connection: GroupConnection): Promise<void> {
-  const { cluster, settings } = connection
-  const end = now() + retryMs
-  for (let attempts = 1; ; attempts++) {
-    const address = await findCoordinator(connection)
-    // The coordinator's own connections add `groupInstanceId` to each request, which this one's plain list cannot take.
-    const error = await cluster
-      .send(address, broker => (broker as DeletingBroker).deleteGroups([settings.groupId]))
-      .then(
-        ({ results }) => results[0]?.error,
-        error => error,
-      )
-    if (!error || isNotFound(error)) return
-    if (now() > end || !(isTransient(error) || typeOf(error) === 'NON_EMPTY_GROUP')) throw error
-    await connection.coordinator.sleep(backoffMs(attempts))
+/**
+ * Retries until the time `end`, and then throws the last error. A group that was left during its first round does not
+ * count as empty before the broker's `group.initial.rebalance.delay.ms` has passed.
+ */
+export async function deleteGroup({ coordinator, settings: { groupId } }: GroupConnection, end: number): Promise<void> {
+  while (true) {
+    try {
+      return await coordinator.sendWithRetries(async broker => {
+        const { results } = await (broker as DeletingBroker).deleteGroups([groupId])
+        if (results[0]?.error) throw results[0].error
+      })
+    } catch (error) {
+      if (isNotFound(error)) return
+      if (typeOf(error) !== 'NON_EMPTY_GROUP' || now() + 2 * retryMs > end) throw error
+      await coordinator.sleep(retryMs)
+    }
   }
 }

@@ -1,3 +1,4 @@
+import { isTransient } from '../../cluster/failures'
 import { type Address, type Broker, errorOf, type PartitionResults } from '../../cluster/requests'
 import type { GroupConnection } from '../cluster/connection'
 import { CommandError } from '../command'
@@ -19,7 +20,7 @@ export async function findEpochEnd(
 ): Promise<Finding> {
   let batch: Awaited<ReturnType<typeof lastBatch>>
   try {
-    batch = await lastBatch(cluster, topic)
+    batch = await retrying(() => lastBatch(cluster, topic))
   } catch (error) {
     return untested(`no record batch could be read: ${explain(error)}`)
   }
@@ -29,7 +30,7 @@ export async function findEpochEnd(
   if (epoch < 0) return fails('the record batches have no leader epoch')
   try {
     const topics = [{ topic, partitions: [{ partition, epoch }] }]
-    const { responses } = await cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics }))
+    const { responses } = await retrying(() => cluster.send(leader, broker => broker.offsetForLeaderEpoch({ topics })))
     const end = BigInt(responses[0]?.partitions[0]?.offset ?? -1)
     if (end < 0n)
       return (batch ? fails : untested)(
@@ -41,6 +42,10 @@ export async function findEpochEnd(
     return fails(`OffsetForLeaderEpoch: ${explain(error)}`)
   }
 }
+
+/** Sends once more after a transient failure, because one lost connection says nothing about the broker. */
+const retrying = <Result>(send: () => Promise<Result>) =>
+  send().catch(error => (isTransient(error) ? send() : Promise.reject(error)))
 
 /** Fetches the last batch of the first partition that has one. Throws if none has, and a broker could not be asked. */
 async function lastBatch(cluster: GroupConnection['cluster'], topic: string) {
