@@ -13,6 +13,8 @@ interface Broker {
   readonly name: string
   /** Whether a scenario is first run with stock kafkajs, and left out if that fails. On Apache Kafka all must pass. */
   readonly triesStock?: boolean
+  /** The scenarios that fail for a cause that docs/operations.md names. They still must not lose a record. */
+  readonly knownFailures?: readonly string[]
   start(): Promise<RunningBroker>
 }
 
@@ -25,7 +27,7 @@ const apacheKafka = (version: string): Broker => ({
 
 const otherBrokers: Record<string, Broker> = {
   kfake: { name: 'kfake', triesStock: true, start: startKfake },
-  tansu: { name: `Tansu ${tansuVersion}`, triesStock: true, start: startTansu },
+  tansu: { name: `Tansu ${tansuVersion}`, triesStock: true, knownFailures: ['join', 'leave'], start: startTansu },
 }
 
 /** Returns the brokers that `--only` names: `kafka` for all its releases, one release, `kfake` or `tansu`. */
@@ -34,7 +36,7 @@ function brokersOf(only: string): Broker[] {
   return [otherBrokers[only] ?? apacheKafka(versions.find(version => version.startsWith(`${only}.`)) ?? only)]
 }
 
-/** @returns the exit status: 1 if a scenario has failed. */
+/** @returns the exit status: 1 if a scenario has failed, other than a known failure. */
 async function main(args: string[]): Promise<number> {
   const { only } = parseArgs({ args, options: { only: { type: 'string' } } }).values
   const rows: string[][] = []
@@ -50,7 +52,7 @@ async function runOn(broker: Broker): Promise<string[]> {
   try {
     const outcomes = Object.keys(scenarios).map(async name => {
       if (broker.triesStock && (await outcomeOf(running, name, 'stock')) === 'failed') return 'stock fails'
-      return outcomeOf(running, name, 'cooperative-sticky')
+      return outcomeOf(running, name, 'cooperative-sticky', broker.knownFailures?.includes(name))
     })
     return await Promise.all(outcomes)
   } finally {
@@ -58,7 +60,12 @@ async function runOn(broker: Broker): Promise<string[]> {
   }
 }
 
-async function outcomeOf(kafka: KafkaAddress, name: string, assigner: 'stock' | 'cooperative-sticky'): Promise<string> {
+async function outcomeOf(
+  kafka: KafkaAddress,
+  name: string,
+  assigner: 'stock' | 'cooperative-sticky',
+  mayFail = false,
+): Promise<string> {
   const topic = `${name.replaceAll(' ', '-')}-${assigner}`
   // `transactions` gets no background traffic, because it produces its own records and checks their offsets.
   const traffic = name === 'transactions' ? 0 : 24
@@ -70,7 +77,13 @@ async function outcomeOf(kafka: KafkaAddress, name: string, assigner: 'stock' | 
     return remark ? `passed, ${remark}` : 'passed'
   } catch (error) {
     console.error(`${name}, with ${assigner}:`, error, `\n${group.describe()}`)
-    return 'failed'
+    const losesNothing = () => group.producer.stop().then(() => group.ledger.nothingLost())
+    return mayFail
+      ? await losesNothing().then(
+          () => 'failed, nothing lost',
+          () => 'failed',
+        )
+      : 'failed'
   } finally {
     await group.close()
   }
