@@ -19,6 +19,8 @@ jobs:
         include:
           - name: new seeds
             run: npm run simulate -- --suite --seed "$SEED" --runs 20000 --jobs 4
+          - name: planted bugs
+            run: npm run simulate -- --planted --all --runs 200 --jobs 4
           - name: new mutants
             run: npm run mutate -- --seed "$SEED" --jobs 4 --at-least 0.8
           - name: large deploy

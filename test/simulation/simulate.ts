@@ -2,17 +2,20 @@
 // violates an invariant, or differs from stock kafkajs in a way that is not allowed.
 import { parseArgs } from 'node:util'
 import { root } from '../support/root'
+import { plant, plantedBugs } from './runner/planted'
 import { runAll } from './runner/pool'
 import { suite } from './runner/suite'
-import { Summary } from './runner/summary'
+import { ExcuseSummary, Summary } from './runner/summary'
 import { matchingScripts, randomCalls, randomService, seeds, type Task } from './runner/tasks'
 import { assigners } from './scenarios/harness/config'
-import { randomScenario } from './scenarios/harness/generate'
+import { anyScenario, randomScenario } from './scenarios/harness/generate'
 import { loadScenarios } from './scenarios/harness/scenario'
 
 const { values } = parseArgs({
   options: {
     suite: { type: 'boolean' },
+    all: { type: 'boolean' },
+    planted: { type: 'boolean' },
     part: { type: 'string' },
     differential: { type: 'boolean' },
     calls: { type: 'boolean' },
@@ -46,6 +49,7 @@ function* selection(first: number, runs: number): Generator<Task> {
     if (script) yield* matchingScripts(script, seed)
     else if (values.calls) yield randomCalls(seed)
     else if (differential) yield randomService(seed)
+    else if (values.all) yield anyScenario(seed, ms)
     else yield randomScenario(seed, { assigner, faults, ms, statics, deploy, units, crashes })
   }
 }
@@ -56,7 +60,29 @@ function* tasks(): Generator<Task> {
     yield 'steps' in task ? { ...task, config: { ...task.config, ...JSON.parse(values.set) } } : task
 }
 
+const verdict = (failed: boolean) => (failed ? 'FAILED' : 'ok    ')
+
+/** Runs the tasks against each planted bug, until one of them finds it. */
+async function findPlantedBugs() {
+  for (const [bug, { kind }] of Object.entries(plantedBugs)) {
+    let [runs, found] = [0, '']
+    await runAll(tasks(), {
+      module: plant(bug, values.module),
+      jobs: Number(values.jobs),
+      shouldStop: () => found !== '',
+      onResult({ name, seed }, { violations }) {
+        const violation = violations.find(each => each.kind === kind)
+        runs++
+        if (violation) found ||= `in run ${runs} (${name} --seed ${seed}): ${violation.kind}: ${violation.text}`
+      },
+    })
+    console.log(`${verdict(!found)} ${bug}: ${found ? `found ${found}` : `not found in ${runs} runs`}`)
+    if (!found) process.exitCode = 1
+  }
+}
+
 async function main() {
+  if (values.planted) return findPlantedBugs()
   if (values.trace || values.shrink) {
     // execute.ts is imported only in this branch, because it replaces this process' timers with the virtual clock.
     const { trace, shrink }: typeof import('./runner/execute') = require('./runner/execute')
@@ -66,7 +92,7 @@ async function main() {
   }
 
   const summaries: Record<string, Summary> = {}
-  const verdict = (failed: boolean) => (failed ? 'FAILED' : 'ok    ')
+  const excuses = new ExcuseSummary()
   let isInterrupted = false
   // After Ctrl-C no further run is started, and the results so far are printed.
   process.once('SIGINT', () => (isInterrupted = true))
@@ -77,6 +103,7 @@ async function main() {
     onResult(task, result) {
       const summary = (summaries[task.name] ??= new Summary())
       summary.add(task, result)
+      excuses.add(result.excuses)
       if (!values.each) return
       const { violations, events, figures = `hash ${result.hash.toString(16)}` } = result
       const name = `${'script' in task ? task.script : task.name}, seed ${task.seed}`
@@ -84,6 +111,7 @@ async function main() {
     },
   })
   if (Object.keys(summaries).length === 0) throw new Error('nothing matches these options')
+  console.log(`${excuses}`)
   for (const [name, summary] of Object.entries(summaries).sort()) {
     console.log(`${verdict(summary.failed)} ${name}: ${summary}`)
     if (summary.failed) process.exitCode = 1

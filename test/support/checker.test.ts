@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals'
+import { describe, expect, test } from '@jest/globals'
 import { check } from './checker'
 import type { Handling, History, LogEntry } from './history'
 
@@ -91,6 +91,30 @@ test('a recreated topic is read from its start', () => {
   const deleted: Event = { type: 'deleted', topic: 't', at: 8 }
   expect(broken([deleted, handles('a', 0, 10)], { acknowledged })).toEqual([])
   expect(broken([deleted], { acknowledged })).toEqual(['lost'])
+})
+
+describe('after a truncation that gives offset 1 to a new record', () => {
+  const truncated: Event[] = [second, commit(2, 4), { type: 'truncated', ...record(1), epoch: 1, at: 5 }]
+  const acknowledged = [0, 1, 2].map(offset => ({ ...record(offset), epoch: Math.min(offset, 1), at: 0 }))
+  const handlesNew = (member: string, offset: number, at: number) => ({ ...handles(member, offset, at), epoch: 1 })
+  const both = [commit(1, 6), handlesNew('a', 1, 7), handlesNew('a', 2, 8)]
+  const lookup: Event = { type: 'lookup', member: 'b', ...record(2), at: 7 }
+
+  test.each<[string, string[], ...Event[]]>([
+    ['going back to it is correct', [], ...both, commit(3, 9)],
+    ['reading on skips it', ['lost', 'skipped'], handlesNew('a', 2, 7)],
+    ['a repeat still needs a cause', ['repeatedWithoutCause'], ...both, handlesNew('a', 2, 9)],
+    ['a commit still may not go back', ['commitWentBack'], ...both, commit(3, 9), commit(2, 10)],
+    ['a new owner at the old commit cannot know of it', [], assigned('b', 6), lookup, handlesNew('b', 2, 8)],
+  ])('%s', (_, rules, ...later) => expect(broken([...truncated, ...later], { acknowledged })).toEqual(rules))
+})
+
+test('each excuse that lets a violation pass is reported', () => {
+  const log = [assigned('a', 0), ...sessionOfALost(4)] as LogEntry[]
+  const used: string[] = []
+  const handlings = [handles('a', 0, 1), handles('b', 0, 5)]
+  expect(check({ acknowledged: [], handlings, log }, name => used.push(name))).toEqual([])
+  expect(used).toEqual(['repeat after a removal'])
 })
 
 test('a record of an aborted transaction must not be handled', () => {

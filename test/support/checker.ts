@@ -3,10 +3,12 @@
  *
  * A member reads a partition in order, alone, and commits only what it has handled. It goes back only to an offset that
  * it has sought, or to the commit when it starts to read anew. And even then nothing is repeated, unless the previous
- * reader had no chance or no duty to commit.
+ * reader had no chance or no duty to commit. excuses.ts has the reason for each exception.
  */
 import { countWhile } from './count-while'
+import type { Excuse } from './excuses'
 import { groupBy, type History, type LogEntry, type Ownership, ownershipsOf, partitionKey, recordKey } from './history'
+import { Places } from './places'
 
 export const rules = {
   lost: 'acknowledged records never handled',
@@ -26,59 +28,68 @@ export interface Violation {
   at: number
   /** The partition, such as "orders-3". */
   partition: string
-  /** The members involved. */
+  /** The members involved, first the one at fault. */
   members: string[]
   detail: string
 }
 
 type Entry<Type extends LogEntry['type']> = Extract<LogEntry, { type: Type }>
-type Call = History['handlings'][number] & { calledAt: number; ownership: Ownership | undefined }
+type Placed<T> = T & { place: number }
+type Call = Placed<History['handlings'][number]> & { calledAt: number; ownership: Ownership | undefined }
 
 /** The history of one partition, from the creation of its topic to the deletion. Lists are sorted by time. */
 interface Partition {
   name: string
-  acknowledged: History['acknowledged']
-  /** The offsets that are known to have a record, in order. */
-  offsets: number[]
+  acknowledged: Placed<History['acknowledged'][number]>[]
+  /** The places that are known to have a record, in order; and those whose record no truncation has removed. */
+  places: number[]
+  lasting: number[]
   calls: Call[]
-  entries: Entry<'commit' | 'reset' | 'seek'>[]
+  entries: Placed<Entry<'commit' | 'reset' | 'seek'>>[]
+  blindStarts: BlindStart[]
   ownerships: Ownership[]
   deletedAt: number
-  /** From this time on an offset may stand for two records, so order and commits cannot be judged by offsets. */
-  truncatedAt: number
   toleranceMs: number
+  /** Counts a use of the excuse if it `applies`, and returns whether it does. */
+  excuse(name: Excuse, applies: unknown): boolean
 }
 
-/** Returns the violations, earliest first. */
-export function check(history: History): Violation[] {
+/** From `at`, when it gets an offset that a truncation has cut off, a member is blind `until` it reads at `place`. */
+type BlindStart = Placed<{ member: string; at: number; until: number }>
+
+/** Returns the violations, earliest first. `onExcuse` is called for each one that an excuse has let pass. */
+export function check(history: History, onExcuse: (name: Excuse) => void = () => {}): Violation[] {
+  const excuse = (name: Excuse, applies: unknown) => {
+    if (applies) onExcuse(name)
+    return Boolean(applies)
+  }
   const log = history.log.toSorted((a, b) => a.at - b.at)
   const restartEntries = log.filter(entry => entry.type === 'assigned' || entry.type === 'restart')
   const restarts = groupBy(restartEntries, ({ member }) => member)
   const aborted = new Set(history.aborted?.map(recordKey))
-  const partitions = [...partitionsOf(history, log)]
+  const partitions = [...partitionsOf(history, log, excuse)]
   return partitions
     .flatMap(partition => [
       ...checkLosses(partition),
       ...checkOwners(partition),
       ...checkUnit(partition, partitions, history.coPartitioned),
       ...[...checkCommits(partition), ...checkOrder(partition, restarts, history.mayLeaveUncommitted)].filter(
-        ({ at }) => at < partition.truncatedAt,
+        ({ at, members }) => {
+          const isBlind = (start: BlindStart) => members.includes(start.member) && start.at <= at && at <= start.until
+          return !excuse('unseen truncation', partition.blindStarts.some(isBlind))
+        },
       ),
       ...partition.calls.filter(call => aborted.has(recordKey(call))).map(call => blame('aborted', call, '')),
     ])
     .sort((a, b) => a.at - b.at)
 }
 
-function* partitionsOf(history: History, log: LogEntry[]): Iterable<Partition> {
+function* partitionsOf(history: History, log: LogEntry[], excuse: Partition['excuse']): Iterable<Partition> {
   const { toleranceMs = 0 } = history
   const allOwnerships = ownershipsOf(log)
   const allRecords = groupBy(history.acknowledged, partitionKey)
   const allCalls = groupBy(history.handlings, partitionKey)
-  const withOffsets = log.filter(entry => entry.type === 'commit' || entry.type === 'reset' || entry.type === 'seek')
-  const truncations = groupBy(
-    log.filter(entry => entry.type === 'truncated'),
-    partitionKey,
-  )
+  const withOffsets = log.filter(entry => 'offset' in entry)
   const allEntries = groupBy(withOffsets, partitionKey)
   const deletions = log.filter(entry => entry.type === 'deleted')
   for (const name of new Set([...allRecords.keys(), ...allCalls.keys(), ...allEntries.keys()])) {
@@ -102,19 +113,65 @@ function* partitionsOf(history: History, log: LogEntry[]): Iterable<Partition> {
       // Fetched records are still handled after the deletion, so the next topic begins with its first record.
       const until = records.find(({ at }) => at > deletedAt)?.at ?? Infinity
       const isWithin = (at: number) => at >= from && at < until
-      const acknowledged = records.filter(({ at }) => isWithin(at))
-      const calls = everyCall.filter(({ calledAt }) => isWithin(calledAt))
-      const entries = (allEntries.get(name) ?? []).filter(({ at }) => isWithin(at))
-      const offsets = [...new Set([...acknowledged, ...calls].map(({ offset }) => offset))].sort((a, b) => a - b)
-      const truncatedAt = truncations.get(name)?.find(({ at }) => isWithin(at))?.at ?? Infinity
-      yield { name, acknowledged, offsets, calls, entries, ownerships, deletedAt, truncatedAt, toleranceMs }
+      const placed = place(
+        records.filter(({ at }) => isWithin(at)),
+        everyCall.filter(({ calledAt }) => isWithin(calledAt)),
+        (allEntries.get(name) ?? []).filter(({ at }) => isWithin(at)),
+      )
+      yield { name, ...placed, ownerships, deletedAt, toleranceMs, excuse }
       from = until
     }
   }
 }
 
-/** The number of records before `offset`. Two offsets with the same rank differ only by a gap in the log. */
-const rankIn = ({ offsets }: Partition, offset: number): number => countWhile(offsets, each => each < offset)
+/** Gives each record, and each offset that a commit or a seek names, its place: see places.ts. */
+function place(
+  records: History['acknowledged'],
+  unplaced: Omit<Call, 'place'>[],
+  log: Entry<'commit' | 'reset' | 'seek' | 'lookup' | 'truncated'>[],
+) {
+  const truncations = log.filter(entry => entry.type === 'truncated')
+  const all = new Places(truncations)
+  const acknowledged = records.map(record => ({ ...record, place: all.of(record) }))
+  const calls = unplaced.map(call => ({ ...call, place: all.of(call) }))
+  const entries: Partition['entries'] = []
+  const blindStarts: BlindStart[] = []
+  for (const entry of log) {
+    if (entry.type === 'truncated') continue
+    const { at, offset } = entry
+    if (!truncations.some(truncation => truncation.offset < offset)) {
+      if (entry.type !== 'lookup') entries.push({ ...entry, place: offset })
+      continue
+    }
+    // This offset may be meant in the log before a truncation, or in the one after it.
+    const own = calls.filter(call => 'member' in entry && call.member === entry.member)
+    const stored = entries.findLast(each => each.type !== 'seek' && each.offset === offset)
+    const next = own.find(({ calledAt }) => calledAt > at)
+    let place = all.at(offset, at)
+    if (entry.type === 'commit') {
+      const cause = own.findLast(call => call.offset === offset - 1 && call.start < at)
+      if (cause) place = cause.place + 1
+    } else if (entry.type !== 'seek') place = stored?.place ?? place
+    else if (next?.offset === offset) place = next.place
+    if (entry.type !== 'lookup') entries.push({ ...entry, place })
+    const isBlind = entry.type === 'seek' || (entry.type === 'lookup' && all.isLost(place - 1))
+    if (isBlind && !(next && all.isLost(next.place)))
+      blindStarts.push({
+        member: entry.member,
+        at,
+        until: next?.start ?? Infinity,
+        place: next?.place ?? all.at(offset),
+      })
+  }
+  const places = [...new Set([...acknowledged, ...calls].map(({ place }) => place))].sort((a, b) => a - b)
+  return { acknowledged, calls, entries, blindStarts, places, lasting: places.filter(each => !all.isLost(each)) }
+}
+
+/** The number of records before `place`. Two places with the same rank differ only by a gap in the log. */
+const rankIn = ({ places }: Partition, place: number): number => countWhile(places, each => each < place)
+/** Like a rank, but without the records that a truncation has removed. Nobody has to handle those. */
+const lastingRank = ({ places, lasting }: Partition, rank: number): number =>
+  countWhile(lasting, each => each < (places[rank] ?? Infinity))
 const isFinished = (call: Call): boolean => call.end !== undefined && !call.failed
 const endOf = ({ start, end, ownership }: Call): number =>
   end ?? (ownership?.expelledAt === undefined ? Infinity : start)
@@ -125,27 +182,25 @@ function isZombie(call: Call, { toleranceMs }: Partition): boolean {
   return ownership?.expelledAt !== undefined && endOf(call) > ownership.until - toleranceMs
 }
 
-function blame(rule: Violation['rule'], call: Call, more: string, other?: Call): Violation {
-  const members = other ? [call.member, other.member] : [call.member]
+function blame(rule: Violation['rule'], call: Call, more: string, culprit?: Call): Violation {
+  const members = culprit ? [culprit.member, call.member] : [call.member]
   const detail = `${recordKey(call)} by ${call.member}${more}`
   return { rule, at: call.start, partition: partitionKey(call), members, detail }
 }
 
-function* checkLosses({ name, acknowledged, calls, entries, deletedAt }: Partition): Iterable<Violation> {
-  if (deletedAt < Infinity) return
-  const finished = new Set(calls.filter(isFinished).map(({ offset }) => offset))
-  const jumps = entries
-    .filter(({ type }) => type !== 'commit')
-    .map(({ at, offset }) => {
+function* checkLosses(partition: Partition): Iterable<Violation> {
+  const { name, acknowledged, calls, entries, blindStarts, deletedAt, excuse } = partition
+  const finished = new Set(calls.filter(isFinished).map(({ place }) => place))
+  const jumps = entries.filter(({ type }) => type !== 'commit')
+  for (const record of acknowledged.filter(({ place }) => !finished.has(place))) {
+    const passesOver = ({ at, place }: Placed<{ at: number }>) => {
       const last = calls[countWhile(calls, ({ start }) => start < at) - 1]
-      return { from: last ? last.offset - (last.failed ? 1 : 0) : -1, offset }
-    })
-  for (const record of acknowledged)
-    if (
-      !finished.has(record.offset) &&
-      !jumps.some(({ from, offset }) => from < record.offset && record.offset < offset)
-    )
-      yield { rule: 'lost', at: record.at, partition: name, members: [], detail: recordKey(record) }
+      return (last ? last.place - (last.failed ? 1 : 0) : -1) < record.place && record.place < place
+    }
+    if (excuse('deleted topic', deletedAt < Infinity) || excuse('jump', jumps.some(passesOver))) continue
+    if (excuse('unseen truncation', blindStarts.some(passesOver))) continue
+    yield { rule: 'lost', at: record.at, partition: name, members: [], detail: recordKey(record) }
+  }
 }
 
 function* checkOwners(partition: Partition): Iterable<Violation> {
@@ -153,7 +208,8 @@ function* checkOwners(partition: Partition): Iterable<Violation> {
   for (const call of partition.calls) {
     const { ownership } = call
     if (isZombie(call, partition)) {
-      if (call.calledAt > (ownership?.noticedAt ?? Infinity)) yield blame('twoOwners', call, ', which knows it is out')
+      if (call.start > (ownership?.noticedAt ?? Infinity)) yield blame('twoOwners', call, ', which knows it is out')
+      else partition.excuse(ownership?.excuse ?? 'removed member', true)
       continue
     }
     // A call may outlast its ownership if the revoked partition has come back to the same member.
@@ -188,36 +244,37 @@ function* checkUnit(partition: Partition, all: Partition[], lists: History['coPa
  */
 function* checkCommits(partition: Partition): Iterable<Violation> {
   const { name, calls, entries, ownerships, toleranceMs } = partition
-  const rank = (offset: number) => rankIn(partition, offset)
+  const rank = ({ place }: { place: number }) => rankIn(partition, place)
   const handled = calls.filter(isFinished).map(call => {
-    const { member, offset, start } = call
-    return { member, offset: offset + 1, start, end: endOf(call), isLate: isZombie(call, partition) }
+    const { member, place, start } = call
+    return { member, place: place + 1, start, end: endOf(call), isLate: isZombie(call, partition) }
   })
   // A seek takes effect only after the last record of the batch that its member is handling.
   const effectOf = (member: string, at: number) =>
     Math.max(at, calls.findLast(call => call.member === member && call.calledAt <= at)?.start ?? at)
   const sought = entries
     .filter(entry => entry.type === 'seek')
-    .map(({ member, offset, at }) => ({ member, offset, start: effectOf(member, at), end: at, isLate: false }))
+    .map(({ member, place, at }) => ({ member, place, start: effectOf(member, at), end: at, isLate: false }))
   const byStart = [...handled, ...sought].sort((a, b) => a.start - b.start)
-  const causes = groupBy(byStart, ({ offset }) => String(rank(offset)))
-  let previous = 0
+  const causes = groupBy(byStart, cause => String(rank(cause)))
+  let previous = { offset: 0, place: 0 }
   let previousCause: { start: number; member?: string } = { start: -Infinity }
   for (const entry of entries) {
-    if (entry.type === 'reset') previous = entry.offset
+    if (entry.type === 'reset') previous = entry
     if (entry.type !== 'commit') continue
     const { at, offset } = entry
     // __consumer_offsets does not say who has sent a commit. It is then taken for the owner's.
     const owner = entry.member ?? ownerships[countWhile(ownerships, ({ from }) => from <= at) - 1]?.member
-    const own = causes.get(String(rank(offset)))?.filter(each => each.member === owner && each.end <= at + toleranceMs)
+    const own = causes.get(String(rank(entry)))?.filter(each => each.member === owner && each.end <= at + toleranceMs)
     const cause = own?.find(({ start, isLate }) => start >= previousCause.start && !isLate)
-    const wentBack = rank(offset) < rank(previous) && !cause
-    if (wentBack || (rank(offset) > rank(previous) && !own?.length)) {
+    const [from, to] = [lastingRank(partition, rank(previous)), lastingRank(partition, rank(entry))]
+    const wentBack = to < from && !cause
+    if (wentBack || (to > from && !own?.length)) {
       const members = [owner ?? [], previousCause.member ?? []].flat()
-      const detail = `${name} from ${previous} to ${offset}, by ${owner}`
+      const detail = `${name} from ${previous.offset} to ${offset}, by ${owner}`
       yield { rule: wentBack ? 'commitWentBack' : 'foreignCommit', at, partition: name, members, detail }
     }
-    previous = offset
+    previous = entry
     previousCause = cause ?? previousCause
   }
 }
@@ -228,8 +285,8 @@ function* checkOrder(
   restarts: Map<string, Entry<'assigned' | 'restart'>[]>,
   mayLeaveUncommitted: History['mayLeaveUncommitted'],
 ): Iterable<Violation> {
-  const { calls, entries, deletedAt, toleranceMs } = partition
-  const rank = ({ offset }: Pick<Call, 'offset'>) => rankIn(partition, offset)
+  const { calls, entries, deletedAt, toleranceMs, excuse } = partition
+  const rank = ({ place }: Pick<Call, 'place'>) => rankIn(partition, place)
   const stored = entries.filter(({ type }) => type !== 'seek')
   const seeks = entries.filter(entry => entry.type === 'seek')
   const jumps = entries.filter(({ type }) => type !== 'commit')
@@ -244,49 +301,58 @@ function* checkOrder(
     const { member, calledAt, ownership } = call
     const reader = readers.get(member)
     const since = reader?.last.calledAt ?? -Infinity
-    const differs = (due: number) =>
-      rank(call) === due
-        ? undefined
-        : blame(rank(call) < due ? 'repeatedWithoutCause' : 'skipped', call, `, not ${partition.offsets[due]}`)
+    const isBeyond = (due: number) => lastingRank(partition, rank(call)) > lastingRank(partition, due)
+    const isAt = (due: number) => rank(call) >= due && !isBeyond(due)
+    const differs = (due: number) => {
+      if (isAt(due)) return undefined
+      const rule = rank(call) < due ? 'repeatedWithoutCause' : 'skipped'
+      return blame(rule, call, `, not ${Places.offsetOf(partition.places[due])}`)
+    }
     if (reader && since === calledAt) return differs(rank(reader.last) + 1)
 
     const ofMember = restarts.get(member) ?? []
     const mayRestart = between(ofMember, since - toleranceMs, calledAt + toleranceMs)
     const seek = between(seeks, since, calledAt).findLast(each => each.member === member)
-    if (seek && rank(seek) === rank(call)) return undefined
+    if (seek && isAt(rank(seek))) return undefined
     const hasRestarted = (at: number) => mayRestart.some(each => each.type === 'restart' && each.at > at)
     if (seek && seek.at > (ownership?.from ?? Infinity) && !hasRestarted(seek.at))
       return blame('seekIgnored', call, `, which has sought ${seek.offset}`)
 
     let startedAt = ownership?.from ?? calledAt
     if (reader && reader.last.ownership === ownership) {
-      if (rank(call) === reader.due || calledAt > deletedAt) return undefined
-      if (!reader.last.failed && mayRestart.length === 0) return differs(reader.due)
+      if (isAt(reader.due)) return undefined
+      if (!excuse('rewind', reader.last.failed || mayRestart.length > 0)) return differs(reader.due)
       startedAt = reader.last.failed ? since : mayRestart[0]!.at
     }
 
     // The member has started to read anew, and has looked up the commit at some time since `startedAt`.
-    const atStart = stored[countWhile(stored, ({ at }) => at < startedAt - toleranceMs) - 1]?.offset ?? 0
-    const offsets = [atStart, ...between(stored, startedAt - toleranceMs, calledAt).map(({ offset }) => offset)]
-    const committed = Math.min(...offsets)
-    if (call.offset < committed && calledAt < deletedAt)
-      return blame('repeatedAfterCommit', call, `, committed ${committed}`)
-    if (rank(call) > finished && !between(jumps, -Infinity, calledAt).some(jump => rank(jump) >= rank(call)))
-      return differs(finished)
+    const atStart = stored[countWhile(stored, ({ at }) => at < startedAt - toleranceMs) - 1]?.place ?? 0
+    const commits = [atStart, ...between(stored, startedAt - toleranceMs, calledAt).map(({ place }) => place)]
+    const committed = Math.min(...commits)
+    if (call.place < committed) return blame('repeatedAfterCommit', call, `, committed ${Places.offsetOf(committed)}`)
+    const hasJumped = between(jumps, -Infinity, calledAt).some(jump => !isBeyond(rank(jump)))
+    if (isBeyond(finished) && !excuse('jump', hasJumped)) return differs(finished)
     // A killed member may not have reported its last commit, so the reader may also start where that member had got to.
-    const furthest = Math.max(latest?.due ?? 0, rank({ offset: Math.max(...offsets) }))
-    if (rank(call) > furthest && calledAt < deletedAt) return differs(furthest)
-    if (!latest || rank(call) >= latest.due || isZombie(call, partition) || calledAt > deletedAt) return undefined
+    const furthest = Math.max(latest?.due ?? 0, rank({ place: Math.max(...commits) }))
+    if (isBeyond(furthest)) return differs(furthest)
+    if (!latest || rank(call) >= latest.due || isZombie(call, partition)) return undefined
     const { last } = latest
     const { expelledAt, cannotCommit } = last.ownership ?? {}
-    if (expelledAt !== undefined || cannotCommit || mayLeaveUncommitted?.(last.member)) return undefined
-    if (between(jumps, last.calledAt, calledAt).some(jump => rank(jump) <= rank(call))) return undefined
+    const jumpsBack = between(jumps, last.calledAt, calledAt).some(jump => rank(jump) <= rank(call))
+    if (
+      excuse('jump', jumpsBack) ||
+      excuse(last.ownership?.excuse ?? 'repeat after a removal', expelledAt !== undefined) ||
+      excuse('repeat after a stop in an outage', cannotCommit) ||
+      excuse('repeat after a failed batch', last.skipsCommit) ||
+      excuse('service without commits', mayLeaveUncommitted?.(last.member))
+    )
+      return undefined
     return blame('repeatedWithoutCause', call, `, although ${last.member} had got to ${last.offset}`, last)
   }
 
   for (const call of calls) {
     const violation = judge(call)
-    if (violation) yield violation
+    if (violation && !excuse('deleted topic', call.calledAt > deletedAt)) yield violation
     const before = readers.get(call.member)
     const followsFailure = before?.last.calledAt === call.calledAt && before.last.failed
     const due = isFinished(call) ? rank(call) + 1 : followsFailure ? before.due : rank(call)

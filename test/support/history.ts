@@ -1,13 +1,20 @@
 /** What a test has observed of one consumer group. checker.ts judges it. All times are milliseconds. */
 
+import type { Excuse } from './excuses'
+
 export interface RecordAt {
   topic: string
   partition: number
   offset: number
 }
 
+/** After a truncation an offset stands for two records, which differ in the leader epoch. The default is 0. */
+export interface RecordId extends RecordAt {
+  epoch?: number
+}
+
 /** A handler's work on one record. `end` is missing until that work is over, and for good after a kill. */
-export interface Handling extends RecordAt {
+export interface Handling extends RecordId {
   member: string
   start: number
   end?: number
@@ -15,18 +22,20 @@ export interface Handling extends RecordAt {
   calledAt?: number
   /** Whether the record was left unresolved, for example because the handler threw. It is then due again. */
   failed?: boolean
+  /** Whether the failure has also kept the handler from committing the earlier records of its batch. */
+  skipsCommit?: boolean
 }
 
 export type LogEntry = { at: number } & (
   | /** The member's whole assignment after a rebalance. `partitions` are written like "orders-3". */
   { type: 'assigned'; member: string; partitions: string[] }
   /** The member's session has ended against its will: it was killed, evicted or fenced. It may not know that. */
-  | { type: 'expelled'; member: string }
-  /** The member knows, or has to know by now, of each time that it was expelled. */
+  | { type: 'expelled'; member: string; excuse?: Excuse }
+  /** The member has shown that it knows of each time that it was expelled: it has joined as a new member. */
   | { type: 'noticed'; member: string }
   /** The member may go back to the committed offsets: it crashed, or emitted rebalance events without autoCommit. */
   | { type: 'restart'; member: string }
-  /** The member may have to give up partitions without a commit, for example because it stops during an outage. */
+  /** The member stops during an outage, and so may have to give up its partitions without a commit. */
   | { type: 'cannotCommit'; member: string }
   /** The coordinator has stored a commit. `offset` is the next record to read. */
   | ({ type: 'commit'; member?: string } & RecordAt)
@@ -34,15 +43,17 @@ export type LogEntry = { at: number } & (
   | ({ type: 'reset' } & RecordAt)
   /** The service has called seek(). `offset` is a real offset, not -1 or -2. */
   | ({ type: 'seek'; member: string } & RecordAt)
-  /** The log has lost its records from `offset` on. Later records get their offsets. */
-  | ({ type: 'truncated' } & RecordAt)
+  /** The coordinator has told the member the committed offset. */
+  | ({ type: 'lookup'; member: string } & RecordAt)
+  /** The log has lost its records from `offset` on. Those of `epoch` and later ones get their offsets. */
+  | ({ type: 'truncated' } & Required<RecordId>)
   /** The topic is deleted. Records that are acknowledged later belong to a new topic of that name. */
   | { type: 'deleted'; topic: string }
 )
 
 export interface History {
   /** The records that the group has to handle, unless a seek or a reset passes over them. Offsets may have gaps. */
-  acknowledged: (RecordAt & { at: number })[]
+  acknowledged: (RecordId & { at: number })[]
   /** The records that no handler may be given. */
   aborted?: RecordAt[]
   handlings: Handling[]
@@ -81,6 +92,8 @@ export interface Ownership {
   /** A revoked partition has no new owner yet, so its member may still finish a handler call and commit. */
   isRevoked: boolean
   expelledAt?: number
+  /** Why its calls may outlast it, if not because the member was removed. */
+  excuse?: Excuse | undefined
   noticedAt?: number
   cannotCommit?: boolean
 }
@@ -91,14 +104,15 @@ export function ownershipsOf(log: LogEntry[]): Map<string, Ownership[]> {
   /** By member: its ownerships that a later entry can still change. */
   const open = new Map<string, Ownership[]>()
   for (const entry of log) {
-    if (!('member' in entry) || entry.type === 'commit' || entry.type === 'seek') continue
+    if (!('member' in entry) || 'offset' in entry) continue
     const { member, at } = entry
     const isOpen = ({ until, expelledAt, noticedAt }: Ownership) =>
       expelledAt === undefined ? until === Infinity : noticedAt === undefined
     const own = (open.get(member) ?? []).filter(isOpen)
     open.set(member, own)
     for (const ownership of own) {
-      if (entry.type === 'expelled') ownership.expelledAt ??= at
+      if (entry.type === 'expelled' && ownership.expelledAt === undefined)
+        Object.assign(ownership, { expelledAt: at, excuse: entry.excuse })
       if (entry.type === 'cannotCommit') ownership.cannotCommit = true
       if (entry.type === 'noticed' && ownership.expelledAt !== undefined) ownership.noticedAt = at
     }

@@ -111,6 +111,16 @@ export const delays: Allowance<Delay>[] = [
     },
   },
   {
+    name: 'handler errors',
+    reason:
+      "an attempt may just miss the end of an outage, and kafkajs' back-off has grown to the outage's length by then",
+    when: ({ spec, phase }) => spec.outage && (phase === 'backlog' || phase === 'traffic'),
+    ceiling: delay => {
+      const { outage, consumer } = delay.spec
+      return idleFor((outage ? outage.ms : 0) + consumer.retry.initialRetryTime, delay)
+    },
+  },
+  {
     name: 'assignment',
     reason: 'one member may handle two batches in sequence that two stock members handle in parallel',
     when: ({ phase, hasOtherAssignment }) => phase === 'traffic' && hasOtherAssignment,

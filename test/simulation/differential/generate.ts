@@ -86,6 +86,8 @@ export function generate(seed: number) {
     callbacks: someCallbacks(random, 1500),
     /** Each listener of a rebalance event blocks its process for that long. */
     listeners: someListeners(random, 20),
+    /** From the handler's `afterRecords`-th record on, it fails at every record for `ms`: its database is away. */
+    outage: random.chance(0.15) && { afterRecords: random.int(0, 20), ms: random.int(20, 700) },
   }
 }
 

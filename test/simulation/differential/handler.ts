@@ -68,6 +68,7 @@ export function runOptions(service: Service, spec: Spec, workload: Workload): Ru
 
   async function handle({ topic, partition }: TopicPartition, message: KafkaMessage, pause: () => () => void) {
     const [key, offset] = [partitionKey({ topic, partition }), Number(message.offset)]
+    if (workload.isInOutage()) throw new Error('the database is away')
     const index = spec.incidents.findIndex(incident => incident.key === key && incident.offset <= offset)
     const [{ action, ms, back } = { action: '', ms: 0, back: 0 }] = index < 0 ? [] : spec.incidents.splice(index, 1)
     // kafkajs' types lack `batchContext`.

@@ -1,6 +1,6 @@
 // Runs a generated service through these phases, and measures each: starting, reading a backlog, reading live traffic,
 // reading again after a seek (`rewind`), receiving single records (`wait`), and stopping.
-import { check, type Violation } from '../../support/checker'
+import type { Violation } from '../../support/checker'
 import { Callbacks } from '../driver/callbacks'
 import { rebalanceEvents } from '../driver/events'
 import type { Service } from '../driver/service'
@@ -38,11 +38,11 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   const callbacks = new Callbacks({
     recorder: sim.recorder,
     log: text => sim.log(text),
-    mayBeZombie: () => false,
+    callbackTimeoutMs: Infinity,
     fail: (kind, text) => findings.push({ kind, text }),
   })
   const start = () => {
-    const member = { name: `m${sim.services.length}`, lostAt: -1, mayHaveLost: false }
+    const member = { name: `m${sim.services.length}`, newAt: -1, mayHaveLost: () => false }
     const assignor = callbacks.of(member, spec.callbacks, (_what, _keys, ms) => workload.callbackBegins(ms))
     const without = rebalanceEvents.filter(type => !(type in spec.listeners))
     const service = sim.service({ ...spec.consumer, assignor }, without)
@@ -64,7 +64,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
     // Each of these services commits before its handler returns, so no hand-over may repeat a record.
     const history = sim.recorder.history(() => true, spec.consumer.readUncommitted)
     for (const [phase, { ms }] of phases) sim.figures[phase] = ms
-    return { sim, phases, findings, violations: check({ ...history, mayLeaveUncommitted: () => false }) }
+    return { sim, phases, findings, violations: sim.recorder.check({ ...history, mayLeaveUncommitted: () => false }) }
   }
 
   phases.set('start', await time(start))
@@ -85,6 +85,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   }
   phases.set('traffic', await measure(() => Promise.all(spec.partitions.map(sendTraffic))))
   spec.incidents = []
+  spec.outage = false
   await sim.until(() => workload.paused.size === 0)
   // A resumed partition joins the next Fetch, which the package sends within 200 ms. That wait is part of the pause.
   if (sim.services.some(service => service.emitted('resume', sim.now - 200).length > 0)) await sleep(200)

@@ -1,6 +1,5 @@
 // A script is a hand-written differential test: one service, and what it must measure.
 import { inspect, isDeepStrictEqual as same } from 'node:util'
-import { check } from '../../support/checker'
 import { asStock } from './helpers'
 import type { Setup, Testbed } from './testbed'
 
@@ -26,7 +25,7 @@ export const show = (value: unknown) => inspect(value, { breakLength: Infinity, 
 /** Compares the figures of a script's two runs with its expectations, and with each other. */
 export function* judge(name: string, stock: Testbed, ours: Testbed): Iterable<Finding> {
   const { difference, stockFails, breaks = {} } = ours.setup
-  for (const { rule, detail, at } of check(ours.recorder.history()))
+  for (const { rule, detail, at } of ours.recorder.check())
     if (!breaks[rule]) yield { kind: `${name}: ${rule}`, text: `${detail}, at ${Math.round(at)} ms` }
   if (ours.expected.size === 0) yield { kind: name, text: 'the script expects nothing' }
   const stockMayMiss = stockFails || difference

@@ -16,6 +16,7 @@ export class Workload {
   /** The total ms in which a partition callback ran. Records may wait then, so it is no part of `idleMs`. */
   callbackMs = 0
   private callbacksEndAt = 0
+  private outageEndsAt = 0
   private updatedAt = 0
 
   constructor(
@@ -47,6 +48,13 @@ export class Workload {
     if (isWorkerFree && this.unread.some(isReady)) this.idleMs += sim.now - this.updatedAt - inCallbacksMs
     this.updatedAt = sim.now
     change?.()
+  }
+
+  /** Is asked before each record, and begins `spec.outage` when that is due. */
+  isInOutage(): boolean {
+    const { spec, sim } = this
+    if (spec.outage && spec.outage.afterRecords-- === 0) this.outageEndsAt = sim.now + spec.outage.ms
+    return sim.now < this.outageEndsAt
   }
 
   callbackBegins(ms: number): void {

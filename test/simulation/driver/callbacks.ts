@@ -12,126 +12,142 @@ type Kind = keyof typeof optionNames
 /** The callbacks that a service has, each with its duration in ms. With 0 it returns no promise. */
 export type CallbackDurations = Partial<Record<Kind, number>>
 
-/** How long a callback waits for earlier ones at most. */
-const longestQueueMs = 10_000
-
 interface Member {
   readonly name: string
-  /** When it last found out that it had lost its partitions; -1 if never. */
-  readonly lostAt: number
-  /** Whether it may ever have lost partitions. That can also happen unnoticed, just before it stops. */
-  readonly mayHaveLost: boolean
+  /** When it last joined as a new member, and so knew that it had no partitions; -1 if never. */
+  readonly newAt: number
+  /** Whether it may have lost its partitions at some time between `since` and now. */
+  mayHaveLost(since: number): boolean
 }
 
 /** What the checks need of a simulation. */
-interface Surroundings<M> {
+interface Surroundings {
   readonly recorder: Recorder
+  /** How long a member waits for a callback. */
+  readonly callbackTimeoutMs: number
   log(text: string): void
-  /** Whether the member may have lost its partitions without noticing. */
-  mayBeZombie(member: M): boolean
   fail(kind: string, text: string): void
 }
 
 /** What one service can tell from its callbacks and its handler. */
-interface View<M> {
-  readonly member: M
+interface View {
+  readonly member: Member
   readonly has: CallbackDurations
   /** Its partitions, each with the time of its onPartitionsAssigned or, without that callback, of its first record. */
   readonly owned: Map<string, number>
-  /** By partition: when the handler was last called. */
-  readonly calledAt: Map<string, number>
-  /** When onPartitionsLost was last called. */
-  toldOfLossAt: number
-  running?: { what: Kind; keys: string[] } | undefined
+  /** By partition: when the service last got it or one of its records. */
+  readonly usedAt: Map<string, number>
+  readonly running: Set<{ what: Kind; keys: string[]; since: number }>
 }
 
-export class Callbacks<M extends Member> {
-  private readonly views = new Map<string, View<M>>()
+export class Callbacks {
+  private readonly views = new Map<string, View>()
 
-  constructor(private readonly sim: Surroundings<M>) {
-    sim.recorder.onStarted = call => this.handlerStarted(call)
+  constructor(private readonly sim: Surroundings) {
+    sim.recorder.onStarted.push(call => this.handlerStarted(call))
   }
 
   get isRunning() {
-    return [...this.views.values()].some(({ running }) => running)
+    return [...this.views.values()].some(({ running }) => running.size > 0)
   }
 
   /** Returns the callbacks for a member's assignor options. `onCall` is called as each of them begins. */
-  of(member: M, has: CallbackDurations, onCall: (what: Kind, keys: string[], ms: number) => void): AssignorOptions {
-    const view: View<M> = { member, has, owned: new Map(), calledAt: new Map(), toldOfLossAt: -1 }
+  of(
+    member: Member,
+    has: CallbackDurations,
+    onCall: (what: Kind, keys: string[], ms: number) => void,
+  ): AssignorOptions {
+    const view: View = { member, has, owned: new Map(), usedAt: new Map(), running: new Set() }
     this.views.set(member.name, view)
     const callback = (what: Kind, ms: number) => (event: PartitionsEvent) => {
       const keys = keysOf(event.partitions)
       this.sim.log(`${member.name} callback: ${what} ${keys.join(' ') || 'nothing'}`)
       this.check(view, what, keys)
-      view.running = { what, keys }
-      if (what === 'lost') view.toldOfLossAt = this.sim.recorder.now()
+      const call = { what, keys, since: this.sim.recorder.now() }
+      view.running.add(call)
       for (const key of keys) {
-        if (what === 'assigned') view.owned.set(key, this.sim.recorder.now())
-        if (what === 'lost') view.owned.delete(key)
+        if (what !== 'assigned') view.owned.delete(key)
+        else for (const times of [view.owned, view.usedAt]) times.set(key, call.since)
       }
       onCall(what, keys, ms)
-      const end = () => {
-        if (what === 'revoked') for (const key of keys) view.owned.delete(key)
-        view.running = undefined
-      }
+      const end = () => void view.running.delete(call)
       return ms === 0 ? end() : sleep(ms).then(end)
     }
     const kinds = Object.entries(has) as [Kind, number][]
     return Object.fromEntries(kinds.map(([what, ms]) => [optionNames[what], callback(what, ms)]))
   }
 
-  private check(view: View<M>, what: Kind, keys: string[]) {
-    const { member, has, owned, calledAt, running } = view
+  private check(view: View, what: Kind, keys: string[]) {
+    const { member, has, owned, usedAt, running } = view
+    const { recorder } = this.sim
     const fail = (text: string) => this.sim.fail('callbacks', `${member.name}: ${text}`)
-    if (running) fail(`${what} while ${running.what} still runs`)
+    for (const other of running) if (!this.hasTimedOut(other.since)) fail(`${what} while ${other.what} still runs`)
     for (const key of keys) {
-      if (what === 'assigned' && owned.has(key) && isToldOfEveryEnd(view)) fail(`${key} is assigned twice`)
-      if (what === 'assigned') this.checkSoleOwner(view, key)
-      else if ('assigned' in has && !owned.has(key)) fail(`${key} is ${what} and had not been assigned`)
-      if (what === 'revoked' && this.sim.recorder.runningOn(key).some(call => call.member === member.name))
-        fail(`${key} is revoked while a handler works on it`)
-      // A member that stops after its session has expired calls onPartitionsLost without having noticed a loss before.
-      if (what === 'lost' && member.lostAt > view.toldOfLossAt && (calledAt.get(key) ?? -1) > member.lostAt)
-        fail(`${key} is handled again before onPartitionsLost is called`)
+      if (what === 'assigned') {
+        if (this.wasNotToldOfEnd(view, key)) fail(`${key} is assigned twice`)
+        this.checkSoleOwner(view, key)
+        continue
+      }
+      if ('assigned' in has && !owned.has(key)) fail(`${key} is ${what} and had not been assigned`)
+      const call = recorder.runningOn(key).find(call => call.member === member.name)
+      if (call && !((what === 'lost' || this.mayHaveLost(member, call.calledAt)) && this.hasTimedOut(call.calledAt)))
+        fail(`${key} is ${what} while a handler works on it`)
+      if (what === 'lost' && !member.mayHaveLost(usedAt.get(key) ?? 0))
+        fail(`${key} is lost, although the member has been in the group since it last had a record of it`)
     }
   }
 
-  private checkSoleOwner(view: View<M>, key: string) {
-    const { sim } = this
-    if (sim.mayBeZombie(view.member)) return
+  private checkSoleOwner(view: View, key: string) {
+    const { recorder } = this.sim
     for (const other of this.views.values()) {
-      const since = other.owned.get(key)
-      if (other === view || since === undefined || !('revoked' in other.has) || sim.mayBeZombie(other.member)) continue
-      // Nobody waits for the callbacks of a member that has lost its partitions, not even for those that were queued.
-      if (other.member.lostAt < 0 || since > other.member.lostAt + longestQueueMs)
-        sim.fail('callbacks', `${view.member.name} gets ${key} while it is ${other.member.name}'s`)
+      if (other === view || !('revoked' in other.has)) continue
+      const release = [...other.running].find(({ what, keys }) => what === 'revoked' && keys.includes(key))
+      const since = other.owned.get(key) ?? release?.since
+      if (since === undefined || (release && !other.owned.has(key) && this.hasTimedOut(since))) continue
+      if (this.mayHaveLost(other.member, since) || this.mayHaveLost(view.member, recorder.now())) continue
+      this.sim.fail('callbacks', `${view.member.name} gets ${key} while it is ${other.member.name}'s`)
     }
   }
 
   private handlerStarted(call: Call) {
     const view = this.views.get(call.member)
-    // A batch that was running at an eviction cannot be interrupted.
-    if (!view || call.calledAt <= view.member.lostAt) return
+    if (!view) return
     const { member, has, owned, running } = view
     const key = partitionKey(call)
     const fail = (text: string) => this.sim.fail('callbacks', `${member.name} handles ${recordKey(call)}${text}`)
-    view.calledAt.set(key, call.calledAt)
-    if (running?.keys.includes(key)) fail(` before ${optionNames[running.what]} has returned`)
-    if (!('assigned' in has)) owned.set(key, owned.get(key) ?? call.calledAt)
-    else if (!((owned.get(key) ?? -1) > member.lostAt)) fail(', which is not assigned to it')
+    view.usedAt.set(key, call.start)
+    for (const { what, keys, since } of running)
+      if (keys.includes(key) && !this.hasTimedOut(since)) fail(` before ${optionNames[what]} has returned`)
+    const since = owned.get(key) ?? -1
+    if ('assigned' in has) {
+      if (since <= member.newAt) fail(', which is not assigned to it')
+    } else if (since < 0 || member.mayHaveLost(since)) owned.set(key, call.start)
     this.checkSoleOwner(view, key)
   }
 
   /** Called after a member's disconnect(). Checks that each partition assigned to it was also revoked or lost. */
   ended(name: string) {
     const view = this.views.get(name)
-    if (view && view.owned.size > 0 && isToldOfEveryEnd(view))
-      this.sim.fail('callbacks', `${name} has stopped; never revoked: ${[...view.owned.keys()]}`)
+    const keys = view ? [...view.owned.keys()].filter(key => this.wasNotToldOfEnd(view, key)) : []
+    if (keys.length > 0) this.sim.fail('callbacks', `${name} has stopped; never revoked: ${keys}`)
+  }
+
+  /** Whether the service takes the partition for its own, although it has the callback that would have ended that. */
+  private wasNotToldOfEnd({ member, has, owned }: View, key: string) {
+    const since = owned.get(key)
+    return since !== undefined && 'revoked' in has && ('lost' in has || !this.mayHaveLost(member, since))
+  }
+
+  private mayHaveLost(member: Member, since: number) {
+    return this.sim.recorder.excuse('lost partition', member.mayHaveLost(since))
+  }
+
+  private hasTimedOut(since: number) {
+    const { recorder, callbackTimeoutMs } = this.sim
+    // Timers count whole milliseconds.
+    return recorder.excuse('callback timeout', recorder.now() - since > callbackTimeoutMs - 2)
   }
 }
-
-const isToldOfEveryEnd = ({ member, has }: View<Member>) => 'revoked' in has && ('lost' in has || !member.mayHaveLost)
 
 export const keysOf = (partitions: PartitionsEvent['partitions']) =>
   Object.entries(partitions).flatMap(([topic, ids]) => ids.map(id => `${topic}-${id}`))

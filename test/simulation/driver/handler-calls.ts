@@ -1,7 +1,7 @@
 // Watches a service's own eachMessage or eachBatch, and tells the recorder which record it works on.
 import type { EachBatchPayload, EachMessagePayload, KafkaMessage, Offsets, TopicPartition } from 'kafkajs'
 import { partitionKey, type RecordAt } from '../../support/history'
-import type { Call, Recorder } from './recorder'
+import { type Call, idOf, type Recorder } from './recorder'
 
 /** A running call of a handler, which is taken to work on one of its records at a time. */
 interface Running {
@@ -59,13 +59,13 @@ export class HandlerCalls {
   }
 
   private async call(
-    { topic, partition }: TopicPartition,
+    partition: TopicPartition,
     messages: KafkaMessage[],
     handle: () => unknown,
     resolvesAll: () => boolean,
   ) {
     const { recorder, member } = this
-    const waiting = messages.map(({ offset }) => ({ topic, partition, offset: Number(offset) })).reverse()
+    const waiting = messages.map(message => idOf(partition, message)).reverse()
     const calledAt = recorder.now()
     const startNext = () => (waiting.length > 0 ? recorder.started(member, waiting.pop()!, calledAt) : undefined)
     const call = { current: startNext(), startNext }

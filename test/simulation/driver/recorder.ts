@@ -1,5 +1,15 @@
 // Writes down the `History` of a run for test/support/checker.ts. A `key` is a name such as `orders-3`.
-import { type Handling, type History, type LogEntry, partitionKey, type RecordAt } from '../../support/history'
+import type { KafkaMessage, TopicPartition } from 'kafkajs'
+import { check } from '../../support/checker'
+import type { Excuse, ExcuseCounts } from '../../support/excuses'
+import {
+  type Handling,
+  type History,
+  type LogEntry,
+  partitionKey,
+  type RecordAt,
+  type RecordId,
+} from '../../support/history'
 import type { Cluster, Partition } from '../kafka/cluster'
 import type { Observer } from '../kafka/membership'
 import { partitionsOf } from '../kafka/protocol'
@@ -17,17 +27,24 @@ export class Recorder implements Observer {
   /** The members that may hand over a partition without a commit. */
   readonly mayLeaveUncommitted = new Set<string>()
   readonly log: LogEntry[] = []
-  /** Is called whenever a handler begins a record. */
-  onStarted: ((call: Call) => void) | undefined
+  /** How often each excuse has let a violation pass. */
+  readonly excuses: ExcuseCounts = {}
+  /** Are called whenever a handler begins a record. */
+  readonly onStarted: ((call: Call) => void)[] = []
   /** By partition and offset: the name of the member that last finished the record. */
   private readonly finishers = new Map<string, string[]>()
+  private readonly counts = new Map<string, number>()
   private readonly handlings: Handling[] = []
   private readonly deleted: Partition[] = []
   private lastTime = -Infinity
 
   constructor(private readonly cluster: Cluster) {
     cluster.group.observer = this
-    cluster.onTruncate = ({ topic, id, end }) => this.add({ type: 'truncated', topic, partition: id, offset: end })
+    cluster.onTruncate = ({ topic, id, key, end, epoch }) => {
+      this.add({ type: 'truncated', topic, partition: id, offset: end, epoch })
+      this.finishers.get(key)?.splice(end)
+    }
+    cluster.group.offsets.onFetch = (record, member) => this.add({ type: 'lookup', member, ...record })
     cluster.group.offsets.onChange = (record, id) =>
       this.add(
         id === undefined ? { type: 'reset', ...record } : { type: 'commit', member: this.memberOf(id), ...record },
@@ -42,6 +59,15 @@ export class Recorder implements Observer {
   finishedBy(key: string): readonly (string | undefined)[] {
     return this.finishers.get(key) ?? []
   }
+  /** How often a handler has finished a record of the partition. */
+  finishedCount(key: string) {
+    return this.counts.get(key) ?? 0
+  }
+  hasFinished({ name }: Named, key: string, offset: number) {
+    const isWanted = (call: Handling) => call.offset === offset && call.member === name && partitionKey(call) === key
+    const call = this.handlings.findLast(isWanted)
+    return call?.end !== undefined && !call.failed
+  }
   hasCommitted({ name }: Named, key: string, matches: (commit: { offset: number; at: number }) => boolean) {
     const isWanted = (entry: LogEntry) =>
       entry.type === 'commit' && entry.member === name && matches(entry) && partitionKey(entry) === key
@@ -55,11 +81,11 @@ export class Recorder implements Observer {
     return finishers.length >= end && !finishers.includes(undefined)
   }
 
-  started({ name }: Named, { topic, partition, offset }: RecordAt, calledAt: number): Call {
-    const call = { topic, partition, offset, member: name, start: this.now(), calledAt }
+  started({ name }: Named, record: RecordId, calledAt: number): Call {
+    const call = { ...record, member: name, start: this.now(), calledAt }
     this.handlings.push(call)
     this.running.add(call)
-    this.onStarted?.(call)
+    for (const listener of this.onStarted) listener(call)
     return call
   }
 
@@ -72,8 +98,27 @@ export class Recorder implements Observer {
     const finishers = this.finishers.get(key) ?? []
     this.finishers.set(key, finishers)
     this.count++
+    this.counts.set(key, this.finishedCount(key) + 1)
+    if (this.isLost(call)) return
     if (!finishers[call.offset]) this.distinct++
     finishers[call.offset] = call.member
+  }
+
+  /** Whether a truncation has removed the record. */
+  private isLost({ topic, partition, offset, epoch = 0 }: RecordId) {
+    const log = this.cluster.partition(topic, partition)
+    return log !== undefined && epoch < log.epoch && offset >= log.endOfEpoch(epoch)
+  }
+
+  /** Counts a use of the excuse if it `applies`, and returns whether it does. */
+  excuse(name: Excuse, applies: unknown): boolean {
+    if (applies) this.excuses[name] = (this.excuses[name] ?? 0) + 1
+    return Boolean(applies)
+  }
+
+  /** Has test/support/checker.ts judge `history`, and counts its excuses. */
+  check(history = this.history()) {
+    return check(history, name => this.excuse(name, true))
   }
 
   add(entry: Untimed<LogEntry>) {
@@ -120,16 +165,21 @@ export class Recorder implements Observer {
   history(readsAll = (_topic: string) => false, readUncommitted = false): History {
     const { handlings, log, deleted, cluster } = this
     const reached = new Map<string, number>()
-    for (const record of [...handlings, ...log.filter(entry => entry.type === 'commit')])
-      reached.set(partitionKey(record), Math.max(record.offset, reached.get(partitionKey(record)) ?? 0))
+    const reach = (record: RecordAt, pick = Math.max) =>
+      reached.set(partitionKey(record), pick(record.offset, reached.get(partitionKey(record)) ?? 0))
+    for (const entry of log) {
+      if (entry.type === 'commit') reach(entry)
+      if (entry.type === 'truncated') reach(entry, Math.min)
+    }
+    for (const record of handlings) if (!this.isLost(record)) reach(record)
     const acknowledged: History['acknowledged'] = []
     const aborted: RecordAt[] = []
     for (const partition of [...deleted, ...cluster.partitions]) {
       const { topic, id, key, batches, start } = partition
       const end = readsAll(topic) || deleted.includes(partition) ? partition.end : (reached.get(key) ?? 0)
-      for (const { offsets, at } of batches)
+      for (const { offsets, at, epoch } of batches)
         for (const offset of offsets.filter(each => each >= start)) {
-          const record = { topic, partition: id, offset, at }
+          const record = { topic, partition: id, offset, epoch, at }
           if (partition.nextRecord(offset, readUncommitted) !== offset) aborted.push(record)
           else if (offset < end) acknowledged.push(record)
         }
@@ -137,3 +187,11 @@ export class Recorder implements Observer {
     return { acknowledged, aborted, handlings, log, mayLeaveUncommitted: name => this.mayLeaveUncommitted.has(name) }
   }
 }
+
+export const idOf = ({ topic, partition }: TopicPartition, message: KafkaMessage): RecordId => ({
+  topic,
+  partition,
+  offset: Number(message.offset),
+  // kafkajs' types lack `batchContext`.
+  epoch: Object(message).batchContext.partitionLeaderEpoch,
+})

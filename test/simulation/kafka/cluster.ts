@@ -1,13 +1,13 @@
 // The simulated Kafka cluster: topics, partition leaders and replicas, and brokers that stop and start. Replication is
 // not simulated: all replicas of a partition read from one `Log` object.
 import type { Clock } from '../runtime/clock'
-import type { Network } from '../runtime/network'
+import type { Link, Network } from '../runtime/network'
 import type { Random } from '../runtime/random'
 import { Broker } from './broker'
 import type { Coordinator } from './coordinator'
 import { type BatchOptions, Log } from './log'
 import type { TopicOffsets } from './offsets'
-import { errors } from './protocol'
+import { type ApiName, errors, type Request, type Response } from './protocol'
 
 export class Partition extends Log {
   /** The name `topic-id`. */
@@ -35,6 +35,11 @@ export interface PendingFetch {
 }
 
 export type FetchedPartition = { partition: number; end: number; readReplica: number; records: Buffer }
+
+/** A request that has reached a broker and, once the broker has sent it, its response. */
+export type Exchange = {
+  [Name in ApiName]: { api: Name; link: Link; request: Request<Name>; response?: Response<Name> }
+}[ApiName]
 
 export type StopOptions = { clean?: boolean; silent?: boolean; frozen?: boolean; failOverMs?: number; loseMs?: number }
 
@@ -71,13 +76,14 @@ export class Cluster {
   /** The same for a ListOffsets that asks for the log's end, of which a new leader may be unsure (KIP-207). */
   distortLatest?: { error?: number; offset?: number } | undefined
   onTruncate?: (partition: Partition) => void
+  /** Is told of each request as it reaches a broker, and again with its response. */
+  onExchange?: (exchange: Exchange) => void
   /** Whether each response to a Fetch is logged, and not only its errors. */
   logsFetches = false
   /** The id of the broker that is the group coordinator. */
   coordinator = 1
   /** The virtual time at which the latest new coordinator has loaded the group. */
   movedAt?: number
-  hasBrokerReturned = false
   readonly brokers: Broker[]
   /** The replication factor. With racks it is 2, so that some racks can lack a partition and racks matter. */
   private readonly replication: number
@@ -218,7 +224,6 @@ export class Cluster {
     if ((broker.up && !broker.fenced) || this.clock.now < broker.backAt) return
     this.clock.cancel(broker.shutdownTimer)
     this.log(`broker ${id} is back`)
-    this.hasBrokerReturned = true
     if (broker.isSilent) this.network.hostReturned(broker)
     broker.isSilent = false
     broker.up = true
@@ -269,8 +274,8 @@ export class Cluster {
   truncate(partition: Partition, offset: number, leader = partition.leader) {
     partition.truncate(offset)
     this.log(`${partition.key} is truncated to ${partition.end}, and led by broker ${leader}`)
-    this.onTruncate?.(partition)
     this.electLeader(partition, leader)
+    this.onTruncate?.(partition)
     this.publish()
   }
 

@@ -1,6 +1,6 @@
 import type { Link, Peer } from '../runtime/network'
 import type { Broker } from './broker'
-import type { Cluster } from './cluster'
+import type { Cluster, Exchange } from './cluster'
 import { decode, encode, int16, int32, raw, string } from './codec'
 import { type ApiName, errorName, requests, responses } from './protocol'
 import { handlers } from './requests'
@@ -39,8 +39,10 @@ export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
     }
     const loss = link.process.lossOf?.(api.name)
     if (loss?.what === 'request') return link.lose(loss)
+    const exchange = { api: api.name, link, request: decode(api.schema, body) } as Exchange
     const respond = (response: object) => {
       busy = false
+      cluster.onExchange?.({ ...exchange, response } as Exchange)
       if (peer.closed) return
       if (loss) return link.lose(loss)
       const frame = encode({ size: int32, id: int32, response: responses[api.name] }, { id, response })
@@ -51,7 +53,8 @@ export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
     link.lastRequest = api.name
     link.apis.add(api.name)
     link.process.onRequest?.(api.name, link)
+    cluster.onExchange?.(exchange)
     // The compiler cannot see that the handler and the schema belong to the same API.
-    handlers[api.name](decode(api.schema, body) as never, { broker, cluster, clientId, link, log, respond })
+    handlers[api.name](exchange.request as never, { broker, cluster, clientId, link, log, respond })
   }
 }

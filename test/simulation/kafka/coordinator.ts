@@ -33,6 +33,7 @@ export class Coordinator extends Membership {
   end() {
     this.dissolve(errors.notCoordinator)
     this.loading = true
+    this.observer?.coordinatorChanged?.(false)
   }
 
   /**
@@ -44,9 +45,10 @@ export class Coordinator extends Membership {
     this.offsets.lose(loseMs)
     this.deadlines.set('phase', ms, () => {
       const { members, ...group } = this.saved
-      if (group.generation < this.generation) this.observer?.generationLost()
+      if (group.generation < this.generation) this.observer?.generationLost(group.generation)
       Object.assign(this, group)
       this.loading = false
+      this.observer?.coordinatorChanged?.(true)
       this.state = members.length > 0 ? 'stable' : 'empty'
       for (const member of members) this.enter({ ...member, isNew: false })
       this.log(`loaded as of generation ${group.generation} with ${members.length} members`)

@@ -19,12 +19,16 @@ export interface MembershipOptions {
 export interface Observer {
   /** The group's assignments are stored. */
   saved(): void
-  /** A member is removed that has not asked to leave. */
-  expelled(memberId: string): void
+  /** A member is removed that has not asked to leave: it was awaited in vain `since` then, or else has been fenced. */
+  expelled(memberId: string, since?: number): void
+  /** A generation begins without a JoinGroup from a static member, which was awaited `since` then. */
+  passedOver?(memberId: string, since: number): void
   /** The client `sender` has sent LeaveGroup for a member id. */
   leaveRequested?(memberId: string, sender: string, accepted: boolean): void
   /** A new coordinator has loaded an older generation than the members know. */
-  generationLost(): void
+  generationLost(loaded: number): void
+  /** The coordinator has failed or moved, or a new one has loaded the group. */
+  coordinatorChanged?(isUp: boolean): void
 }
 export type MemberRequest = MemberIds & { generation: number }
 
@@ -47,8 +51,6 @@ export abstract class Membership {
   protocol: string | null = null
   leader: string | null = null
   readonly members = new Map<string, GroupMember>()
-  /** When each member last left or expired, by instance id or else member id. It excuses partition moves. */
-  readonly removedAt = new Map<string, number>()
   /** The client id of each member id that was ever issued. */
   readonly clientIds = new Map<string, string>()
   observer?: Observer
@@ -63,6 +65,8 @@ export abstract class Membership {
   private readonly joins = new Held<JoinResponse>()
   private readonly syncs = new Held<SyncResponse>()
   private arrivals = 0
+  /** When the coordinator began to wait for the JoinGroups or the SyncGroups of this round. */
+  private phaseBeganAt = 0
   /** True in the first rebalance of an empty group, which waits for more members even when all have joined. */
   private isGathering = false
 
@@ -146,7 +150,7 @@ export abstract class Membership {
     const error = isIssued ? 0 : identityError(this.all, ids)
     this.observer?.leaveRequested?.(ids.memberId, sender, !error)
     if (isIssued) this.withdraw(ids.memberId, 'it left')
-    else if (!error) this.evict(this.members.get(ids.memberId)!, 'it left', true)
+    else if (!error) this.evict(ids.memberId, 'it left')
     return error
   }
 
@@ -163,9 +167,12 @@ export abstract class Membership {
   protected renewSession(id: string, ms?: number) {
     const member = this.members.get(id)
     if (!member) return
+    const since = this.options.clock.now
     this.deadlines.set(id, ms ?? member.sessionTimeout, () => {
       // A member cannot send heartbeats while its JoinGroup or SyncGroup is held, so only a new one expires then.
-      if (member.isNew || !(this.joins.has(id) || this.syncs.has(id))) this.evict(member, 'its session ended')
+      if (!member.isNew && (this.joins.has(id) || this.syncs.has(id))) return
+      this.observer?.expelled(id, since)
+      this.evict(id, 'its session ended')
     })
   }
 
@@ -188,6 +195,7 @@ export abstract class Membership {
     this.log(`${id} takes the place of ${old.id}`)
     this.refuse(old.id, errors.fencedInstanceId)
     if (leader === old.id) this.leader = id
+    this.observer?.expelled(old.id)
     this.drop(old.id)
     this.enter(member)
     if (this.state === 'stable' && preferredProtocol(this.all) === this.protocol) {
@@ -202,11 +210,10 @@ export abstract class Membership {
     this.changed(`${id} ${what}`)
   }
 
-  private evict({ id, instanceId }: GroupMember, reason: string, hasLeft = false) {
-    this.removedAt.set(instanceId ?? id, this.options.clock.now)
+  private evict(id: string, reason: string) {
     this.log(`${id} is out: ${reason}`)
     this.joins.answer(id, joinError(errors.unknownMemberId))
-    this.drop(id, hasLeft)
+    this.drop(id)
     this.changed(`${id} is out`)
   }
 
@@ -221,8 +228,7 @@ export abstract class Membership {
     this.syncs.answer(id, { error, assignment: noBytes })
   }
 
-  private drop(id: string, hasLeft = false) {
-    if (!hasLeft && this.members.has(id)) this.observer?.expelled(id)
+  private drop(id: string) {
     this.deadlines.clear(id)
     for (const list of [this.members, this.issuedIds, this.pendingSync, this.joins, this.syncs]) list.delete(id)
     if (this.leader === id) this.leader = this.anyOf([...this.members.keys()])
@@ -263,12 +269,14 @@ export abstract class Membership {
     // Static members that have not joined stay until their session expires, but one of them cannot lead.
     for (const { id } of this.all.filter(m => !m.instanceId && !this.joins.has(m.id))) {
       this.log(`${id} did not join in time`)
+      this.observer?.expelled(id, this.phaseBeganAt)
       this.drop(id)
     }
     const ids = [...this.members.keys()]
     const joined = ids.filter(id => this.joins.has(id))
     const leader = joined.find(id => id === this.leader) ?? this.anyOf(joined)
     if (!leader && ids.length > 0) return this.limitPhase(() => this.nextGeneration())
+    for (const id of ids) if (!this.joins.has(id)) this.observer?.passedOver?.(id, this.phaseBeganAt)
     this.generation++
     this.leader = leader
     this.protocol = preferredProtocol(this.all)
@@ -278,7 +286,10 @@ export abstract class Membership {
     this.pendingSync = new Set(ids)
     this.limitPhase(() => {
       if (this.pendingSync.size === 0) return
-      for (const id of this.pendingSync) this.drop(id)
+      for (const id of this.pendingSync) {
+        this.observer?.expelled(id, this.phaseBeganAt)
+        this.drop(id)
+      }
       this.changed('members did not sync in time')
     })
     for (const member of this.all) {
@@ -303,6 +314,7 @@ export abstract class Membership {
   }
 
   private limitPhase(onTimeout: () => void) {
+    this.phaseBeganAt = this.options.clock.now
     this.deadlines.set('phase', this.rebalanceTimeout, onTimeout)
   }
 

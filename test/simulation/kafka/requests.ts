@@ -80,11 +80,10 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
     else respond({ error: errors.coordinatorNotAvailable, coordinator: { id: -1, host: '', port: -1 } })
   },
 
-  JoinGroup(request, { broker, cluster, clientId, link, log, respond }) {
+  JoinGroup(request, { broker, cluster, clientId, log, respond }) {
     const { group } = cluster
     const { memberId, protocols } = request
     log(`as ${memberId || 'new'} with ${protocols.map(p => p.name)}`)
-    link.process.member?.onJoinRequest()
     const joined = (response: JoinResponse) => {
       log(`as ${response.memberId} generation ${response.generation}`, response.error)
       respond(response)

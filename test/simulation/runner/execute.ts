@@ -36,8 +36,8 @@ export async function trace(task: Task, module: string) {
       const { clientId, what, state } = message as Record<string, string>
       print(`${' '.repeat(9)} ${clientId} ${what}: ${state}`)
     })
-  const { violations, hash } = await execute(task, module, print)
-  print(`seed ${task.seed} hash ${hash.toString(16)}`)
+  const { violations, hash, excuses } = await execute(task, module, print)
+  print(`seed ${task.seed} hash ${hash.toString(16)}, excuses ${JSON.stringify(excuses)}`)
   for (const { kind, text } of violations) print(`${kind}: ${text}`)
   return violations.length > 0
 }

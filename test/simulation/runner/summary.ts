@@ -1,9 +1,10 @@
+import { type Excuse, type ExcuseCounts, excuses } from '../../support/excuses'
 import { isOurs, type Result, type Task } from './tasks'
 
 /** Adds up the results of many runs. `toString()` lists each kind of violation, with the seeds that reproduce it. */
 export class Summary {
   runs = 0
-  total = { hours: 0, events: 0, records: 0, removals: 0, moves: 0, excusedMoves: 0 }
+  total = { hours: 0, events: 0, records: 0, removals: 0, moves: 0 }
   /** `violations[kind][seed]` is the message of the first violation of that kind in the run with that seed. */
   violations: Record<string, Record<string, string>> = {}
   /** How many runs showed each allowed difference from stock kafkajs. */
@@ -21,9 +22,9 @@ export class Summary {
   }
 
   toString() {
-    const { hours, events, records, removals, moves, excusedMoves } = this.total
+    const { hours, events, records, removals, moves } = this.total
     const lines = [`${this.runs} runs, ${hours.toFixed(2)} virtual hours, ${events} events, ${records} records`]
-    if (moves > 0) lines[0] += `, ${moves} moves (the log is off by ${excusedMoves})`
+    if (moves > 0) lines[0] += `, ${moves} moves`
     if (removals > 0) lines[0] += `, ${removals} dead members removed`
     const allowed = Object.entries(this.allowed).map(([name, runs]) => `${name} ${runs}`)
     if (allowed.length > 0) lines.push(`  allowed differences: ${allowed.sort().join(', ')}`)
@@ -33,5 +34,26 @@ export class Summary {
       lines.push(`    e.g. seed ${seeds[0]}: ${Object.values(texts)[0]}`)
     }
     return lines.join('\n')
+  }
+}
+
+/** Adds up how often each excuse was used. `toString()` lists them all, the unused ones too. */
+export class ExcuseSummary {
+  private readonly totals = new Map(Object.keys(excuses).map(name => [name as Excuse, { uses: 0, runs: 0 }]))
+
+  add(counts: ExcuseCounts = {}) {
+    for (const [name, total] of this.totals) {
+      total.uses += counts[name] ?? 0
+      if (counts[name]) total.runs++
+    }
+  }
+
+  toString() {
+    const column = (value: number | string) => String(value).padStart(8)
+    const rows = [...this.totals].map(([name, { uses, runs }]) => `${column(uses)}${column(runs)}  ${name}`)
+    return [
+      `${column('uses')}${column('runs')}  of the ${rows.length} excuses in test/support/excuses.ts`,
+      ...rows,
+    ].join('\n')
   }
 }

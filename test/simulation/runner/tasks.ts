@@ -1,5 +1,6 @@
 // A task describes one simulation run as plain data, so that it can be sent to a worker process.
 // The results of tasks with the same `name` are printed as one summary.
+import type { ExcuseCounts } from '../../support/excuses'
 import { scripts } from '../differential/scripts/index'
 import type { Scenario } from '../scenarios/harness/scenario'
 
@@ -17,9 +18,9 @@ export interface Result {
   records: number
   /** Of a scenario: how many dead members were removed by members that started on their host. */
   removals?: number
-  /** Of a scenario: the changes of owner, and by how many the log differs from them. */
+  /** Of a scenario: the changes of owner. */
   moves?: number
-  excusedMoves?: number
+  excuses?: ExcuseCounts
   /** Of a differential test: what both sides measured, and the allowed differences that it showed. */
   figures?: string
   allowed?: string[]

@@ -136,7 +136,7 @@ export class Process {
   /** The timers that have been set and have neither fired nor been cleared. */
   readonly timers = new Set<Timer>()
   /** The group member that runs in this process. */
-  member?: { isStock: boolean; onJoinRequest(): void }
+  member?: { isStock: boolean }
   constructor(
     readonly id: number,
     readonly name: string,

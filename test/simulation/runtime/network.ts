@@ -13,7 +13,7 @@ let ids = 0
 export type Client = Process & { onRequest?(api: string, link: Link): void; lossOf?(api: string): Loss | undefined }
 
 /** TCP loses data only with its connection, which is either reset or `silently` drops all further packets. */
-export type Loss = { what: 'request' | 'response'; silently?: boolean }
+export type Loss = { what: 'request' | 'response'; silently?: boolean; onLoss?(): void }
 
 /** What the network needs to know of a broker. */
 export abstract class Server {
@@ -141,7 +141,8 @@ export class Link {
     this.toClient(() => this.socket.receive(cut ? bytes.subarray(cut) : bytes))
   }
 
-  lose({ silently }: Loss) {
+  lose({ silently, onLoss }: Loss) {
+    onLoss?.()
     if (silently) this.isBlackholed = true
     else this.reset(true)
   }

@@ -154,7 +154,7 @@ export default {
   'a log that loses its tail is not read again from its start with fromBeginning': staysShort(true),
 
   'a topic that is recreated unnoticed is read from its start with fromBeginning': async testbed => {
-    const sim = testbed({ records: 20 })
+    const sim = testbed({ records: 20, breaks: { repeatedWithoutCause: 'new records have the epoch of old ones' } })
     await sim.start({}, quick)
     await sleep(3000)
     // The new log has the same leader and epoch as the old one.

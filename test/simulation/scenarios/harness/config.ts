@@ -67,7 +67,7 @@ export class Config {
   graceMs: number | null = null
   /** Whether the deploy must move each partition exactly once, to a warmed-up member, and without a timeout. */
   movesOnce?: boolean
-  /** The longest pause of a partition that stays with its member. */
+  /** The longest pause of a partition that stays with its member, even during a fault. */
   maxKeptStallMs?: number
   /** The longest disconnect(). */
   maxStopMs?: number

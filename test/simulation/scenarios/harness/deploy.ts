@@ -1,4 +1,5 @@
 // A rolling deploy as Kubernetes' Deployment controller runs it, and the checks of the hand-overs in it.
+import { uncoveredMs } from '../../driver/intervals'
 import { partitionsOf } from '../../kafka/protocol'
 import { createRandom, mix } from '../../runtime/random'
 import type { PodSpec } from './config'
@@ -58,7 +59,7 @@ export class Deploys {
       } else if (old.length > 0 && available > replicas - maxUnavailable) random.pick(old).terminate()
       else if (starting === 0 && (created >= pausesAfter || (old.length === 0 && fresh >= replicas)))
         this.current = null
-      sim.faultAt = Math.max(sim.faultAt, sim.clock.now)
+      sim.changed()
       sim.clock.at(sim.clock.now + random.between(0, tickMs), null, 3, tick)
     }
     tick()
@@ -71,12 +72,13 @@ export class Deploys {
     const owners = new Map(group.all.flatMap(({ id, assignment }) => partitionsOf(assignment).map(key => [key, id])))
     for (const [key, owner] of owners) {
       const known = this.partitions.get(key) ?? { owner, unownedAt: null, moves: 0 }
-      const pauseMs = clock.now - (known.unownedAt ?? clock.now)
-      // The partition waits for its own onPartitionsRevoked, and for one that was called for others just before.
-      if (this.hasBegun && pauseMs > Math.max(maxPauseMs, 2 * (config.callbacks.revoked ?? 0) + 1000))
-        this.sim.fail('hand-over pauses', `${key} for ${Math.round(pauseMs)} ms`)
+      const pause = { from: known.unownedAt ?? clock.now, until: clock.now }
+      if (this.hasBegun && pause.until - pause.from > maxPauseMs) {
+        const unless = { turn: uncoveredMs(pause, this.sim.memberOf(known.owner).inCallback.all) <= maxPauseMs }
+        this.sim.fail('hand-over pauses', `${key} since ${Math.round(pause.from)}`, { unless })
+      }
       const hasMoved = this.hasBegun && owner !== known.owner
-      const member = hasMoved ? this.sim.members.find(({ name }) => name === group.clientIds.get(owner)) : undefined
+      const member = hasMoved ? this.sim.memberOf(owner) : undefined
       if (member && config.warmUpMs !== null && !member.warm.has(key))
         this.sim.fail('cold move', `${key} to ${member.name}`)
       this.partitions.set(key, { owner, unownedAt: null, moves: known.moves + Number(hasMoved) })

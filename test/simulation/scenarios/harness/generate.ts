@@ -26,10 +26,20 @@ export interface RandomOptions {
 type Drawn = Exclude<StepKind, 'setClock' | 'blackhole' | 'brokerStart' | 'emptyMetadata' | 'recreateTopic' | 'deploy'>
 
 const membershipSteps: Drawn[] = ['start', 'start', 'stop', 'stop', 'restart']
-/** The steps that call `consumer.pause()` and `consumer.seek()`. They also occur in scenarios without faults. */
-const apiSteps: Drawn[] = ['pause', 'seek']
+/** What a service does besides handling records quickly. These steps also occur in scenarios without faults. */
+const serviceSteps: Drawn[] = ['pause', 'seek', 'longBatch']
 const frequentFaults: Drawn[] = ['kill', 'freeze', 'brokerStop', 'coordinator', 'leader', 'truncate', 'lose', 'lose']
-const rareFaults: Drawn[] = ['reset', 'cut', 'grow', 'throw', 'deleteTopic', 'describe', 'omitOffsets', 'refuse']
+const rareFaults: Drawn[] = [
+  'reset',
+  'cut',
+  'grow',
+  'throw',
+  'outage',
+  'deleteTopic',
+  'describe',
+  'omitOffsets',
+  'refuse',
+]
 const crashSteps: Drawn[] = ['killAndRestart', 'killAndRestart', 'killAndRestart', 'killAndRestart', 'kill', 'freeze']
 const faultSteps = [...frequentFaults, ...frequentFaults, ...rareFaults]
 /** The requests that `lose` picks from. Those of a round count double, because a member sends few of them. */
@@ -37,6 +47,33 @@ const requests = [
   ...['ApiVersions', 'Metadata', 'FindCoordinator', 'ListOffsets', 'OffsetFetch', 'Fetch', 'OffsetCommit', 'Heartbeat'],
   ...['JoinGroup', 'JoinGroup', 'SyncGroup', 'SyncGroup', 'LeaveGroup', 'DescribeGroups'],
 ]
+
+/** The kinds of scenario. Their number is prime, so that each comes with and without faults, and in each duration. */
+const scenarioKinds: Omit<RandomOptions, 'faults'>[] = [
+  ...(['sticky', 'range', 'roundrobin', 'mixed', 'changeover'] as const).map(assigner => ({ assigner })),
+  { assigner: 'sticky', statics: true },
+  ...[
+    ...[
+      {},
+      {},
+      {},
+      {},
+      {},
+      { units: true },
+      { statics: true },
+      { statics: true },
+      { crashes: true },
+      { crashes: true },
+    ],
+    ...[{ deploy: true }, { deploy: true, units: true }, { deploy: true, crashes: true }],
+  ].map(flags => ({ assigner: 'cooperative' as const, ...flags })),
+]
+
+/** A scenario of the kind that the seed selects. */
+export function anyScenario(seed: number, ms = seed % 4 ? 8000 : 30_000): Scenario {
+  const kind = scenarioKinds[seed % scenarioKinds.length]!
+  return randomScenario(seed, { ...kind, faults: seed % 3 || kind.crashes ? 'all' : 'joins', ms })
+}
 
 export function randomScenario(seed: number, options: RandomOptions): Scenario {
   const { assigner, faults, ms, statics, deploy, units, crashes } = options
@@ -49,7 +86,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   }
   // Each scenario draws its steps from a random subset of all kinds ("swarm testing"). With fewer kinds, each one
   // occurs often enough in a scenario to coincide with the others.
-  let kinds = [...membershipSteps, ...apiSteps.filter(() => random.chance(0.2))]
+  let kinds = [...membershipSteps, ...serviceSteps.filter(() => random.chance(0.2))]
   // A consumer with stock kafkajs restarts forever when its topic is deleted, so scenarios with such members delete no
   // topic. Nor do those with units, in which a new member that finds only one of the topics would refuse to start.
   const hasStock = ['stock', 'mixed', 'changeover'].includes(assigner)
@@ -71,9 +108,10 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   // With `eachBatchAutoResolve`, stock kafkajs skips the rest of a batch when the handler returns early in a rebalance.
   // That would be reported as lost records, so the option is turned off if the group has stock members.
   if (hasStock) config.autoResolve = false
-  // A run fails if a partition that keeps its owner in a rebalance stalls for longer than this. The limit grows with
-  // the network latency, because the partition may wait for a handler that awaits a commit after each record.
-  if (assigner === 'cooperative' && faults !== 'all') config.maxKeptStallMs = 4000 + 50 * config.latency[1]
+  // One of the callbacks outlasts its timeout.
+  if (faults === 'all' && random.chance(0.1))
+    config.callbacks[random.pick(['assigned', 'revoked', 'lost'] as const)] =
+      (random.int(55, 120) * config.sessionTimeout) / 100
   const steps: Step[] = []
   let count = 0
   const subscriptionsDiffer = !hasStock && !units && config.topics.length > 1 && random.chance(0.2)
@@ -95,6 +133,8 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
     if (statics) more.instance = `pod${more.who}`
     if (statics && random.chance(0.1)) more.onStop = random.pick(['leave', 'remain'] as const)
     steps.push({ at: Math.round(at), do: 'start', ...more })
+    if (kinds.includes('lose') && random.chance(0.1))
+      steps.push({ at: Math.round(at), do: 'lose', who: -1, request: 'JoinGroup', ...someLoss(random) })
   }
   for (let i = random.int(1, deploy ? 5 : 4); i > 0; i--)
     start(random.chance(0.5) || deploy ? random.between(0, 200) : random.between(0, 8000))
@@ -107,6 +147,17 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
     const kind = deploy && random.chance(0.1) ? 'handOver' : random.pick(kinds)
     if (kind === 'start') start(at)
     else steps.push(...draw(kind, Math.round(at), random, config, () => count++))
+  }
+  // Few other faults last long enough for a loss. Here a member is cut off from the coordinator until its lease is over,
+  // perhaps within a batch. When it is back, it has to give up partitions in the usual way.
+  if (faults === 'all' && !deploy && random.chance(0.3)) {
+    const [at, who] = [random.int(4000, 8000), random.int(0, 99)]
+    const ms = Math.round(random.between(1, 1.5) * config.sessionTimeout)
+    if (random.chance(0.5)) steps.push({ at: at - 500, do: 'longBatch', who, part: who, records: 60, ms: ms + 2000 })
+    steps.push({ at, do: 'cut', who, broker: 'coordinator', ms })
+    const backAt = at + ms + random.int(3000, 8000)
+    start(backAt)
+    config.durationMs = Math.max(config.durationMs, backAt + 1)
   }
   for (const step of subscriptionsDiffer ? steps : [])
     if ((step.do === 'restart' || step.do === 'killAndRestart') && random.chance(0.5)) Object.assign(step, someTopics())
@@ -218,11 +269,15 @@ function draw(kind: Drawn, at: number, random: Random, config: Config, nextMembe
   const { logUniform, int, chance } = random
   const [who, part, topic, broker] = [int(0, 99), int(0, 99), int(0, 99), int(1, brokers)]
   const loseMs = chance(0.3) ? logUniform(1, 1000) : 0
+  // Handlers are idle most of the time, so half of the members that end get some work just before.
+  const busy: Step[] = chance(0.5) ? [{ at: at - 100, do: 'longBatch', who, part, records: 5, ms: 400 }] : []
   switch (kind) {
+    case 'stop':
+      return [...busy, { at, do: kind, who }]
     case 'restart':
     case 'killAndRestart':
     case 'duplicateInstance':
-      return [{ at, do: kind, who, ms: logUniform(1, 5000), as: nextMember() }]
+      return [...busy, { at, do: kind, who, ms: logUniform(1, 5000), as: nextMember() }]
     case 'brokerStop': {
       const how = random.pick([{ clean: true }, { clean: true }, {}, { silent: true }, { frozen: true }])
       return [
@@ -236,6 +291,19 @@ function draw(kind: Drawn, at: number, random: Random, config: Config, nextMembe
       return [{ at, do: kind, who, ms: logUniform(1, 10_000), hangs: chance(0.5) }]
     case 'cut':
       return [{ at, do: kind, who, broker: int(0, brokers), ms: logUniform(50, 2 * sessionTimeout) }]
+    case 'longBatch':
+      return [
+        {
+          at,
+          do: kind,
+          who,
+          part,
+          records: int(30, 60),
+          ms: random.between(0.5, 2) * Math.min(sessionTimeout, 10_000),
+        },
+      ]
+    case 'outage':
+      return [{ at, do: kind, who, ms: logUniform(50, 2000) }]
     case 'refuse':
       return [{ at, do: kind, who, ms: logUniform(10, sessionTimeout) }]
     case 'lose': {

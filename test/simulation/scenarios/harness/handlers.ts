@@ -1,43 +1,71 @@
 // The eachMessage and eachBatch handlers of a scenario's consumers. They report each record's start and end.
 import type { Consumer, EachBatchPayload, EachMessagePayload, KafkaMessage, Offsets, TopicPartition } from 'kafkajs'
-import { partitionKey } from '../../../support/history'
+import { partitionKey, recordKey } from '../../../support/history'
+import { idOf } from '../../driver/recorder'
 import { sleep } from '../../runtime/clock'
 import { createRandom, mix, type Random } from '../../runtime/random'
-import type { PodFacts, World } from './world'
+import type { Member } from './member'
+import type { Sessions } from './sessions'
+import type { World } from './world'
 
 export class Handlers {
   throwNext = false
-  /** Whether an error has kept eachBatch from committing the records that it had finished. */
-  hasSkippedCommit = false
+  /** Until this time the handler fails, as if its database were away. */
+  failsUntil = -1
   /** The offsets that a kafkajs producer shares with the consumers of its Kafka instance. */
   sharedOffsets: Record<string, Record<string, string>> = {}
+  /** By partition: how often the handler has failed in a row. */
+  private readonly failures = new Map<string, number>()
   private readonly random: Random
 
   constructor(
-    private readonly sim: World,
-    private readonly member: PodFacts,
+    private readonly sim: World & { sessions: Sessions },
+    private readonly member: Member,
   ) {
     this.random = createRandom(mix(sim.seed, 100 + member.spec.who))
   }
 
-  forRun(consumer: Consumer) {
-    const { each, autoResolve } = this.sim.config
-    if (each === 'message') return { eachMessage: (payload: EachMessagePayload) => this.message(payload, consumer) }
-    return { eachBatch: (payload: EachBatchPayload) => this.batch(payload), eachBatchAutoResolve: autoResolve }
+  get hasUsedUpRetries() {
+    return Math.max(...this.failures.values()) > this.sim.config.retries
   }
 
-  private async work({ topic, partition }: TopicPartition, message: KafkaMessage, calledAt: number) {
-    const { random, member } = this
-    const { config, recorder } = this.sim
+  forRun(consumer: Consumer) {
+    const { each, autoResolve } = this.sim.config
+    const eachMessage = (payload: EachMessagePayload) => this.timed(this.message(payload, consumer))
+    const eachBatch = (payload: EachBatchPayload) => this.timed(this.batch(payload))
+    return each === 'message' ? { eachMessage } : { eachBatch, eachBatchAutoResolve: autoResolve }
+  }
+
+  private async timed(call: Promise<void>) {
+    const { clock } = this.sim
+    const interval = this.member.inHandler.add(clock.now)
+    try {
+      await call
+    } finally {
+      interval.until = clock.now
+    }
+  }
+
+  private async work(partition: TopicPartition, message: KafkaMessage, calledAt: number) {
+    const { random, member, sim } = this
+    const { clock, config, recorder } = sim
     if (member.gone) member.wasActiveAfterStop = true
-    const call = recorder.started(member, { topic, partition, offset: Number(message.offset) }, calledAt)
-    await sleep(random.chance(config.slowProbability) ? config.slowMs : config.handlerMs * (0.5 + random.next()))
-    const fails = this.throwNext || Boolean(member.spec.isBroken)
+    const call = recorder.started(member, idOf(partition, message), calledAt)
+    const usualMs = random.chance(config.slowProbability) ? config.slowMs : config.handlerMs * (0.5 + random.next())
+    const ms = sim.slowRecords.get(recordKey(call)) ?? usualMs
+    if (ms !== usualMs) sim.changed(ms)
+    // A member whose handler exceeds this limit leaves the group.
+    const limitMs = config.options.maxPollIntervalMs ?? Infinity
+    if (ms > limitMs) clock.at(clock.now + limitMs, null, 3, () => sim.sessions.mayLose(member))
+    await sleep(ms)
+    const fails = this.throwNext || clock.now < this.failsUntil || Boolean(member.spec.isBroken)
     this.throwNext = false
     recorder.ended(call, fails)
-    if (!fails) return this.sim.logs.finished(call, message)
-    this.hasSkippedCommit = !config.autoCommit && config.each === 'batch'
-    if (this.hasSkippedCommit) recorder.note('cannotCommit', member)
+    const key = partitionKey(call)
+    this.failures.set(key, fails ? (this.failures.get(key) ?? 0) + 1 : 0)
+    if (!fails) return
+    call.skipsCommit = !config.autoCommit && config.each === 'batch'
+    member.faults.add(clock.now, clock.now)
     throw new Error('the handler failed')
   }
 
@@ -45,8 +73,6 @@ export class Handlers {
     const { config, recorder } = this.sim
     await this.work({ topic, partition }, message, recorder.now())
     if (config.autoCommit) return
-    // kafkajs ignores commitOffsets() after stop().
-    if (this.member.stopping) recorder.note('cannotCommit', this.member)
     const offset = after(message)
     const offsets = { topics: [{ topic, partitions: [{ partition, offset }] }] }
     await this.commit(offsets, () => consumer.commitOffsets([{ topic, partition, offset }]))
@@ -65,6 +91,7 @@ export class Handlers {
       await this.work(batch, message, calledAt)
       resolveOffset(message.offset)
       last = message
+      if (autoCommit || commitsIfNecessary) await commitOffsetsIfNecessary()
       // heartbeat() rejects when the partition is revoked. The handler then leaves the loop instead of throwing, so
       // that the code after the loop can still commit the records handled so far.
       try {
@@ -72,7 +99,6 @@ export class Handlers {
       } catch {
         break
       }
-      if (autoCommit || commitsIfNecessary) await commitOffsetsIfNecessary()
     }
     if (autoCommit || commitsIfNecessary || !last) return
     const offsets = commitsUncommitted
@@ -90,11 +116,11 @@ export class Handlers {
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
         const key = partitionKey({ topic, partition })
-        // The consumer may skip a commit if nothing was read, it is stopping, or the partition is no longer its own.
-        if (offset === '0' || member.stopping || !sim.exists(key) || !sim.owns(member, key)) continue
+        // The consumer may skip a commit if nothing was read, or the partition is no longer its own.
+        if (offset === '0' || !sim.exists(key) || !sim.owns(member, key)) continue
         if (sim.group.offsets.get(key) >= Number(offset)) continue
         if (sim.recorder.hasCommitted(member, key, ({ at }) => at > began)) continue
-        sim.fail('commit resolved too early', `${member.name} is told that ${key}@${offset} is committed`, member)
+        sim.fail('commit resolved too early', `${member.name} is told that ${key}@${offset} is committed`, { member })
       }
   }
 
@@ -102,7 +128,7 @@ export class Handlers {
   private sendOffsets({ topics }: Offsets) {
     const { sim, sharedOffsets } = this
     const entry = sim.inGroup(this.member)
-    if (!entry) return sim.recorder.note('cannotCommit', this.member)
+    if (!entry) return
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
         sim.group.offsets.commit([{ topic, partitions: [{ partition, offset: Number(offset) }] }], entry.id)

@@ -3,18 +3,13 @@ import { partitionKey } from '../../../support/history'
 import { keysOf } from '../../driver/callbacks'
 import { rebalanceEvents } from '../../driver/events'
 import type { Service } from '../../driver/service'
-import type { PodFacts, World } from './world'
+import type { Member } from './member'
+import type { World } from './world'
 
 /** Adds the listeners of `config.listeners`. One that takes time calls `pause` with its duration. */
-export function addListeners(sim: World, member: PodFacts, service: Service, pause: (ms: number) => void) {
+export function addListeners(sim: World, member: Member, service: Service, pause: (ms: number) => void) {
   const { config, recorder } = sim
   const mayDiscard = !config.options.serviceKeepsUncommittedRecords
-  // A handler that was running at an eviction or a crash cannot be waited for.
-  const running = () =>
-    [...recorder.running].filter(
-      call => call.member === member.name && call.calledAt > member.lostAt && !member.crashed,
-    )
-  const fail = (text: string) => member.usesStockLoop || sim.fail('listeners', `${member.name}: ${text}`)
 
   for (const type of rebalanceEvents) {
     const ms = config.listeners[type]
@@ -22,7 +17,10 @@ export function addListeners(sim: World, member: PodFacts, service: Service, pau
     service.on(type, payload => {
       sim.log(`${member.name} listener: ${type}`)
       const listed = 'memberAssignment' in payload ? keysOf(payload.memberAssignment) : undefined
-      for (const key of running().map(partitionKey)) {
+      for (const call of [...recorder.running].filter(call => call.member === member.name)) {
+        const key = partitionKey(call)
+        const unless = { 'event beside a lost call': member.mayHaveLost(call.calledAt) }
+        const fail = (text: string) => sim.fail('listeners', `${member.name}: ${text}`, { member, unless })
         if (mayDiscard) fail(`${type} while a handler works on ${key}`)
         if (listed?.includes(key) === false) fail(`${type} lacks ${key}, on which a handler works`)
       }

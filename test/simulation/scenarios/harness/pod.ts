@@ -10,22 +10,25 @@ import type { Client } from '../../runtime/network'
 import type { PodSpec } from './config'
 import { Handlers } from './handlers'
 import { addListeners } from './listeners'
-import type { MoveInvariants } from './move-invariants'
-import { PodFacts, type World } from './world'
+import { Member } from './member'
+import type { Moves } from './moves'
+import type { Sessions } from './sessions'
+import type { World } from './world'
 
-export class Pod extends PodFacts {
+export class Pod extends Member {
   readonly process: Client
   readonly handlers: Handlers
   private readonly service: Service
   private readonly consumer: Consumer
   runCalled = false
+  /** Whether another process has had its instance id while it ran. */
+  hasTwin = false
 
   constructor(
-    private readonly sim: World & { moves: MoveInvariants },
-    private readonly callbacks: Callbacks<PodFacts>,
+    private readonly sim: World & { moves: Moves; sessions: Sessions; callbacks: Callbacks },
     spec: PodSpec,
   ) {
-    super(spec, sim.config, sim.clock.now)
+    super(spec, sim)
     this.handlers = new Handlers(sim, this)
     this.service = this.create()
     this.consumer = this.service.consumer
@@ -105,22 +108,23 @@ export class Pod extends PodFacts {
     consumer.on('consumer.crash', ({ payload: { error, restart } }) => {
       this.log(`CRASH restart=${restart} ${error.name}: ${error.message}`)
       this.crashed = { restart, error }
-      if (!this.mayCrash)
-        sim.fail('crash without a cause', `${name}: ${error.message}`, { isStock: this.usesStockLoop })
-      if ('code' in error && error.code === 'STICKY_ERR_FENCED_INSTANCE_ID' && this.mayCrash && !restart) this.stop()
+      const isFenced = 'code' in error && error.code === 'STICKY_ERR_FENCED_INSTANCE_ID' && this.hasTwin && !restart
+      const unless = { 'failing handler': this.handlers.hasUsedUpRetries, 'second process': isFenced }
+      sim.fail('crash without a cause', `${name}: ${error.message}`, { member: this, unless })
+      sim.fault(this)
+      if (isFenced) this.stop()
     })
     consumer.on('consumer.end_batch_process', ({ payload: { batchSize, lastOffset, ...batch } }) => {
-      // kafkajs' own consume loop reports the whole batch even if a stop or a seek has cut the batch short.
-      if (config.each !== 'message' || batchSize === 0 || this.usesStockLoop) return
-      if (!recorder.finishedBy(partitionKey(batch))[Number(lastOffset)])
-        sim.fail('END_BATCH_PROCESS too early', `${name} reports ${partitionKey(batch)}@${lastOffset}`)
+      const key = partitionKey(batch)
+      if (config.each === 'message' && batchSize > 0 && !recorder.hasFinished(this, key, Number(lastOffset)))
+        sim.fail('END_BATCH_PROCESS too early', `${name} reports ${key}@${lastOffset}`, { member: this })
     })
     consumer.on('consumer.commit_offsets', ({ payload: { topics } }) => {
       for (const { topic, partitions } of topics)
         for (const { partition, offset } of partitions) {
           const key = `${topic}-${partition}`
           if (!recorder.hasCommitted(this, key, commit => commit.offset === Number(offset)))
-            sim.fail('COMMIT_OFFSETS too early', `${name} reports ${key}@${offset}`, this)
+            sim.fail('COMMIT_OFFSETS too early', `${name} reports ${key}@${offset}`, { member: this })
         }
     })
   }
@@ -135,9 +139,11 @@ export class Pod extends PodFacts {
   }
 
   private assignorOptions(): AssignorOptions {
-    const { config } = this.sim
+    const { config, clock } = this.sim
     return {
-      ...this.callbacks.of(this, config.callbacks, (what, keys) => {
+      ...this.sim.callbacks.of(this, config.callbacks, (what, keys, ms) => {
+        this.inCallback.add(clock.now, clock.now + ms)
+        if (ms >= this.sim.callbackTimeoutMs) this.sim.fault(this, ms)
         if (what === 'assigned' && config.seeksBack) for (const key of keys) this.seekBack(key)
       }),
       rackId: this.spec.rack,
@@ -170,27 +176,14 @@ export class Pod extends PodFacts {
     const text = JSON.stringify(more, (key, value) => (key === 'stack' ? undefined : value))
     const line = `[${namespace}] ${message} ${text.length > 400 ? `${text.slice(0, 400)}…` : text}`
     sim.quote(`${this.name} ${label} ${line}`)
-    // kafkajs' own code logs ordinary rebalances as errors.
-    if (label === 'ERROR' && !sim.hadFault && !this.spec.isBroken && !this.stopping && !this.usesStockLoop)
-      sim.fail('error logged without a fault', line)
-    // Co-partitioned topics of different sizes deserve their warning, in a deploy as at any other time.
-    if (sim.config.movesOnce && label === 'WARN' && more.event !== 'co-partitioning-uneven')
-      sim.fail('warning in a deploy', line)
-    sim.moves.logged(this, more)
-    if (more.event !== 'partitions-lost') return
-    // The member has noticed its eviction. From now on it must not start records of partitions that others own.
-    sim.lostSession(this, more.reason)
-    sim.recorder.note('noticed', this)
-    this.lostAt = sim.recorder.now()
-    // The cause of this loss excuses no further one. But a living member with the same instance id is a cause each time.
-    const hasDuplicate = sim.members.some(other => other !== this && !other.gone && other.instance === this.instance)
-    if (!(this.instance && hasDuplicate)) this.mayBeEvictedUntil = Math.min(this.mayBeEvictedUntil, sim.clock.now)
-  }
-
-  /** Called by the broker at each JoinGroup of this member. */
-  onJoinRequest() {
-    if (this.gone) this.wasActiveAfterStop = true
-    if (this.joinedAt < 0) this.joinedAt = this.sim.clock.now
+    if (label === 'ERROR')
+      sim.fail('error logged without a fault', line, {
+        member: this,
+        unless: { 'error in an outage': this.isDisturbed() },
+      })
+    if (label === 'WARN' && sim.config.movesOnce)
+      sim.fail('warning in a deploy', line, { unless: { 'uneven topics': more.event === 'co-partitioning-uneven' } })
+    sim.moves.logged(more)
   }
 
   // ---- Calls of the consumer's API
@@ -217,7 +210,6 @@ export class Pod extends PodFacts {
     this.callConsumer(`pauses ${keys.join(' ')} for ${Math.round(ms)} ms`, () => {
       this.consumer.pause(targets)
       for (const key of keys) this.paused.add(key)
-      this.hasPaused = true
       setTimeout(() => {
         for (const key of keys) this.paused.delete(key)
         this.callConsumer(`resumes ${keys.join(' ')}`, () => this.consumer.resume(targets))
@@ -240,7 +232,7 @@ export class Pod extends PodFacts {
   describe() {
     if (!this.ran || this.stopping) return
     const { sim } = this
-    const { clock, faultAt } = sim
+    const { clock } = sim
     const calledAt = clock.now
     let hasResponse = false
     this.callConsumer('calls describeGroup()', async () => {
@@ -249,9 +241,9 @@ export class Pod extends PodFacts {
       hasResponse = Boolean(state)
     })
     clock.at(calledAt + 3000, null, this.process.id, () => {
-      const calmFrom = Math.max(faultAt + 5000, (sim.cluster.movedAt ?? 0) + 5000, this.mayBeEvictedUntil)
-      if (!hasResponse && !this.stopping && !this.gone && calledAt > calmFrom)
-        sim.fail('describeGroup() hangs', `${this.name} called it at ${Math.round(calledAt)}`, this)
+      if (hasResponse || this.stopping || this.gone) return
+      const unless = { 'late answer': this.isDisturbed(calledAt) }
+      sim.fail('describeGroup() hangs', `${this.name} called it at ${Math.round(calledAt)}`, { member: this, unless })
     })
   }
 
@@ -263,15 +255,13 @@ export class Pod extends PodFacts {
     const { sim } = this
     const { clock, config } = sim
     this.isHandingOver = true
-    sim.faultAt = Math.max(sim.faultAt, clock.now + config.preStopMs)
+    sim.changed(config.preStopMs)
     if (config.preStopMs === 0) this.handOver()
     else clock.at(clock.now + config.preStopMs, null, 3, () => this.handOver())
     if (config.graceMs === null) return
     clock.at(clock.now + config.graceMs, null, 3, () => {
       if (this.gone) return
       this.log('has used up its grace period')
-      sim.hadFault = true
-      sim.faultAt = Math.max(sim.faultAt, clock.now)
       this.kill()
     })
   }
@@ -286,11 +276,12 @@ export class Pod extends PodFacts {
       const result = await this.service.assignor?.handOver({ timeoutMs })
       const { outcome, remaining } = result ?? { outcome: 'stock', remaining: {} }
       this.log(`handOver(): ${outcome}`)
-      if (clock.now > Math.max(dueAt, this.troubledUntil) + 2 * (config.cost?.[1] ?? 1))
-        this.sim.fail('handOver() returns late', `${this.name}, due at ${Math.round(dueAt)}`)
+      const unless = { 'late answer': this.faults.overlaps(dueAt, clock.now) }
+      if (clock.now > dueAt + 2 * (config.cost?.[1] ?? 1))
+        this.sim.fail('handOver() returns late', `${this.name}, due at ${Math.round(dueAt)}`, { unless })
       if (config.movesOnce && (outcome !== 'complete' || Object.keys(remaining).length > 0))
         this.sim.fail('handOver() is not complete', `${this.name}: ${outcome}`)
-      this.sim.faultAt = Math.max(this.sim.faultAt, clock.now)
+      this.sim.changed()
       this.stop()
     })
   }
@@ -306,13 +297,13 @@ export class Pod extends PodFacts {
   }
 
   private async end() {
-    const { clock, recorder } = this.sim
+    const { clock, recorder, sessions } = this.sim
     this.log('stops')
     this.stopAt = clock.now
-    if (this.troubledUntil >= clock.now) recorder.note('cannotCommit', this)
     await this.consumer.disconnect().catch(error => this.log(`disconnect() failed: ${error.message}`))
     this.log('has stopped')
     this.stoppedAt = clock.now
+    if (sessions.isCutOff(this, this.stopAt)) recorder.note('cannotCommit', this)
     clock.at(clock.now + 10_000, null, this.process.id, () => this.checkForLeaks())
   }
 
@@ -322,30 +313,33 @@ export class Pod extends PodFacts {
     const { network, clock } = sim
     const timers = [...process.timers].filter(timer => !timer.isUnrefed)
     const open = [...network.links].filter(link => link.process === process && !link.socket.ended)
-    this.callbacks.ended(name)
-    const status = sim.hadFault ? undefined : this.service.assignor?.status()
-    if (status?.healthy === false) sim.fail('unhealthy after a stop', `${name}: ${status.reason}`, this)
+    sim.callbacks.ended(name)
+    const status = this.service.assignor?.status()
+    const unless = { 'second process': this.hasTwin }
+    if (status?.healthy === false)
+      sim.fail('unhealthy after a stop', `${name}: ${status.reason}`, { member: this, unless })
     if (timers.length + open.length === 0) return
-    // After a fault or an unfinished start, kafkajs' own retries of unreachable brokers can outlast disconnect(). That
-    // is not a leak of the package, so in those cases wait 30 s and check one last time.
-    if ((!this.ran || sim.hadFault) && !this.wasActiveAfterStop && !isLast) {
+    const mayRetry = !this.ran || this.isDisturbed(this.stopAt, this.stoppedAt)
+    if (sim.recorder.excuse('retries after a stop', mayRetry && !this.wasActiveAfterStop && !isLast)) {
       clock.at(clock.now + 30_000, null, process.id, () => this.checkForLeaks(true))
       return
     }
     for (const { origin } of timers) if (origin) this.log(`has a timer left, ${origin}`)
     const when = `${this.stopAt.toFixed()}${this.ran ? '' : ' while it was starting'}`
     const kind = this.wasActiveAfterStop ? 'active after disconnect()' : 'process does not exit'
-    sim.fail(kind, `${name}, told to stop at ${when}: ${open.length} sockets, ${timers.length} timers`, this)
+    sim.fail(kind, `${name}, told to stop at ${when}: ${open.length} sockets, ${timers.length} timers`, {
+      member: this,
+    })
     this.kill()
-    sim.faultAt = Math.max(sim.faultAt, clock.now + sim.config.sessionTimeout)
   }
 
   kill() {
     this.log('is killed')
-    this.killed = true
     this.killedAt = this.sim.clock.now
     this.process.kill()
     this.sim.network.processDied(this.process)
     this.sim.recorder.killed(this)
+    this.sim.fault(this, this.sim.config.sessionTimeout)
+    this.out.add(this.killedAt)
   }
 }

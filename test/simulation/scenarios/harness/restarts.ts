@@ -1,7 +1,9 @@
 // The hosts that the members of a scenario share, and the checks of members that remove other members.
+import { Intervals } from '../../driver/intervals'
 import { Host, Volume } from '../../runtime/host'
 import type { PodSpec } from './config'
-import type { PodFacts, World } from './world'
+import type { Member } from './member'
+import type { World } from './world'
 
 /** How long after its first JoinGroup a member must have removed the dead of its host, apart from round trips. */
 const removalMs = 2000
@@ -11,7 +13,7 @@ export class Restarts {
   removals = 0
   private readonly hosts = new Map<string, Host>()
   private readonly volumes = new Map<string, Volume>()
-  private readonly failedVolumes = new Set<Volume>()
+  private readonly diskFaults = new Map<Volume, Intervals>()
 
   constructor(private readonly sim: World) {}
 
@@ -22,15 +24,16 @@ export class Restarts {
   }
 
   /** For `ms`, every operation on the files of the member's host fails, or does not return. */
-  failDisk({ name, spec }: PodFacts, ms: number, hangs: boolean) {
+  failDisk({ name, spec }: Member, ms: number, hangs: boolean) {
     const { volume } = this.hostOf(spec)
     this.sim.log(`the disk of ${name} ${hangs ? 'hangs' : 'fails'} for ${Math.round(ms)} ms`)
     volume[hangs ? 'hangsUntil' : 'failsUntil'] = Date.now() + ms
-    this.failedVolumes.add(volume)
+    if (!this.diskFaults.has(volume)) this.diskFaults.set(volume, new Intervals())
+    this.diskFaults.get(volume)!.add(this.sim.clock.now, this.sim.clock.now + ms)
   }
 
   /** Called when `sender` has sent LeaveGroup with an id of `member`, and the coordinator has or has not `accepted`. */
-  leaveRequested(member: PodFacts, sender: string, accepted: boolean) {
+  leaveRequested(member: Member, sender: string, accepted: boolean) {
     if (member.name === sender) return
     if (!member.killed) this.sim.fail('a living member is removed', `${member.name} by ${sender}`)
     if (!accepted) return
@@ -39,20 +42,20 @@ export class Restarts {
   }
 
   /** Called when the coordinator has given up on a killed member. No member that started on its host may have waited. */
-  expired(dead: PodFacts) {
-    const { clock, config, cluster } = this.sim
+  expired(dead: Member) {
+    const { clock, config } = this.sim
     const host = this.hostOf(dead.spec)
-    const keepsNotes = (member: PodFacts) => !member.usesStockLoop && !member.instance
-    const hasNote = keepsNotes(dead) && dead.ran && dead.troubledUntil < 0 && !this.failedVolumes.has(host.volume)
-    // A coordinator that takes over knows nothing of a LeaveGroup since the last round.
-    const isBrokerDown = cluster.liveBrokers().length < cluster.brokers.length
-    const hadBrokerFault = isBrokerDown || cluster.hasBrokerReturned || cluster.movedAt !== undefined
-    if (!hasNote || config.options.stateDirectory === false || hadBrokerFault) return
+    const keepsNotes = (member: Member) => !member.usesStockLoop && !member.instance
+    if (!keepsNotes(dead) || !dead.ran || config.options.stateDirectory === false) return
     const dueAt = clock.now - removalMs - 50 * config.latency[1] - 4 * (config.cost?.[1] ?? 0)
-    const successor = this.sim
-      .working()
-      .filter(member => keepsNotes(member) && this.hostOf(member.spec) === host && member.troubledUntil < 0)
-      .find(({ startedAt, joinedAt }) => startedAt > dead.killedAt && joinedAt >= 0 && joinedAt < dueAt)
-    if (successor) this.sim.fail('a restart waits for the session timeout', `${successor.name} for ${dead.name}`)
+    for (const successor of this.sim.working()) {
+      const { name, spec, startedAt, joinedAt } = successor
+      if (!keepsNotes(successor) || this.hostOf(spec) !== host) continue
+      if (startedAt <= dead.killedAt || joinedAt < 0 || joinedAt >= dueAt) continue
+      const hasDiskFailed = this.diskFaults.get(host.volume)?.overlaps(dead.startedAt, clock.now)
+      const isDisturbed = dead.isDisturbed(dead.lastJoinAt, dead.killedAt - 0.001) || successor.isDisturbed(startedAt)
+      const unless = { 'no note': hasDiskFailed || isDisturbed }
+      this.sim.fail('a restart waits for the session timeout', `${name} for ${dead.name}`, { unless })
+    }
   }
 }

@@ -1,7 +1,8 @@
 // Carries out the steps of a scenario. `{ at: 5000, do: 'freeze', who: 1, ms: 200 }` calls `steps.freeze` at the
-// virtual time `at`. The function may return how long its effect lasts, in ms. Except in `start`, the parameters `who`,
+// virtual time `at`. A fault notes whom it affects, and for how long. Except in `start`, the parameters `who`,
 // `part` and `topic` are indexes into the running members, the partitions and the topics, and wrap around; -1 is the
 // last. `as` is the number of a new member.
+import { recordKey } from '../../../support/history'
 import type { Callbacks } from '../../driver/callbacks'
 import type { StopOptions } from '../../kafka/cluster'
 import { place } from '../../runtime/host'
@@ -9,17 +10,19 @@ import type { Loss } from '../../runtime/network'
 import type { PodSpec } from './config'
 import type { Deploys, Rollout } from './deploy'
 import type { GroupInvariants } from './group-invariants'
-import type { MoveInvariants } from './move-invariants'
+import type { Moves } from './moves'
 import { Pod } from './pod'
 import type { Restarts } from './restarts'
-import type { PodFacts, World } from './world'
+import type { Sessions } from './sessions'
+import type { World } from './world'
 
 type Stage = World<Pod> & {
-  callbacks: Callbacks<PodFacts>
+  callbacks: Callbacks
   groupInvariants: GroupInvariants
   deploys: Deploys
   restarts: Restarts
-  moves: MoveInvariants
+  moves: Moves
+  sessions: Sessions
 }
 type Action<Parameters> = (sim: Stage, step: Parameters) => unknown
 type Numbers<Name extends string> = Record<Name, number>
@@ -29,15 +32,16 @@ type StepParameters = { [Kind in StepKind]: Parameters<(typeof steps)[Kind]>[1] 
 /** With `after`, a regular expression, the time `at` counts from the first fact that matches it. */
 export type Step = { [Kind in StepKind]: { at: number; after?: string; do: Kind } & StepParameters[Kind] }[StepKind]
 
-/** The steps that are normal operation, not faults. A run with only these steps must not log an error. */
-const nonFaults: StepKind[] = ['start', 'stop', 'restart', 'handOver', 'deploy', 'pause', 'seek', 'describe']
-
 export function takeStep<Kind extends StepKind>(sim: Stage, step: StepParameters[Kind] & { do: Kind }) {
   sim.stepCount++
   const actions: { [Each in StepKind]: Action<StepParameters[Each]> } = steps
-  const lasts = actions[step.do](sim, step)
-  if (!nonFaults.includes(step.do)) sim.hadFault = true
-  sim.faultAt = Math.max(sim.faultAt, sim.clock.now + (typeof lasts === 'number' ? lasts : 0))
+  actions[step.do](sim, step)
+  sim.changed()
+}
+
+/** Makes a step a fault that affects every member. `act` may return how long that lasts, in ms. */
+function onCluster<Parameters>(act: Action<Parameters>): Action<Parameters> {
+  return (sim, step) => sim.fault(undefined, Number(act(sim, step) ?? 0))
 }
 
 const at = <T>(list: T[], index: number) => list.at(index % list.length)
@@ -53,13 +57,13 @@ const ownerOf = (sim: Stage, key: string) => sim.live().find(member => sim.owns(
 
 /** Starts a member. If a running member has the same instance id, the coordinator will fence one of the two. */
 function startMember(sim: Stage, spec: PodSpec) {
-  const member = new Pod(sim, sim.callbacks, spec)
+  const member = new Pod(sim, spec)
   place(member.process, sim.restarts.hostOf(spec))
   const duplicates = sim.members.filter(other => !other.gone && member.instance && other.instance === member.instance)
   sim.members.push(member)
   for (const duplicate of duplicates.length > 0 ? [member, ...duplicates] : []) {
-    sim.silence(duplicate, sim.config.sessionTimeout)
-    duplicate.mayCrash = true
+    sim.fault(duplicate, sim.config.sessionTimeout)
+    duplicate.hasTwin = true
   }
 }
 
@@ -75,13 +79,13 @@ const replace = (how: 'stop' | 'kill') =>
     const onStarted = topics ? null : sim.groupInvariants.expectNoRebalance(old)
     old[how]()
     const startNext = () => {
-      sim.faultAt = Math.max(sim.faultAt, clock.now + 100)
+      sim.changed(100)
       if (!old.gone) return void clock.at(clock.now + 100, null, 3, startNext)
       start(sim, { ...old.spec, who: as, ...(topics && { topics }) })
       onStarted?.(sim.members.at(-1)!)
     }
     clock.at(clock.now + ms, null, 3, startNext)
-    return ms
+    sim.changed(ms)
   })
 
 function deleteTopic({ recorder, cluster }: Stage, name: string) {
@@ -97,7 +101,7 @@ const steps = {
   handOver: onMember((_, member) => member.terminate()),
   deploy: (sim, step: Rollout) => sim.deploys.begin(step, spec => startMember(sim, spec)),
 
-  // ---- Calls of the consumer's API: pause(), seek() and describeGroup()
+  // ---- What a service does: pause(), seek(), describeGroup(), and slow work
 
   pause: onMember((sim, member, { part, ms }: Numbers<'part' | 'ms'>) => {
     const partition = at(sim.cluster.partitions, part)!
@@ -110,49 +114,67 @@ const steps = {
   },
   describe: onMember((_, member) => member.describe()),
 
+  /** Produces one batch of `records` to a partition of the member. Its handler takes `ms` for them in all. */
+  longBatch: onMember((sim, member, { part, records, ms }: Numbers<'part' | 'records' | 'ms'>) => {
+    const partition = at(
+      sim.cluster.partitions.filter(({ key }) => sim.owns(member, key)),
+      part,
+    )
+    if (!partition) return
+    const { topic, id, key, end } = partition
+    sim.log(`${key} gets a batch that takes ${Math.round(ms)} ms`)
+    for (let i = 0; i < records; i++)
+      sim.slowRecords.set(recordKey({ topic, partition: id, offset: end + i }), ms / records)
+    sim.cluster.produce(topic, id, records)
+  }),
+
   // ---- Member faults
 
-  setClock: onMember((_, member, { by }: Numbers<'by'>) => {
+  setClock: onMember((sim, member, { by }: Numbers<'by'>) => {
     member.log(`has its clock set by ${by} ms`)
     member.process.clockOffsetMs = by
+    sim.fault(member)
   }),
   kill: onMember((sim, member) => sim.live().length > 1 && member.kill()),
   killAndRestart: replace('kill'),
   /** Starts a second member with the instance id of the running member `who`. The coordinator then fences `who`. */
   duplicateInstance: onMember((sim, old, { as }: Numbers<'as'>) => {
-    if (!old.instance || !old.ran) return 0
-    startMember(sim, { ...old.spec, who: as })
-    return sim.config.sessionTimeout
+    if (old.instance && old.ran) startMember(sim, { ...old.spec, who: as })
   }),
   freeze: onMember((sim, member, { ms }: Numbers<'ms'>) => {
-    sim.silence(member, ms)
+    sim.outage(member, ms)
     member.log(`is frozen for ${Math.round(ms)} ms`)
     member.process.freeze(ms)
-    return ms
   }),
-  diskFails: onMember((sim, member, { ms, hangs = false }: { ms: number; hangs?: boolean }) =>
-    sim.restarts.failDisk(member, ms, hangs),
-  ),
+  diskFails: onMember((sim, member, { ms, hangs = false }: { ms: number; hangs?: boolean }) => {
+    sim.restarts.failDisk(member, ms, hangs)
+    sim.fault(member, ms)
+  }),
   throw: onMember((_, member) => {
-    member.handlers.throwNext = member.mayCrash = true
+    member.handlers.throwNext = true
+  }),
+  /** For `ms`, the member's handler fails, as if its database were away. */
+  outage: onMember((sim, member, { ms }: Numbers<'ms'>) => {
+    member.log(`has a handler that fails for ${Math.round(ms)} ms`)
+    member.handlers.failsUntil = sim.clock.now + ms
+    sim.fault(member, ms)
   }),
 
   // ---- Network faults
 
   /** `broker` 0, or none, means all brokers. */
-  cut: onMember((sim, member, { broker, ms }: { broker?: number; ms: number }) => {
+  cut: onMember((sim, member, { ms, ...step }: { broker?: number | 'coordinator'; ms: number }) => {
+    const broker = step.broker === 'coordinator' ? sim.cluster.coordinator : step.broker
     const name = broker ? `${member.name}-b${broker}` : member.name
     sim.log(`${name} is cut off for ${ms.toFixed()} ms`)
     sim.network.cuts.set(name, sim.clock.now + ms)
-    sim.silence(member, ms)
-    return ms
+    sim.outage(member, ms, broker || undefined)
   }),
   /** For `ms`, the member's new connections are refused, as at a broker's limit. Its open ones go on working. */
   refuse: onMember((sim, member, { ms }: Numbers<'ms'>) => {
     member.log(`has its new connections refused for ${ms.toFixed()} ms`)
     sim.network.refusals.set(member.name, sim.clock.now + ms)
-    sim.silence(member, ms)
-    return ms
+    sim.outage(member, ms)
   }),
   /** With `request`, picks only among the connections whose last request was of that type. */
   reset(sim, { who, request }: { who: number; request?: string }) {
@@ -161,13 +183,16 @@ const steps = {
     if (!link) return
     sim.log(`a connection of ${link.process.name} to broker ${link.server?.id} breaks`)
     link.reset(true)
+    sim.outage(sim.named(link.process.name)!, 0, link.server?.id)
   },
   /** Silently drops all packets on a member's connection if it has carried a `request`, such as 'SyncGroup'. */
-  blackhole: onMember((sim, { name, process }, { request }: { request: string }) => {
+  blackhole: onMember((sim, member, { request }: { request: string }) => {
+    const { name, process } = member
     for (const link of sim.network.links) {
       if (link.process !== process || !link.apis.has(request)) continue
       sim.log(`the connection of ${name} for ${request} is blackholed`)
       link.isBlackholed = true
+      sim.sessions.lostRequest(member, request, { what: 'request', silently: true })
     }
   }),
   /** Loses a member's next request of the type `request`, or its response. With `skip`, that many get through first. */
@@ -178,52 +203,56 @@ const steps = {
       if (api !== request || skip-- > 0) return undefined
       delete member.process.lossOf
       member.log(`loses ${loss.what} of ${api} ${loss.silently ? 'silently' : 'with its connection'}`)
-      sim.lostRequest(member, api, loss)
-      return loss
+      return { ...loss, onLoss: () => sim.sessions.lostRequest(member, api, loss) }
     }
   }),
 
   // ---- Broker faults
 
-  brokerStop(sim, step: StopOptions & Numbers<'broker'>) {
+  brokerStop: onCluster((sim, step: StopOptions & Numbers<'broker'>) => {
     sim.cluster.stop(step.broker, step)
     return step.failOverMs
-  },
-  brokerStart: (sim, { broker }: Numbers<'broker'>) => sim.cluster.start(broker),
+  }),
+  brokerStart: onCluster((sim, { broker }: Numbers<'broker'>) => sim.cluster.start(broker)),
   /** For `ms`, the broker's Metadata responses list no topics, like those of a real broker that has just started. */
-  emptyMetadata(sim, { broker, ms }: Numbers<'broker' | 'ms'>) {
+  emptyMetadata: onCluster((sim, { broker, ms }: Numbers<'broker' | 'ms'>) => {
     sim.log(`broker ${broker} knows no topics for ${ms} ms`)
     sim.cluster.broker(broker).emptyMetadataUntil = sim.clock.now + ms
     return ms
-  },
+  }),
   /** Moves the coordinator to `broker`. If it is there already, restarts that broker, which also reloads the group. */
-  coordinator({ cluster }, { broker, loadMs, loseMs }: { broker: number; loadMs?: number; loseMs?: number }) {
-    if (!cluster.liveBrokers().some(({ id }) => id === broker)) return 0
-    return broker === cluster.coordinator ? cluster.restart(broker) : cluster.moveCoordinator(broker, loadMs, loseMs)
-  },
-  leader: ({ cluster }, { part, broker }: Numbers<'part' | 'broker'>) =>
+  coordinator: onCluster(
+    ({ cluster }, { broker, loadMs, loseMs }: { broker: number; loadMs?: number; loseMs?: number }) => {
+      if (!cluster.liveBrokers().some(({ id }) => id === broker)) return 0
+      return broker === cluster.coordinator ? cluster.restart(broker) : cluster.moveCoordinator(broker, loadMs, loseMs)
+    },
+  ),
+  leader: onCluster(({ cluster }, { part, broker }: Numbers<'part' | 'broker'>) =>
     cluster.moveLeader(at(cluster.partitions, part)!, broker),
+  ),
   /** An unclean election: `broker` becomes the leader, and lacks the last `records`. */
-  truncate: ({ cluster, logs }, { part, broker, records }: Numbers<'part' | 'broker' | 'records'>) =>
-    logs.truncate(at(cluster.partitions, part)!, records, broker),
+  truncate: onCluster(({ cluster }, { part, broker, records }: Numbers<'part' | 'broker' | 'records'>) => {
+    const partition = at(cluster.partitions, part)!
+    if (cluster.mayLead(partition, broker)) cluster.truncate(partition, Math.max(0, partition.end - records), broker)
+  }),
   /** For `ms`, the coordinator's OffsetFetch responses omit a random half of the requested partitions. */
-  omitOffsets(sim, { ms }: Numbers<'ms'>) {
+  omitOffsets: onCluster((sim, { ms }: Numbers<'ms'>) => {
     sim.log(`OffsetFetch responses are incomplete for ${Math.round(ms)} ms`)
     sim.group.offsets.incompleteUntil = sim.clock.now + ms
     return ms
-  },
+  }),
 
   // ---- Changes of topics
 
-  grow(sim, { topic, by }: Numbers<'topic' | 'by'>) {
+  grow: onCluster((sim, { topic, by }: Numbers<'topic' | 'by'>) => {
     const [name, { length }] = topicAt(sim, topic)
     sim.log(`${name} grows by ${by}`)
     sim.cluster.grow(name, length + by)
     sim.startProducers(name)
     return Math.min(sim.config.metadataMaxAge, 60_000)
-  },
+  }),
   /** Deletes a topic, recreates it after `ms`, and at once produces `records` to each partition. */
-  recreateTopic(sim, { topic, ms, records }: Numbers<'topic' | 'ms' | 'records'>) {
+  recreateTopic: onCluster((sim, { topic, ms, records }: Numbers<'topic' | 'ms' | 'records'>) => {
     const { cluster, clock } = sim
     const [name, { length }] = topicAt(sim, topic)
     deleteTopic(sim, name)
@@ -235,10 +264,10 @@ const steps = {
       sim.startProducers(name)
     })
     return ms
-  },
-  deleteTopic(sim, { topic }: Numbers<'topic'>) {
+  }),
+  deleteTopic: onCluster((sim, { topic }: Numbers<'topic'>) => {
     if (sim.cluster.topics.size < 2) return 0
     deleteTopic(sim, topicAt(sim, topic)[0])
     return Math.min(sim.config.metadataMaxAge, 60_000)
-  },
+  }),
 } satisfies Record<string, Action<never>>

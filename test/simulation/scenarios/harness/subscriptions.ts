@@ -6,16 +6,20 @@ import type { GroupMember } from '../../kafka/roster'
 const keysIn = (lists: readonly PartitionList[] = []) =>
   lists.flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`))
 
-export function subscriptionOf({ protocols }: GroupMember, protocol: string) {
+export const topicOf = (key: string) => key.slice(0, key.lastIndexOf('-'))
+
+export function subscriptionOf({ protocols }: Pick<GroupMember, 'protocols'>, protocol: string) {
   const metadata = protocols.find(({ name }) => name === protocol)?.metadata ?? noBytes
-  const claims = claimsOf(decodeSubscription(metadata), protocol)
-  const { owned, released, revoked, generation, incoming, warming, waiting } = claims
-  const [held, notReady] = [new Set(keysIn(owned)), new Set(keysIn(warming))]
+  const subscription = decodeSubscription(metadata)
+  const claims = claimsOf(subscription, protocol)
+  const { owned, released, revoked, incoming, leaving, waiting } = claims
+  const held = new Set(keysIn(owned))
   return {
-    generation,
-    waiting,
+    /** The generation of its last assignment; null if it has had none. */
+    generation: subscription.generationId,
+    held,
     released: keysIn(released),
     revoking: keysIn(revoked).filter(key => held.has(key)),
-    readyFor: keysIn(incoming).filter(key => !notReady.has(key)),
+    isInHandOver: Boolean(waiting || leaving) || keysIn(incoming).length > 0,
   }
 }

@@ -1,0 +1,162 @@
+// Checks the assignments, by what the coordinator stores and what the members send it:
+// - A cooperative member revokes no partition that stays assigned to it.
+// - A sticky plan takes no more from a member than balance requires.
+// - In the end each partition has one owner, and the plan is as balanced as the subscriptions allow.
+import { stockName } from '../../../../src/report/rebalance-report'
+import type { Exchange } from '../../kafka/cluster'
+import { partitionsOf } from '../../kafka/protocol'
+import type { GroupMember } from '../../kafka/roster'
+import type { Member } from './member'
+import { subscriptionOf, topicOf } from './subscriptions'
+import type { World } from './world'
+
+const cooperative = 'cooperative-sticky'
+const stickyProtocols = [cooperative, 'sticky']
+/** A name that survives a member's restart if possible: a static member's instance id, otherwise the member id. */
+const nameOf = ({ id, instanceId }: GroupMember) => instanceId ?? id
+
+/** A member's part of an assignment, as the coordinator has sent it. */
+interface Part {
+  at: number
+  memberId: string
+  generation: number
+  protocol: string | null
+  keys: readonly string[]
+  /** The partitions that the member was releasing when it joined that round. */
+  releasing: string[]
+}
+
+export class Assignments {
+  /** The last part of each member. */
+  private readonly parts = new Map<Member, Part>()
+  private previous = { generation: -1, keys: new Map<string, readonly string[]>() }
+
+  constructor(private readonly sim: World) {}
+
+  responded(member: Member, { api, request, response }: Required<Exchange>) {
+    if (api !== 'SyncGroup' || response.error) return
+    const { clock, group } = this.sim
+    const { memberId, generation } = request
+    const before = this.parts.get(member)
+    if (before?.generation === generation && before.memberId === memberId) return
+    const { held, revoking } = subscriptionOf(group.members.get(memberId)!, cooperative)
+    const releasing = [...held].filter(key => revoking.includes(key) || !before?.keys.includes(key))
+    const keys = partitionsOf(response.assignment as Buffer)
+    this.parts.set(member, { at: clock.now, memberId, generation, protocol: group.protocol, keys, releasing })
+  }
+
+  /** A JoinGroup lists the partitions that its member holds. They must include its whole last assignment. */
+  requested(member: Member, { api, request }: Exchange) {
+    const part = this.parts.get(member)
+    if (api !== 'JoinGroup' || !member.isCooperative || member.stopping) return
+    if (part?.protocol !== cooperative || part.memberId !== request.memberId) return
+    const { held, generation } = subscriptionOf(request, cooperative)
+    const stays = (key: string) => this.sim.exists(key) && member.topics.includes(topicOf(key))
+    for (const key of part.keys.filter(key => stays(key) && !held.has(key)))
+      this.sim.fail('a partition that stays is revoked', `${key} by ${member.name}`, {
+        unless: {
+          'release under way': part.releasing.includes(key),
+          'lost partition': member.mayHaveLost(part.at),
+          'missed assignment': generation !== part.generation && member.isDisturbed(part.at),
+        },
+      })
+  }
+
+  /** Called whenever the coordinator has stored the group. */
+  stored() {
+    const { sim } = this
+    const { generation, protocol, leader, all } = sim.group
+    if (generation !== this.previous.generation && stickyProtocols.includes(protocol!)) this.checkStickiness()
+    this.previous = { generation, keys: new Map(all.map(entry => [nameOf(entry), partitionsOf(entry.assignment)])) }
+    if (protocol !== stockName || !sim.memberOf(leader!).isStock) return
+    for (const entry of all.filter(each => subscriptionOf(each, protocol).held.size > 0)) {
+      const member = sim.memberOf(entry.id)
+      member.out.add(sim.clock.now)
+      sim.recorder.add({ type: 'expelled', member: member.name, excuse: 'stock leader' })
+    }
+  }
+
+  /**
+   * Among n members with equal subscriptions, each gets a share of the partitions, and some get one more. So a member
+   * that loses a partition must keep its share, and one more unless all those extra ones stay where they are.
+   */
+  private checkStickiness() {
+    const { sim, previous } = this
+    const { all, protocol } = sim.group
+    const planned = new Set(all.flatMap(entry => partitionsOf(entry.assignment)).map(topicOf))
+    const isPlanned = (key: string) => sim.exists(key) || planned.has(topicOf(key))
+    const members = all.map(entry => {
+      const { held, released, ...said } = subscriptionOf(entry, protocol!)
+      const [before, after] = [previous.keys.get(nameOf(entry)) ?? [], partitionsOf(entry.assignment)]
+      const claimed = new Set([...held, ...released, ...before].filter(isPlanned))
+      const lost = before.filter(key => isPlanned(key) && !after.includes(key))
+      const kept = this.unitsIn(after.filter(key => claimed.has(key)))
+      return { ...said, member: sim.memberOf(entry.id), before, keys: [...claimed, ...after], lost, kept }
+    })
+    const units = this.unitsIn(members.flatMap(({ keys }) => keys))
+    const share = Math.floor(units / members.length)
+    const areExtrasKept = members.filter(({ kept }) => kept > share).length >= units % members.length
+    for (const { member, lost, kept } of members) {
+      if (lost.length === 0 || kept > share || (kept === share && areExtrasKept)) continue
+      const part = this.parts.get(member)
+      const hasMissed = ({ member, before, generation }: (typeof members)[number]) =>
+        before.length > 0 &&
+        generation !== previous.generation &&
+        (this.parts.get(member)?.generation !== previous.generation || member.gone || member.isDisturbed())
+      const topics = new Set(members.map(({ member }) => member.topics.toSorted().join()))
+      sim.fail('unnecessary moves', `${member.name} keeps ${kept} of ${units}, and loses ${lost}`, {
+        unless: {
+          'other goals': sim.config.racks || topics.size > 1 || members.some(({ isInHandOver }) => isInHandOver),
+          'missed assignment': members.some(hasMissed),
+          'release under way': lost.some(key => part?.releasing.includes(key)),
+        },
+      })
+    }
+  }
+
+  /** Partitions with one number in co-partitioned topics count as one. */
+  private unitsIn(keys: readonly string[]) {
+    const lists = this.sim.config.options.coPartitioned ?? []
+    const unitOf = (key: string) =>
+      key.replace(/.*(?=-)/, topic => lists.find(list => list.includes(topic))?.[0] ?? topic)
+    return new Set(keys.map(unitOf)).size
+  }
+
+  /** Maps each `topic-partition` to its owner's name. */
+  owners() {
+    return new Map(this.sim.group.all.flatMap(m => partitionsOf(m.assignment).map(key => [key, nameOf(m)])))
+  }
+
+  /** Says why the assignment is not the one that the members' present subscriptions call for. Null if it is. */
+  problem() {
+    const { sim } = this
+    const { all, protocol } = sim.group
+    const owners = this.owners()
+    const members = all.map(entry => {
+      const keys = partitionsOf(entry.assignment).filter(key => sim.exists(key))
+      return { name: nameOf(entry), keys, load: this.unitsIn(keys), topics: sim.memberOf(entry.id).topics }
+    })
+    for (const { name, keys, topics } of members)
+      for (const key of keys) {
+        if (owners.get(key) !== name) return `${key} belongs to two members`
+        if (!topics.includes(topicOf(key))) return `${key} belongs to a member that has not subscribed to it`
+      }
+    for (const { topic, key } of sim.cluster.partitions)
+      if (!owners.has(key) && sim.readers(topic).length) return `${key} belongs to nobody`
+    // A plan is balanced if no chain of transfers leads from a member to one that has at least two partitions fewer.
+    const isUneven = members.some(giver => {
+      const reached = new Set([giver])
+      for (const { keys } of reached) {
+        const offered = new Set(keys.map(topicOf))
+        for (const taker of members) if (taker.topics.some(topic => offered.has(topic))) reached.add(taker)
+      }
+      return [...reached].some(({ load }) => load < giver.load - 1)
+    })
+    if (!isUneven) return null
+    const isUniform = new Set(members.map(({ topics }) => topics.toSorted().join())).size === 1
+    const isPromised = stickyProtocols.includes(protocol!) || (protocol !== 'range' && isUniform)
+    return sim.recorder.excuse('no balance promised', !isPromised)
+      ? null
+      : `unbalanced: ${members.map(({ load }) => load)}`
+  }
+}

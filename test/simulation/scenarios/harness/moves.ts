@@ -1,0 +1,96 @@
+// Checks that without faults the moves in the log and in the metrics are the changes of owner at the coordinator.
+import type { RebalanceMetrics } from '../../../../src'
+import { partitionsOf } from '../../kafka/protocol'
+import type { Member } from './member'
+import { subscriptionOf, topicOf } from './subscriptions'
+import type { World } from './world'
+
+/** A change of owner, with the leader that has planned it, and the leader of the next assignment. */
+interface Move {
+  generation: number
+  to: Member
+  leader: Member
+  nextLeader?: Member
+}
+
+export class Moves {
+  private readonly moves: Move[] = []
+  /** How many moves the members have logged, and counted in their metrics. */
+  private inLog = 0
+  private inMetrics = 0
+  /** The last owner of each partition that has had one: its instance id, or else its name. */
+  private readonly owners = new Map<string, string>()
+  /** Each member's name with each generation whose assignment it has received. */
+  private readonly received = new Set<string>()
+  private generation = -1
+
+  constructor(private readonly sim: World) {}
+
+  get total() {
+    return this.moves.length
+  }
+
+  /** Called whenever the coordinator has stored the group. */
+  stored() {
+    const { sim } = this
+    const { all, generation, protocol } = sim.group
+    // When a static member takes its former place, the same assignment is stored again.
+    if (generation === this.generation) return
+    this.generation = generation
+    // If all who read a topic are new, the group was empty as far as that topic is concerned, and nothing has moved.
+    const established = all.filter(entry => subscriptionOf(entry, protocol!).generation !== null)
+    const known = new Set(established.flatMap(({ id }) => sim.memberOf(id).topics))
+    for (const key of this.owners.keys()) if (!known.has(topicOf(key))) this.owners.delete(key)
+    const leader = sim.memberOf(sim.group.leader!)
+    for (const move of this.moves) move.nextLeader ??= leader
+    for (const { id, instanceId, assignment } of all) {
+      const to = sim.memberOf(id)
+      const owner = instanceId ?? to.name
+      for (const key of partitionsOf(assignment)) {
+        if ((this.owners.get(key) ?? owner) !== owner) {
+          this.moves.push({ generation, to, leader })
+          sim.quote(`${key} moves from ${this.owners.get(key)} to ${owner}`)
+        }
+        this.owners.set(key, owner)
+      }
+    }
+  }
+
+  /** The option `metrics` of a member. */
+  metricsOf(member: Member): RebalanceMetrics {
+    return {
+      rebalanced: (_consumer, _labels, { generation, countedMoves }) => {
+        if (countedMoves > 0) this.sim.quote(`${member.name} counts ${countedMoves} moves in generation ${generation}`)
+        this.inMetrics += countedMoves
+        this.received.add(`${member.name} ${generation}`)
+      },
+      handOverTimedOut() {},
+      ended() {},
+      callbackFailed() {},
+      stormed() {},
+    }
+  }
+
+  /** Called with the fields of each log line. */
+  logged({ moved = 0 }: { moved?: number }) {
+    this.inLog += moved
+  }
+
+  /** Call it when the group has converged. */
+  check() {
+    const { sim, total, inLog, inMetrics } = this
+    const hasStock = sim.members.some(({ usesStockLoop, assigners }) => usesStockLoop || assigners.includes('stock'))
+    const hasMissed = ({ name }: Member, { generation }: Move) => !this.received.has(`${name} ${generation}`)
+    const compare = (where: string, moves: number, isUncertain: (move: Move) => boolean) => {
+      if (moves === total) return
+      sim.fail(`wrong number of moves in the ${where}`, `${moves} instead of ${total}`, {
+        unless: {
+          'moves with faults': sim.isAnyDisturbed(0) || hasStock,
+          'unreceived move': Math.abs(moves - total) <= this.moves.filter(isUncertain).length,
+        },
+      })
+    }
+    compare('log', inLog, move => hasMissed(move.to, move) && move.nextLeader !== move.leader)
+    compare('metrics', inMetrics, move => hasMissed(move.to, move) || hasMissed(move.leader, move))
+  }
+}

@@ -1,0 +1,70 @@
+// Checks that no partition stands still: a record that is not paused gets its handler call within a few seconds.
+import { partitionKey } from '../../../support/history'
+import type { Partition } from '../../kafka/cluster'
+import type { GroupInvariants } from './group-invariants'
+import type { Member } from './member'
+import type { World } from './world'
+
+/** The wait of a partition's next record. */
+interface Wait {
+  /** How many records were finished when it began. */
+  readonly finished: number
+  readonly since: number
+  /** When it last had no owner, got another, or was in an eager round; and when it last waited for its turn. */
+  movedAt: number
+  queuedAt: number
+  owner: Member | undefined
+  /** For each other partition of the owner: when its first handler call during this wait began. */
+  readonly turns: Map<string, number>
+}
+
+export class Progress {
+  private readonly waits = new Map<string, Wait>()
+
+  constructor(
+    private readonly sim: World,
+    private readonly groupInvariants: GroupInvariants,
+  ) {}
+
+  check() {
+    for (const partition of this.sim.cluster.partitions) this.checkPartition(partition)
+  }
+
+  private checkPartition({ topic, key, end }: Partition) {
+    const { sim } = this
+    const { clock, recorder, config, group } = sim
+    const { now } = clock
+    const finished = recorder.finishedCount(key)
+    const readers = sim.readers(topic)
+    const hasRecord = recorder.finishedBy(key).length < end && group.offsets.get(key) !== end
+    const isBusy = recorder.runningOn(key).length > 0 || readers.some(({ paused }) => paused.has(key))
+    const wait = this.waits.get(key)
+    if (wait?.finished !== finished || !hasRecord || isBusy || readers.length === 0) {
+      this.waits.set(key, { finished, since: now, movedAt: -1, queuedAt: -1, owner: wait?.owner, turns: new Map() })
+      return
+    }
+    // A coordinator that is loading knows no owners.
+    const owner = group.loading ? wait.owner : readers.find(member => sim.owns(member, key))
+    const isEagerRound = group.state !== 'stable' && !(owner?.isCooperative && group.protocol === 'cooperative-sticky')
+    if (!owner || owner !== wait.owner || isEagerRound) wait.movedAt = now
+    wait.owner = owner
+    for (const call of recorder.running) {
+      if (call.member !== owner?.name) continue
+      if (!wait.turns.has(partitionKey(call))) wait.turns.set(partitionKey(call), call.calledAt)
+      if (wait.turns.get(partitionKey(call)) === call.calledAt) wait.queuedAt = now
+    }
+    if (owner?.inCallback.overlaps(now, now)) wait.queuedAt = now
+    // The limit grows with the latency, because the partition may wait for a handler that commits after each record.
+    const dueSince = now - (config.maxKeptStallMs ?? 4000 + 50 * config.latency[1])
+    if (wait.since >= dueSince) return
+    const { isRecovering } = this.groupInvariants
+    sim.fail('partition stalls', `${key} since ${Math.round(wait.since)}; owner ${owner?.name}`, {
+      member: owner,
+      unless: {
+        turn: wait.queuedAt >= dueSince,
+        'change of owner': wait.movedAt >= dueSince && isRecovering,
+        'pause in an outage': !config.maxKeptStallMs && sim.isAnyDisturbed(),
+      },
+    })
+  }
+}

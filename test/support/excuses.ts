@@ -1,0 +1,68 @@
+// Every reason for which the checks of a consumer group let pass what would otherwise be a violation. Each applies to
+// one member, for as long as its cause lasts. `npm run simulate` prints how often each was used.
+//
+// A member is *disturbed* while a fault affects it or the cluster, and for `aftermathMs` after that: see
+// test/simulation/scenarios/harness/member.ts.
+
+export const excuses = {
+  // ---- Who is to blame
+  'stock member': 'the member at fault runs the loop of stock kafkajs, whose bugs are printed and fail no run',
+
+  // ---- Records and commits: checker.ts
+  'removed member':
+    'a member cannot know at once that it was removed, so its calls may overlap those of the next owner',
+  'stock leader': 'in a rollback, a stock member that becomes the leader gives away partitions that others still hold',
+  'repeat after a removal': 'a member that was killed or removed could not commit its last records',
+  'repeat after a stop in an outage': 'a stopping member does not wait for ever for a coordinator that it cannot reach',
+  'repeat after a failed batch': 'an eachBatch that throws does not get to its own commit',
+  'service without commits': 'the service commits on a timer, or never',
+  rewind: 'after a crash or a rebalance, a member may go back to the committed offset',
+  jump: 'a seek, or a reset of the committed offset, passes over records or repeats them',
+  'deleted topic': 'the records and commits of a deleted topic are gone',
+  'unseen truncation':
+    'a member that starts at an offset which the log has lost cannot know where the new records begin',
+
+  // ---- Callbacks and listeners: simulation/driver/callbacks.ts, simulation/scenarios/harness/listeners.ts
+  'callback timeout': 'nothing waits longer than half a session for a callback, nor onPartitionsLost for a handler',
+  'lost partition': 'nobody waits for a member that has lost a partition, and it is told so only by onPartitionsLost',
+  'event beside a lost call': 'an event cannot wait for a handler call that began before its partition was lost',
+
+  // ---- Membership: simulation/scenarios/harness/sessions.ts
+  'removal in an outage': 'faults kept the member from the coordinator for all the time that it was waited for',
+  'removal in a slow release': 'an eager or stopping member joins no round until its handlers and callbacks have ended',
+  'abandoned id': 'a member id expires if its JoinGroup response or its LeaveGroup was lost',
+  'second process': 'of two processes with one instance id, the coordinator fences one, which then ends',
+  'new socket': 'a disturbed member replaces its connections to the coordinator',
+  'long round': 'a request that has waited half a lease for the group may be lost, and is repeated on a new connection',
+  'late join': 'a disturbed member may be late for a round',
+
+  // ---- Assignments: simulation/scenarios/harness/assignments.ts
+  'no balance promised': 'range balances each topic by itself, and round robin only equal subscriptions',
+  'other goals': 'racks, unequal subscriptions and hand-overs count for more than keeping a partition in place',
+  'missed assignment': 'a member cannot claim what it has not received, or has received in an earlier process',
+  'release under way': 'a release that has begun is finished, even if the partition is assigned back meanwhile',
+
+  'moves with faults': 'the log and the metrics count exactly only in runs without faults and stock members',
+  'unreceived move':
+    'a member that stops in a round, or misses its end, can neither count it nor tell a new leader of it',
+
+  // ---- Progress: simulation/scenarios/harness/progress.ts, group-invariants.ts
+  turn: 'a partition may wait for one call of each other partition of its owner, and for its callbacks',
+  'change of owner': 'a partition is not read between two owners, or in an eager round',
+  'pause in an outage': 'a partition may stand still while a member is disturbed',
+  recovery: 'after a change, the group may rebalance for as long as it takes to remove the members that are gone',
+  'round in an outage': 'the restart of a static member may coincide with a round that has another cause',
+  'slow hand-over': 'the round that ends a hand-over may wait for a disturbed member',
+
+  // ---- One member: simulation/scenarios/harness/pod.ts, restarts.ts
+  'failing handler': 'a handler that keeps failing ends in a CRASH',
+  'error in an outage': 'a disturbed member logs errors',
+  'late answer': 'describeGroup() and handOver() of a disturbed member may return late',
+  'retries after a stop': "kafkajs' own retries outlast the disconnect() of a member that was disturbed or starting",
+  'uneven topics': 'co-partitioned topics of different sizes deserve their warning, in a deploy as at any other time',
+  'slow stop': 'disconnect() waits for handlers and callbacks, and cannot go on while its process is frozen or cut off',
+  'no note': 'a disturbed member may fail to leave its note, or to remove a dead member by one',
+}
+
+export type Excuse = keyof typeof excuses
+export type ExcuseCounts = Partial<Record<Excuse, number>>
