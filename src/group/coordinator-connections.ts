@@ -1,7 +1,7 @@
 import { type Cluster, keyOf } from '../cluster/cluster'
 import { connectionClosed, isCoordinatorUnavailable, isHangUp, kindOf } from '../cluster/failures'
 import type { Address, Broker, Connection } from '../cluster/requests'
-import { whileOverdue, within } from '../timing'
+import { now, whileOverdue, within } from '../timing'
 
 /** While a request is unanswered, FindCoordinator is sent at this interval in case of a failover. */
 export const overdueMs = 1000
@@ -16,27 +16,42 @@ class Channel {
   awaitsHeartbeat = false
   /** True while a JoinGroup or SyncGroup is unanswered. */
   isInRound = false
-  /** True from a request that could not reach the coordinator until one does. */
-  isFailing = false
+  /** How many requests in a row could not reach the coordinator. The second one has tried a new socket. */
+  failures = 0
   /** True if the broker has closed the socket or refused a new one, and the other socket has not worked since. */
   wasCut = false
+  connection: Connection
 
-  constructor(public connection: Connection) {}
+  constructor(readonly connect: (channel: Channel) => Connection) {
+    this.connection = connect(this)
+  }
 
   /** Whether a heartbeat would have to wait behind another one, or for the whole group. */
   get isHeld(): boolean {
     return this.awaitsHeartbeat || this.isInRound
   }
+
+  replace(connection = this.connect(this)): void {
+    this.connection.close()
+    this.connection = connection
+  }
 }
 
 interface Channels {
   readonly address: Address
-  readonly main: Channel
-  readonly join: Channel
+  main: Channel
+  join: Channel
 }
 
-type Role = 'main' | 'join'
-const otherThan = (role: Role): Role => (role === 'main' ? 'join' : 'main')
+const otherThan = (channel: Channel | undefined, { main, join }: Channels) => (channel === main ? join : main)
+
+/** Returns the channel for a role. If its socket cannot be opened again, the two channels swap their roles first. */
+function take(role: 'main' | 'join', channels: Channels): Channel {
+  const { main, join } = channels
+  if (channels[role].failures > 1 && otherThan(channels[role], channels).failures === 0 && !join.isInRound)
+    Object.assign(channels, { main: join, join: main })
+  return channels[role]
+}
 
 /**
  * Finds the group coordinator, and keeps two connections to it. JoinGroup and SyncGroup wait for the whole group, and
@@ -46,13 +61,15 @@ const otherThan = (role: Role): Role => (role === 'main' ? 'join' : 'main')
 export class CoordinatorConnections {
   /** True if the coordinator may have restarted or moved, and has then reloaded the group. The caller clears it. */
   mayHaveReloaded = false
+  /** When a request last got an error such as NOT_COORDINATOR, by `now()`. */
+  unavailableAt = Number.NEGATIVE_INFINITY
   /** The error of the last failed request. */
   lastFailure: unknown = null
   isClosed = true
   private instanceId: string | null = null
   private channels: Channels | null = null
   private lookup: Promise<void> | null = null
-  private lastHeartbeatOn: Role = 'join'
+  private lastHeartbeatOn: Channel | undefined
 
   constructor(
     private readonly cluster: Pick<Cluster, 'connect' | 'sendToAny'>,
@@ -77,7 +94,8 @@ export class CoordinatorConnections {
 
   /** Sends a request on `main`, without retries. */
   async send<Response>(request: Request<Response>): Promise<Response> {
-    return this.sendOn(this.channels ?? (await this.find()), 'main', request)
+    const channels = this.channels ?? (await this.find())
+    return this.sendOn(channels, take('main', channels), request)
   }
 
   /** Whether a heartbeat could be sent without waiting behind another one, or behind a JoinGroup or SyncGroup. */
@@ -88,12 +106,13 @@ export class CoordinatorConnections {
   /** Sends a heartbeat on the connection whose turn it is, or on the other one if only that is idle and works. */
   async sendHeartbeat(request: Request<unknown>): Promise<unknown> {
     const channels = this.channels ?? (await this.find())
-    const [last, next] = [this.lastHeartbeatOn, otherThan(this.lastHeartbeatOn)]
-    const isLastBetter = channels[next].inFlight > 0 && channels[last].inFlight === 0 && !channels[last].isFailing
-    const role = [isLastBetter ? last : next, last].find(each => !channels[each].isHeld) ?? 'main'
-    this.lastHeartbeatOn = role
-    channels[role].awaitsHeartbeat = true
-    return this.sendOn(channels, role, request).finally(() => (channels[role].awaitsHeartbeat = false))
+    const next = otherThan(this.lastHeartbeatOn, channels)
+    const last = otherThan(next, channels)
+    const isLastBetter = next.inFlight > 0 && last.inFlight === 0 && last.failures === 0
+    const channel = [isLastBetter ? last : next, last].find(each => !each.isHeld) ?? channels.main
+    this.lastHeartbeatOn = channel
+    channel.awaitsHeartbeat = true
+    return this.sendOn(channels, channel, request).finally(() => (channel.awaitsHeartbeat = false))
   }
 
   /**
@@ -106,9 +125,9 @@ export class CoordinatorConnections {
   async sendInRound<Response>(request: Request<Response>, repeatAfterMs: (broker: Broker) => number) {
     const isFirst = !this.channels
     const channels = this.channels ?? (await this.find())
-    const { main, join, address } = channels
+    const join = take('join', channels)
     // The round or the first lookup after it needs `main`, so the two sockets open side by side.
-    if (isFirst) main.connection.send(async () => {}).catch(() => {})
+    if (isFirst) channels.main.connection.send(async () => {}).catch(() => {})
     join.isInRound = true
     try {
       while (true) {
@@ -116,12 +135,12 @@ export class CoordinatorConnections {
         const overdue = new Promise<void>(resolve => (onOverdue = resolve))
         const watched: Request<Response> = broker =>
           whileOverdue(request(broker), { dueMs: repeatAfterMs(broker) }, onOverdue)
-        const response = this.sendOn(channels, 'join', watched)
+        const response = this.sendOn(channels, join, watched)
         const ended = response.catch(() => {}).then(() => false)
         const isOverdue = await Promise.race([ended, overdue.then(() => true)])
-        const fresh = isOverdue && (await this.openBefore(ended, address))
+        const fresh = isOverdue && (await this.openBefore(ended, join))
         if (!fresh) return await response
-        this.replaceJoin(fresh)
+        join.replace(fresh)
       }
     } finally {
       join.isInRound = false
@@ -129,8 +148,8 @@ export class CoordinatorConnections {
   }
 
   /** Opens a further connection, with retries. Gives up when a request has `ended`. */
-  private async openBefore(ended: Promise<boolean>, address: Address): Promise<Connection | undefined> {
-    const connection = this.connect(address, 'join')
+  private async openBefore(ended: Promise<boolean>, channel: Channel): Promise<Connection | undefined> {
+    const connection = channel.connect(channel)
     while (true) {
       const opened = connection.send(async () => true).catch(() => undefined)
       const isOpen = (await Promise.race([ended, opened])) ?? (await within(ended, overdueMs))
@@ -141,21 +160,14 @@ export class CoordinatorConnections {
 
   /** Abandons the JoinGroup or SyncGroup in flight. The connection for commits stays open. */
   abortJoin(): void {
-    if (this.channels) this.replaceJoin(this.connect(this.channels.address, 'join'))
+    this.channels?.join.replace()
   }
 
-  private replaceJoin(connection: Connection): void {
-    const { join } = this.channels!
-    join.connection.close()
-    join.connection = connection
-  }
-
-  private async sendOn<Response>(channels: Channels, role: Role, request: Request<Response>) {
-    const [channel, other] = [channels[role], channels[otherThan(role)]]
+  private async sendOn<Response>(channels: Channels, channel: Channel, request: Request<Response>) {
     const { connection } = channel
     const reached = () => {
-      channel.isFailing = false
-      if (!channel.wasCut) other.wasCut = false
+      channel.failures = 0
+      if (!channel.wasCut) otherThan(channel, channels).wasCut = false
     }
     channel.inFlight++
     try {
@@ -168,7 +180,7 @@ export class CoordinatorConnections {
       // An error from a connection that was replaced says nothing about the current one.
       if (channels !== this.channels || connection !== channel.connection) throw error
       this.failed(error)
-      if (kindOf(error) === 'unreachable') this.lostContact(channels, role, error)
+      if (kindOf(error) === 'unreachable') this.lostContact(channels, channel, error)
       else reached()
       throw error
     } finally {
@@ -176,20 +188,20 @@ export class CoordinatorConnections {
     }
   }
 
-  private lostContact(channels: Channels, role: Role, error: unknown): void {
+  private lostContact({ main, join }: Channels, channel: Channel, error: unknown): void {
     // Whatever has broken `main` has probably broken `join` too, where a JoinGroup would keep waiting. The reverse would
     // abandon a commit in flight, which could later overwrite a newer one.
-    if (role === 'main' && !channels.main.isFailing && channels.join.isInRound) this.abortJoin()
-    channels[role].isFailing = true
-    if (isHangUp(error)) this.wasCut(role)
+    if (channel === main && main.failures === 0 && join.isInRound) this.abortJoin()
+    channel.failures++
+    if (isHangUp(error)) this.wasCut(channel)
     this.findAgain()
   }
 
   /** A restart closes every socket. So the loss of one means nothing, as long as the other one works. */
-  private wasCut(role: Role): void {
+  private wasCut(channel: Channel): void {
     if (!this.channels) return
     const { main, join } = this.channels
-    this.channels[role].wasCut = true
+    channel.wasCut = true
     if (!main.wasCut || !join.wasCut) return
     this.mayHaveReloaded = true
     main.wasCut = join.wasCut = false
@@ -200,6 +212,7 @@ export class CoordinatorConnections {
     this.lastFailure = error
     if (!isCoordinatorUnavailable(error)) return
     this.mayHaveReloaded = true
+    this.unavailableAt = now()
     this.findAgain()
   }
 
@@ -232,16 +245,16 @@ export class CoordinatorConnections {
       this.disconnect()
       this.mayHaveReloaded = true
     }
-    const channel = (role: Role) => new Channel(this.connect(address, role))
-    this.channels ??= { address, main: channel('main'), join: channel('join') }
+    const connect = (channel: Channel) => this.connect(address, channel)
+    this.channels ??= { address, main: new Channel(connect), join: new Channel(connect) }
   }
 
-  private connect(address: Address, role: Role): Connection {
+  private connect(address: Address, channel: Channel): Connection {
     return this.cluster.connect(address, {
       instanceId: this.instanceId,
       // The group leader requests metadata of other members' topics on this connection, and must not create them.
       allowAutoTopicCreation: false,
-      onClosedByBroker: () => this.wasCut(role),
+      onClosedByBroker: () => this.wasCut(channel),
     })
   }
 

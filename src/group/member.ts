@@ -5,6 +5,7 @@ import {
   isRebalancing,
   isTransient,
   isUnknownMember,
+  maxBackoffMs,
   typeOf,
 } from '../cluster/failures'
 import { stockName } from '../report/rebalance-report'
@@ -167,10 +168,15 @@ export class Member {
     return subscription.isCooperative && (partitions.held.length === 0 || this.membership.lastRound!.isCooperative)
   }
 
-  /** Keeps a rollback possible: in a round, the members tell a new coordinator that they offer stock's protocol too. */
+  /**
+   * Keeps a rollback possible: in a round, the members tell a new coordinator that they offer stock's protocol too. The
+   * round waits until the coordinator's errors have ended, or one round would follow another for as long as they last.
+   */
   private rejoinAfterReload(): void {
     const { membership } = this
-    if (membership.isLeader && this.group.coordinator.mayHaveReloaded && membership.lastRound?.protocol !== stockName)
+    const { mayHaveReloaded, unavailableAt } = this.group.coordinator
+    if (now() - unavailableAt < membership.options.heartbeatIntervalMs + 2 * maxBackoffMs) return
+    if (membership.isLeader && mayHaveReloaded && membership.lastRound?.protocol !== stockName)
       membership.rejoin('the coordinator may have restarted or moved')
   }
 

@@ -2,7 +2,7 @@
 import type { Service } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { Link } from '../../runtime/network'
-import { after, below, quick, range, sasl, sleep, topic } from '../helpers'
+import { after, atMost, below, fail, quick, range, sasl, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -18,6 +18,17 @@ async function startCountingRevocations(sim: Testbed) {
 }
 type Revocation = { partitions: Readonly<Record<string, readonly number[]>> }
 
+/** Starts a service for which each of two brokers' names leads to the other broker while `isSwapped` says so. */
+function startWithSwaps(sim: Testbed, isSwapped: (id: number) => boolean) {
+  const socketFactory = ({ host, port, onConnect }: { host: string; port: number; onConnect: () => void }) => {
+    const named = sim.network.servers.get(`${host}:${port}`)!
+    const server = isSwapped(named.id) ? sim.cluster.broker(3 - named.id) : named
+    return new Link(sim.network, service.process, server, onConnect).socket as never
+  }
+  const service: Service = sim.service({ maxWaitTimeInMs: 500, client: { socketFactory } })
+  return service.start()
+}
+
 /** Builds a test in which the name of broker `id` leads to the other broker while a member reconnects. */
 function swapsAddress(id: 1 | 2): Script {
   return withoutStock(async testbed => {
@@ -27,13 +38,7 @@ function swapsAddress(id: 1 | 2): Script {
     sim.partition().replicas.splice(0, 2, 2)
     await sleep(500)
     let isSwapped = false
-    const socketFactory = ({ host, port, onConnect }: { host: string; port: number; onConnect: () => void }) => {
-      const named = sim.network.servers.get(`${host}:${port}`)!
-      const server = isSwapped && named.id === id ? sim.cluster.broker(3 - id) : named
-      return new Link(sim.network, service.process, server, onConnect).socket as never
-    }
-    const service: Service = sim.service({ maxWaitTimeInMs: 500, client: { socketFactory } })
-    await service.start()
+    await startWithSwaps(sim, named => isSwapped && named === id)
     isSwapped = true
     for (const link of sim.network.links) link.reset(true)
     await sleep(3000)
@@ -59,6 +64,27 @@ function causesRounds(rounds: number, disturb: (sim: Testbed, leader: Service) =
     await sim.start()
     sim.expect({ members: 3, crashes: 0 })
   })
+}
+
+/** Builds a test of a rebalance in which the leader has lost its connection for `api`, and can open no new one. */
+function rebalancesWithout(api: string): Script {
+  return async testbed => {
+    const sim = testbed({ partitions: 4 })
+    const leader = await sim.start()
+    await sim.start()
+    await sleep(10_000)
+    sim.stream(200)
+    await sleep(2000)
+    sim.network.refusals.set(leader.name, sim.now + 70_000)
+    leader.sent(api).at(-1)!.link.reset(true)
+    await sleep(2000)
+    const third = sim.service()
+    void third.start()
+    sim.check('joinedAfterMs', await sim.until(() => third.assigned.length > 0), atMost(1))
+    await sleep(70_000)
+    sim.check('longestWait', sim.longestWait(), atMost(1))
+    sim.check('duplicates', sim.duplicates, atMost(1))
+  }
 }
 
 /** Builds a test of the socket counts in docs/operations.md: the most that one of four members ever has open. */
@@ -113,6 +139,11 @@ export default {
     ]),
   ),
 
+  'the group does not wait for a member whose connection for rounds cannot be opened again':
+    rebalancesWithout('JoinGroup'),
+  'the group does not wait for a member whose connection for commits cannot be opened again':
+    rebalancesWithout('OffsetCommit'),
+
   'a long round survives while new connections are refused': withoutStock(async testbed => {
     const sim = testbed({ partitions: 6 })
     const { service, revoked } = await startCountingRevocations(sim)
@@ -166,6 +197,22 @@ export default {
     sim.expect({ crashes: 0, offsets: [0], committed: [1] })
   }),
 
+  'a sign-in that is refused for its rate does not end the restart after a CRASH': async testbed => {
+    const sim = testbed({ stockFails: true })
+    const eachMessage = () => sim.crashes === 0 && fail('the database is away')
+    const service = await sim.start({ eachMessage }, { ...quick, client: { sasl }, retry: { retries: 1 } })
+    sim.cluster.authenticationMessage = 'Too many connects'
+    service.on(
+      'CRASH',
+      () => sim.crashes === 1 && (sim.cluster.refusals.authentication = errors.saslAuthenticationFailed),
+    )
+    sim.send()
+    await sleep(8000)
+    sim.cluster.refusals.authentication = 0
+    await sleep(10_000)
+    sim.expect({ offsets: [0] })
+  },
+
   "a member commits again after the coordinator's name has led to another broker": swapsAddress(1),
   "a member reads again after a leader's name has led to another broker": swapsAddress(2),
 
@@ -175,6 +222,27 @@ export default {
     await sleep(20)
     sim.cluster.start(1)
   }),
+  'commits that fail for lack of replicas cause one round, not one after another': causesRounds(1, async sim => {
+    sim.cluster.refusals.commit = errors.coordinatorNotAvailable
+    sim.fill(1)
+    await sleep(20_000)
+    sim.cluster.refusals.commit = 0
+  }),
+  'a connection that leads to another broker for long causes one round, not one after another': withoutStock(
+    async testbed => {
+      const sim = testbed({ brokers: 2 })
+      let isSwapped = false
+      const leader = await startWithSwaps(sim, () => isSwapped)
+      await sleep(10_000)
+      const { generation } = sim.group
+      isSwapped = true
+      leader.sent('OffsetFetch').at(-1)!.link.reset(true)
+      await sleep(20_000)
+      isSwapped = false
+      await sleep(40_000)
+      sim.check('rounds', sim.group.generation - generation, 1)
+    },
+  ),
   'one broken connection to the coordinator causes no round': causesRounds(0, async (_, leader) => {
     for (const link of linksOf(leader, 'Heartbeat')) {
       link.reset(true)
