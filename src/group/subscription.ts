@@ -69,10 +69,16 @@ export class Subscription {
     this.#revoked = partitions
   }
 
-  /** The protocols for JoinGroup: the configured assignors, then stock kafkajs', so stock members can join too. */
-  protocols(handOver: HandOverFields | null = null): GroupProtocol[] {
+  /**
+   * The protocols for JoinGroup: the configured assignors, then stock kafkajs', so stock members can join too.
+   *
+   * @param isStaticStart leaves the field `generationId` empty; userData has the generation of the claims too. A
+   * follower's JoinGroup starts a round only if it differs from its last one, and a static member may have to start one
+   * in the generation that it was in before its restart.
+   */
+  protocols(handOver: HandOverFields | null = null, isStaticStart = false): GroupProtocol[] {
     const names = [...new Set([...this.strategies, stockName])]
-    return names.map(name => this.under(name, name === cooperativeName ? handOver : null))
+    return names.map(name => this.under(name, name === cooperativeName ? handOver : null, isStaticStart))
   }
 
   /** Whether this member may keep partitions in a rebalance. As in Java's client, it must list no eager assignor. */
@@ -81,7 +87,7 @@ export class Subscription {
   }
 
   /** Encodes this member's subscription for the protocol `name`, in version 3 of the format, as Java's assignors do. */
-  under(name: string, handOver: HandOverFields | null = null): GroupProtocol {
+  under(name: string, handOver: HandOverFields | null = null, isStaticStart = false): GroupProtocol {
     const { topics, last } = this
     const { held } = this.partitions
     const generationId = last?.generation ?? null
@@ -104,7 +110,7 @@ export class Subscription {
     const metadata = encodeSubscription({
       topics,
       ownedPartitions: this.subscribed(listOf(claimed)),
-      generationId,
+      generationId: isStaticStart ? null : generationId,
       rackId: this.rackId,
       userData: extension ? extendUserData(standard, extension) : withoutExtension,
     })

@@ -1,5 +1,7 @@
 // Tests of what handOver() tells the service and the log. The scenarios test how the partitions move.
 import type { Service } from '../../driver/service'
+import { errors } from '../../kafka/protocol'
+import { joinError } from '../../kafka/roster'
 import { range, sleep } from '../helpers'
 import { type Scripts, withoutStock } from '../script'
 
@@ -28,7 +30,22 @@ const duringRun = ({ version, others }: { version?: string; others: number }) =>
     sim.check('takenAfterComplete', takenAfterComplete, 0)
   })
 
+const refusesShortSession = (error: number) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 4 })
+    const join = sim.group.join.bind(sim.group)
+    sim.group.join = (request, reply) =>
+      request.sessionTimeout < 10_000 ? reply(joinError(error, request.memberId)) : join(request, reply)
+    const old = await sim.start({}, { assignor: { version: '1' } })
+    await sim.start({}, { assignor: { version: '2' } })
+    sim.check('outcome', (await old.assignor!.handOver()).outcome, 'complete')
+    sim.check('warnings', warningsOf(old), ['feature-unavailable'])
+  })
+
 export default {
+  'a hand-over is complete although its short session is denied': refusesShortSession(errors.groupAuthorizationFailed),
+  'a hand-over is complete although its short session gets the error UNKNOWN': refusesShortSession(-1),
+
   'the first member takes no partitions after a handOver() during run() is complete': duringRun({
     version: '1',
     others: 0,

@@ -1,7 +1,7 @@
 // Tests of static members, which restart without a round, and of brokers on which DescribeGroups does not work.
 import type { Service } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
-import { below, quick, range, sleep } from '../helpers'
+import { below, quick, range, sleep, sum } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
@@ -9,6 +9,8 @@ import type { Setup, Testbed } from '../testbed'
 const obstacles: Record<string, (sim: Testbed, service: Service) => void> = {
   lacks: ({ cluster }) => (cluster.describesGroups = false),
   denies: ({ cluster }) => (cluster.distortGroup = group => ({ ...group, error: errors.groupAuthorizationFailed })),
+  'says NOT_COORDINATOR to': ({ cluster }) =>
+    (cluster.distortGroup = group => ({ ...group, error: errors.notCoordinator })),
   'lists no members in': ({ cluster }) => (cluster.distortGroup = group => ({ ...group, members: [] })),
   'lists no assignments in': ({ cluster }) => {
     const none = Buffer.alloc(0)
@@ -35,7 +37,7 @@ async function statefulSet(sim: Testbed, prepare?: (sim: Testbed, service: Servi
       await pods[pod]!.consumer.disconnect()
       await sleep(5000)
       pods[pod] = await start(pod)
-      await sleep(10_000)
+      await sleep(15_000)
     }
   }
   return { pods, deploy }
@@ -85,6 +87,17 @@ export default {
     assigner => `a deploy of static members that changes nothing causes no round: ${assigner}`,
     changesNothing,
   ),
+
+  'a topic is read that an eager static member adds between disconnect() and run()': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 6, assigner: 'sticky' })
+    const { pods } = await statefulSet(sim)
+    const follower = pods.find(each => !each.emitted('GROUP_JOIN').at(-1)!.isLeader)!
+    sim.createTopic('payments', 4)
+    await follower.consumer.disconnect()
+    await follower.start()
+    await sleep(10_000)
+    sim.check('partitions', sum(pods.map(({ status }) => status!.partitions)), 10)
+  }),
 
   'a static member that dies in a release leaves no partition unread, though a DescribeGroups is lost': withoutStock(
     async testbed => {
