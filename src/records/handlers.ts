@@ -1,4 +1,5 @@
 import type { Offsets } from '../cluster/requests'
+import { catchUpMs } from '../group/membership'
 import { now, yieldToEventLoop } from '../timing'
 import { offsetOf } from './commit-queue'
 import type { Commits } from './commits'
@@ -174,7 +175,9 @@ export class HandlerTurn implements Turn {
     this.pendingHeartbeats++
     // After a jump of the wall clock the lease only seems to be over. Even a stop waits for a heartbeat to show that.
     await membership.catchUpHeartbeat()
-    await membership.changed.until(() => membership.mayConsume || !run.isRunning || state.partition.phase === 'gone')
+    // Nothing is notified when a broker other than the coordinator responds again.
+    while (!membership.mayConsume && run.isRunning && state.partition.phase !== 'gone')
+      await membership.changed.wait(catchUpMs)
     this.pendingHeartbeats--
     this.progressAt = now()
     return membership.hasLease

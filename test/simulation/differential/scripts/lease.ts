@@ -114,6 +114,23 @@ export default {
     },
   ),
 
+  'a batch that waits in heartbeat() goes on when its leader is back, before the coordinator': withoutStock(
+    async testbed => {
+      const sim = testbed({ brokers: 2, records: 1000 })
+      sim.cluster.moveLeader(sim.partition(), 2)
+      await sleep(500)
+      let records = 0
+      const { name } = await sim.start({
+        eachBatch: oneByOne(50, ({ heartbeat }) => heartbeat().then(() => records++)),
+      })
+      await sleep(3000)
+      sim.network.cuts.set(`${name}-b1`, sim.now + 25_000).set(`${name}-b2`, sim.now + 6000)
+      await sleep(6000)
+      const before = records
+      sim.check('goesOnAfterMs', await sim.until(() => records > before), below(2000))
+    },
+  ),
+
   'disconnect() ends a batch that waits in heartbeat(), and no further record starts': withoutStock(async testbed => {
     const sim = testbed({ records: 1000 })
     let records = 0
