@@ -1,23 +1,17 @@
 import { expect, jest, test } from '@jest/globals'
 import { cooperativeStickyAssignor } from './assignors'
-import { type Group, Membership } from './group/membership'
-import { Partitions } from './group/partitions'
+import { fakeGroup } from './group/testing/fake-group'
 import { withFakeTimers } from './group/testing/fake-timers'
-import { ReportedGroup } from './group/testing/reported-group'
 import { checkEveryMs, Health } from './health'
-import { memberOptions } from './options'
 import type { Obstacle } from './records/progress'
 
 withFakeTimers({ now: 1_800_000_000_000 })
 
 /** Starts a `Health` for a member with one partition and a 10 s session timeout. `obstacleOf` says why it stalls. */
 function start(obstacleOf: () => Obstacle | null) {
-  const { reporter, lines } = new ReportedGroup('sticky')
-  const partitions = new Partitions()
+  const { membership, partitions, reporter, lines } = fakeGroup()
+  Object.assign(membership.config, { sessionTimeout: 10_000 })
   partitions.assign([{ topic: 'orders', partitions: [3] }], 1)
-  const config = { groupId: 'g', sessionTimeout: 10_000, rebalanceTimeout: 10_000 }
-  const options = memberOptions({}, { ...config, heartbeatInterval: 3000 })
-  const membership = new Membership({ reporter } as Group, config, options)
   membership.enter('consuming')
   const health = new Health(partitions, reporter)
   const progress = { obstacleOf, longestSilenceMs: 0 }

@@ -1,9 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
 import type { RebalanceReport } from '../report/rebalance-report'
-import { Callbacks, onRebalanceMs } from './callbacks'
+import { onRebalanceMs } from './callbacks'
 import { after, fakeGroup, never, t } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
-import { ReportedGroup } from './testing/reported-group'
 
 withFakeTimers()
 
@@ -11,11 +10,10 @@ test('a callback that times out and then throws is counted once', async () => {
   const callbackFailed = jest.fn()
   const metrics = { rebalanced() {}, ended() {}, stormed() {}, callbackFailed }
   const late = () => new Promise<void>((_, reject) => setTimeout(reject, 30, new Error('late')))
-  const { reporter, lines } = new ReportedGroup('sticky', { metrics })
-  const callbacks = new Callbacks(reporter)
-  callbacks.configure({ onPartitionsRevoked: late })
-  const partitions = [{ topic: 'orders', partitions: [0] }]
-  await timed(callbacks.partitions('onPartitionsRevoked', 5, () => ({ memberId: 'a', generation: 1, partitions })))
+  const { callbacks, lines } = fakeGroup({ metrics, onPartitionsRevoked: late })
+  await timed(
+    callbacks.partitions('onPartitionsRevoked', 5, () => ({ memberId: 'a', generation: 1, partitions: t(0) })),
+  )
   await jest.advanceTimersByTimeAsync(60)
   expect(lines.map(({ message }) => message)).toEqual([
     'onPartitionsRevoked did not finish within 5 ms; the group continues',

@@ -16,18 +16,18 @@ import {
 } from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
-const { createErrorFromCode } = require('kafkajs/src/protocol/error')
-
 withFakeTimers()
+
+const join = ({ coordinator, membership }: Pick<FakeGroup, 'coordinator' | 'membership'>) =>
+  coordinator.joinGroup(membership.config, [])
 
 test('after the first join only heartbeats renew the session: a JoinGroup or SyncGroup response may be read late', async () => {
   let now = 1_800_000_000_000
   jest.spyOn(Date, 'now').mockImplementation(() => now)
-  const { coordinator } = fakeGroup()
-  const join = () => coordinator.joinGroup({ groupId: 'g', sessionTimeout: 6000, rebalanceTimeout: 6000 }, [])
-  await join()
+  const { coordinator, membership } = fakeGroup()
+  await join({ coordinator, membership })
   now += 10_000
-  await join()
+  await join({ coordinator, membership })
   await coordinator.syncGroup([])
   expect(coordinator.silenceMs).toBe(10_000)
   await coordinator.heartbeat()
@@ -36,12 +36,11 @@ test('after the first join only heartbeats renew the session: a JoinGroup or Syn
 
 test('a JoinGroup response that arrives while the member leaves does not bring its old id back', async () => {
   let left = () => {}
-  const { coordinator, broker } = fakeGroup()
+  const { coordinator, membership, broker } = fakeGroup()
   broker.leaveGroup.mockImplementation(() => new Promise<void>(resolve => (left = resolve)))
-  const join = () => coordinator.joinGroup({ groupId: 'g', sessionTimeout: 6000, rebalanceTimeout: 6000 }, [])
-  await join()
+  await join({ coordinator, membership })
   const leaving = coordinator.leaveGroup()
-  await join()
+  await join({ coordinator, membership })
   left()
   await leaving
   expect(coordinator.memberId).toBe('')
@@ -52,13 +51,12 @@ test('a transient error is retried with a growing back-off, and any other is thr
   coordinator.open(null)
   const sleep = jest.spyOn(coordinator, 'sleep').mockResolvedValue()
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
-  const codes = [14, 15, 16, 30]
-  coordinator.send = () => Promise.reject(createErrorFromCode(codes.shift()))
+  const types = ['GROUP_LOAD_IN_PROGRESS', 'NOT_COORDINATOR_FOR_GROUP', 'GROUP_AUTHORIZATION_FAILED']
+  coordinator.send = () => Promise.reject(kafkaError(types.shift()!))
   await expect(coordinator.sendWithRetries(async () => {})).rejects.toMatchObject({ code: 30 })
-  expect(sleep.mock.calls).toEqual([1, 2, 3].map(failures => [backoffMs(failures)]))
+  expect(sleep.mock.calls).toEqual([1, 2].map(failures => [backoffMs(failures)]))
 })
 
-const join = ({ coordinator, membership }: FakeGroup) => coordinator.joinGroup(membership.config, [])
 const areOpen = ({ connections }: FakeGroup) => connections.map(({ isOpen }) => isOpen)
 const uuid = '2da6b6b8-c552-4e3e-ac1a-2c374b5cca3b'
 
@@ -95,21 +93,21 @@ test('requests share one lookup and two connections, which create no topics and 
 })
 
 test.each([
-  ['heartbeat', kafkaError('NOT_COORDINATOR_FOR_GROUP'), [true, true], 2, true],
-  ['heartbeat', kafkaError('GROUP_LOAD_IN_PROGRESS'), [true, true], 2, true],
-  ['heartbeat', kafkaError('ILLEGAL_GENERATION'), [true, true], 1, false],
-  ['heartbeat', kafkaError('FENCED_INSTANCE_ID'), [true, true], 1, false],
-  ['heartbeat', connectionClosed('reset'), [true, true], 2, false],
-  ['joinGroup', connectionClosed('reset'), [true, true], 2, false],
+  ['heartbeat', kafkaError('NOT_COORDINATOR_FOR_GROUP'), 2, true],
+  ['heartbeat', kafkaError('GROUP_LOAD_IN_PROGRESS'), 2, true],
+  ['heartbeat', kafkaError('ILLEGAL_GENERATION'), 1, false],
+  ['heartbeat', kafkaError('FENCED_INSTANCE_ID'), 1, false],
+  ['heartbeat', connectionClosed('reset'), 2, false],
+  ['joinGroup', connectionClosed('reset'), 2, false],
 ] as const)(
-  'after a failed %s, only what may be broken is looked up or opened again (%#)',
-  async (api, error, open, lookups, reloaded) => {
+  'after a failed %s, the connections stay, and the coordinator is looked up only if it may have moved (%#)',
+  async (api, error, lookups, reloaded) => {
     const member = fakeMember()
     const { coordinator, broker } = member
     broker[api].mockRejectedValueOnce(error as never)
     await expect(api === 'heartbeat' ? coordinator.heartbeat() : join(member)).rejects.toBe(error)
     await coordinator.heartbeat()
-    expect(areOpen(member)).toEqual(open)
+    expect(areOpen(member)).toEqual([true, true])
     expect(broker.findGroupCoordinator).toHaveBeenCalledTimes(lookups)
     expect(coordinator).toMatchObject({ lastFailure: error, mayHaveReloaded: reloaded, memberId: 'a' })
     expect(coordinator.hasUnansweredJoin).toBe(api === 'joinGroup')

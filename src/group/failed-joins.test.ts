@@ -36,6 +36,8 @@ test.each([
   ['sticky', 'stickyAssignor()'],
   ['range', 'rangeAssignor()'],
   ['roundrobin', 'roundRobinAssignor()'],
+  ['NestReplyPartitionAssigner', 'Remove partitionAssigners'],
+  ['custom', 'add an assigner of that name to'],
   [undefined, 'something else'],
 ])('a member that lacks the protocol %s is told: %s', async (protocol, advice) => {
   const fields = { event: 'protocol-refused', speaks: protocol ?? 'something else', offers: 'sticky, range' }

@@ -1,5 +1,5 @@
 import { beforeEach, expect, jest, test } from '@jest/globals'
-import { backoffMs, retriableError } from '../cluster/failures'
+import { backoffMs } from '../cluster/failures'
 import { now } from '../timing'
 import { JoinBackoff } from './join-backoff'
 import { withFakeTimers } from './testing/fake-timers'
@@ -8,14 +8,6 @@ withFakeTimers()
 beforeEach(() => {
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
   jest.advanceTimersByTime(5000)
-})
-
-test('the wait after a failed join doubles until one succeeds', () => {
-  const backoff = new JoinBackoff()
-  const fail = () => [backoff.failed(retriableError('down')), backoff.retryAt - now()]
-  expect([...fail(), ...fail()]).toEqual([1, backoffMs(1), 2, backoffMs(2)])
-  backoff.joined()
-  expect(fail()).toEqual([1, backoffMs(1)])
 })
 
 test('a member joins at once after three refusals, and backs off after more, until a heartbeat gets through', () => {

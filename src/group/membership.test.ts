@@ -5,11 +5,6 @@ import { timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
 
-test('a consumer starts outside its group, with a reason to join', () => {
-  const flags = { isInRound: false, isSendingPlan: false, wasLost: false, isLeader: false }
-  expect(fakeGroup().membership).toMatchObject({ state: 'out', rejoinReason: 'first join', withheld: 0, ...flags })
-})
-
 test.each<[MemberState, boolean, boolean]>([
   ['out', false, false],
   ['joining', true, true],

@@ -26,8 +26,12 @@ test('a partition is active only after activate(), and stays claimed from its re
 })
 
 test('listOf sorts by topic and partition', () => {
-  const audit = { topic: 'audit', partitions: [1] }
-  expect(listOf(new Partitions().assign([...orders(10, 9), audit], 1))).toEqual([audit, ...orders(9, 10)])
+  const [audit, users] = ['audit', 'users'].map(topic => ({ topic, partitions: [1] }))
+  expect(listOf(new Partitions().assign([...orders(10, 9), users!, audit!], 1))).toEqual([
+    audit,
+    ...orders(9, 10),
+    users,
+  ])
 })
 
 test('a revoked partition that returns still waits for its callback, and stays revoked once its release has begun', () => {
@@ -38,8 +42,4 @@ test('a revoked partition that returns still waits for its callback, and stays r
   releasing!.isReleasing = true
   expect(all.assign(orders(0, 1), 1)).toEqual([])
   expect(all.held.map(({ phase }) => phase)).toEqual(['waiting', 'draining'])
-})
-
-test.each(['abc', 'cab', 'bca', 'cba'])('listOf sorts the topics %s', names => {
-  expect(listOf([...names].map(topic => ({ topic, id: 0 }))).map(({ topic }) => topic)).toEqual(['a', 'b', 'c'])
 })

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { claimsOf, decodeSubscription } from '../protocol'
 import { stockName } from '../report/rebalance-report'
-import { adviceFor, holdsPartitions, noHandOver, type Subscription, strategyOf } from './subscription'
+import { holdsPartitions, noHandOver, type Subscription, strategyOf } from './subscription'
 import { fakeGroup, fakeMember, groupMember, metadata, t } from './testing/fake-group'
 
 const sent = (subscription: Subscription, name: string) => decodeSubscription(subscription.under(name).metadata)
@@ -71,11 +71,4 @@ test('a member holds partitions if it lists one in any topic', () => {
     false,
     true,
   ])
-})
-
-test.each([
-  ['NestReplyPartitionAssigner', 'Remove partitionAssigners'],
-  ['custom', 'add an assigner of that name to'],
-])('the advice for a group that uses %s is: %s', (protocol, advice) => {
-  expect(adviceFor(protocol)).toContain(advice)
 })

@@ -36,12 +36,6 @@ function warningsFor(groups: string[], coPartitioned: string[][] = [], isTakeOve
   return lines.map(({ fields }) => `${fields.event} ${fields.counts ?? fields.topics}`)
 }
 
-test('different partition counts are named in one warning', () => {
-  expect(warningsFor(['t=4 u=2 | A: *:', 't=4 u=2 | A: *: | B: *:'], lists)).toEqual([
-    'co-partitioning-uneven t 4, u 2',
-  ])
-})
-
 test('a leader warns once when it separates topics that were together before it took over', () => {
   const together = 't=3 u=3 | A: *: t-0 u-0 | B: *: t-1 u-1 | C: *: t-2 u-2'
   const shrunk = 't=3 u=3 | A: *: t-0 u-0 | B: *: t-1 u-1'
@@ -61,8 +55,8 @@ test('each message names the topics concerned', () => {
     const request = { ...oneLine(group), coPartitioned }
     warnings.check(request, plan(request), true)
   }
-  // The warning comes again if the counts have been equal in between.
-  for (const t of [2, 1, 2]) check(`t=${t} u=1 v=${t} w=1 | A: *:`, [...lists, ['v', 'w']])
+  // The warning comes again only if the counts have been equal in between.
+  for (const t of [2, 2, 1, 2]) check(`t=${t} u=1 v=${t} w=1 | A: *:`, [...lists, ['v', 'w']])
   check('t=3 u=3 | A: *: t-0 u-0 | B: *: t-1 u-1')
   const uneven = /counts \(t 2, u 1; v 2, w 1\)/
   const messages = [

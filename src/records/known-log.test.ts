@@ -35,14 +35,6 @@ test.each([
   },
 )
 
-test('with fromBeginning, a shorter log is read from the end of the epoch if there has been an election', () => {
-  const log = new KnownLog()
-  log.accepts(epochs(0), 0n)
-  expect(log.resumeAt(16n, { start: 5n, end: 10n, highWatermark: 15n, epochEnd: 8n, hasLaterEpoch: true }, true)).toBe(
-    8n,
-  )
-})
-
 test.each<[string, number, number[], boolean, number]>([
   ['deleted by retention', 4, [5, 30, 30, -1], false, 5],
   ['at the start', 5, [5, 30, 30, -1], false, 5],

@@ -1,68 +1,137 @@
 import { expect, test } from '@jest/globals'
 import { Partition } from '../group/partitions'
+import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { Progress } from './progress'
-import type { Retries } from './retries'
-import type { Service } from './service'
-import { PartitionState, type RunState, type Turn } from './state'
+import type { PartitionState } from './state'
+import { type FakeRun, fakeRun, records } from './testing/fake-run'
 
-/** A partition that is read, and has no records. */
-function start() {
-  const service = { isPaused: (): boolean => false }
-  const state = new PartitionState(
-    Object.assign(new Partition('t', 0), { phase: 'active' }),
-    service as unknown as Service,
-  )
-  Object.assign(state, { awaitsEvents: false, lookup: null })
-  state.buffer.hasBacklog = false
-  const [partitions, turns] = [new Map([[state.name, state]]), new Map<string, Partial<Turn>>()]
-  const membership = { hasLease: true, mayConsume: true }
-  const run = { partitions, turns, service, membership, brokerOf: (): number | undefined => 7 }
-  const retries = { errorOf: (): unknown => undefined }
-  return { state, run, retries, progress: new Progress(run as unknown as RunState, retries as unknown as Retries) }
+withFakeTimers()
+
+/** Broker 1 leads `a`, whose handler has been silent for `ms`, and broker 2 leads `b`. A session lasts 30 s. */
+function start(ms: number, concurrency: number, changes: Change[]) {
+  const fake = fakeRun({ concurrency })
+  fake.leaders[1] = 2
+  fake.a.buffer.add(records(0, 1))
+  fake.occupy(fake.a, now() - ms)
+  for (const change of changes) change(fake)
+  return new Progress(fake.run, fake.retries)
 }
 
-type Setting = ReturnType<typeof start>
-const error = new Error('no')
-const withBacklog = ({ state }: Setting) => (state.buffer.hasBacklog = true)
-const failing = ({ retries }: Setting) => (retries.errorOf = () => error)
-const refused = ({ state }: Setting) => (state.backoff.error = error)
-const handling = (pendingCommits: number) => (each: Setting) => each.run.turns.set('t-0', { pendingCommits })
-const withoutLease = ({ run }: Setting) => (run.membership = { hasLease: false, mayConsume: false })
-const lookingUp = (lookup: PartitionState['lookup']) => (each: Setting) => (each.state.lookup = lookup)
+type Change = (fake: FakeRun) => unknown
+const limited: Change = ({ membership }) => (membership.options.isMaxPollIntervalSet = true)
+const committing: Change = ({ run }) => run.turns.get('t-0')!.pendingCommits++
+const revoked: Change = ({ a }) => (a.partition.phase = 'draining')
+const otherHasRecords: Change = ({ b }) => b.buffer.add(records(0, 1))
+const otherSilentFor =
+  (ms: number): Change =>
+  ({ b, occupy }) =>
+    occupy(b, now() - ms)
+const stoppedFor =
+  (ms: number): Change =>
+  ({ run }) =>
+    (run.stoppedAt = now() - ms)
+const syncedBefore =
+  (ms: number): Change =>
+  ({ membership }) =>
+    (membership.syncedAt = now() - ms)
+const handledBefore =
+  (ms: number): Change =>
+  ({ run }) =>
+    (run.handledAt = now() - ms)
 
-test.each<[string | undefined, ((setting: Setting) => unknown)[]]>([
-  [undefined, []],
-  [undefined, [failing]],
-  [undefined, [withBacklog, ({ run }) => (run.service.isPaused = () => true)]],
-  ['its handler waits for a commit', [handling(1)]],
-  ['its handler makes no progress', [handling(0)]],
-  ['its handler fails: Error: no', [handling(0), withBacklog, failing]],
-  ['the coordinator does not respond', [withoutLease]],
-  ['the coordinator does not respond', [withoutLease, ({ run }) => run.turns.set('t-0', { pendingHeartbeats: 1 })]],
-  ['no broker responds', [({ run }) => (run.membership.mayConsume = false)]],
-  ['onPartitionsAssigned has not returned', [({ state }) => (state.partition.phase = 'waiting')]],
-  ['its revocation waits', [({ state }) => (state.partition.phase = 'draining')]],
-  ['its GROUP_JOIN event waits', [({ state }) => (state.awaitsEvents = true)]],
-  ['its committed offset cannot be read: Error: no', [lookingUp('committed'), refused]],
-  ['its committed offset cannot be read', [lookingUp('rewind')]],
-  ['it has no leader', [({ run }) => (run.brokerOf = () => undefined)]],
-  ['it cannot be fetched from broker 7: Error: no', [refused]],
-  ['it cannot be fetched from broker 7', [lookingUp('latest')]],
-  ['it waits for the handlers of other partitions', [withBacklog]],
-])('why a partition stands still (%#): %s', (reason, changes) => {
-  const setting = start()
-  for (const change of changes) change(setting)
-  const obstacle = setting.progress.obstacleOf(setting.state.partition)
-  expect(obstacle?.reason).toEqual(reason && expect.stringContaining(reason))
+test.each<[number, number, Change[], boolean]>([
+  [60_000, 1, [limited], false],
+  [60_001, 1, [limited], true],
+  [60_001, 1, [limited, committing], false],
+  [60_001, 1, [limited, ({ run }) => run.turns.get('t-0')!.pendingHeartbeats++], false],
+  [30_001, 1, [stoppedFor(30_001)], true],
+  [30_001, 1, [stoppedFor(30_000)], false],
+  [30_000, 1, [stoppedFor(30_001)], false],
+  [60_001, 1, [], false],
+  [60_001, 1, [revoked], true],
+  [60_001, 1, [syncedBefore(60_000)], true],
+  [60_001, 1, [syncedBefore(60_001)], false],
+  [60_001, 1, [otherHasRecords], true],
+  [60_001, 2, [otherHasRecords], false],
+  [60_001, 2, [otherSilentFor(30_000)], false],
+  [60_001, 2, [otherSilentFor(30_001)], true],
+  [60_001, 2, [otherSilentFor(30_001), revoked, ({ leaders }) => leaders.fill(1)], true],
+])(
+  'a member leaves for a silent handler only at its limit, or if stock would be evicted (%#)',
+  (ms, workers, changes, leaves) => {
+    expect(start(ms, workers, changes).isStuck()).toBe(leaves)
+  },
+)
+
+test.each<[number, number, Change[], boolean]>([
+  [3001, 1, [otherHasRecords], true],
+  [3000, 1, [otherHasRecords], false],
+  [3001, 1, [], false],
+  [3001, 1, [otherHasRecords, handledBefore(3000)], false],
+  [3001, 1, [otherHasRecords, ({ run }) => run.turns.clear()], false],
+  [3001, 2, [otherHasRecords, otherSilentFor(0)], false],
+  [30_000, 2, [otherHasRecords], false],
+  [30_001, 2, [otherHasRecords], true],
+])('HEARTBEAT events stop only if the records of all brokers are held up (%#)', (ms, workers, changes, hangs) => {
+  expect(start(ms, workers, changes).hangsFor(3000)).toBe(hangs)
 })
 
-test('busy workers hang only if no handler has made progress for that long', () => {
-  const { run, progress } = start()
-  Object.assign(run, { idleWorkers: 0, handledAt: now() - 60_000, cluster: { brokers: new Map() } })
-  expect(progress.hangsFor(30_000)).toBe(false)
-  run.turns.set('t-0', { pendingCommits: 0, progressAt: now() - 60_000 })
-  expect(progress.hangsFor(30_000)).toBe(true)
-  run.turns.set('t-1', { pendingCommits: 0, progressAt: now() })
-  expect(progress.hangsFor(30_000)).toBe(false)
+test.each<[Change, unknown]>([
+  [() => {}, { reason: 'its handler makes no progress', progress: 99_995 }],
+  [committing, { reason: 'its handler waits for a commit', progress: 99_995 }],
+  [({ run }) => run.partitions.clear(), null],
+  [
+    ({ run, leaders }) => [run.turns.clear(), leaders.fill(-1)],
+    { reason: expect.stringContaining('other partitions'), progress: 0n },
+  ],
+  [
+    ({ run, a }) => [run.turns.clear(), (a.backoff.error = 'no')],
+    { reason: expect.stringContaining('other partitions'), progress: 0n },
+  ],
+  [
+    ({ run, a }) => [run.turns.clear(), (a.lookup = 'bounds')],
+    { reason: 'it cannot be fetched from broker 1', progress: 0n },
+  ],
+  [
+    ({ run, a, leaders }) => [run.turns.clear(), leaders.fill(-1), (a.lookup = 'bounds')],
+    { reason: 'it has no leader', progress: 0n },
+  ],
+])('what holds up a partition that has records, and how its progress shows (%#)', (change, obstacle) => {
+  expect(start(5, 1, [change]).obstacleOf(new Partition('t', 0))).toEqual(obstacle)
+})
+
+const error = new Error('no')
+const withBacklog = ({ a }: FakeRun) => (a.buffer.hasBacklog = true)
+const failing = ({ retries, a }: FakeRun) => retries.failed(a, error)
+const refused = ({ a }: FakeRun) => (a.backoff.error = error)
+const handling = ({ a, occupy }: FakeRun) => occupy(a)
+const withoutLease = ({ membership }: FakeRun) => Object.assign(membership, { hasLease: false, mayConsume: false })
+const lookingUp = (lookup: PartitionState['lookup']) => (each: FakeRun) => (each.a.lookup = lookup)
+
+test.each<[string | undefined, Change[]]>([
+  [undefined, []],
+  [undefined, [failing]],
+  [undefined, [withBacklog, ({ paused }) => paused.add(0)]],
+  ['its handler waits for a commit', [handling, committing]],
+  ['its handler makes no progress', [handling]],
+  ['its handler fails: Error: no', [handling, withBacklog, failing]],
+  ['the coordinator does not respond', [withoutLease]],
+  ['the coordinator does not respond', [withoutLease, ({ a, occupy }) => occupy(a).pendingHeartbeats++]],
+  ['no broker responds', [({ membership }) => (membership.mayConsume = false)]],
+  ['onPartitionsAssigned has not returned', [({ a }) => (a.partition.phase = 'waiting')]],
+  ['its revocation waits', [({ a }) => (a.partition.phase = 'draining')]],
+  ['its GROUP_JOIN event waits', [({ a }) => (a.awaitsEvents = true)]],
+  ['its committed offset cannot be read: Error: no', [lookingUp('committed'), refused]],
+  ['its committed offset cannot be read', [lookingUp('rewind')]],
+  ['it has no leader', [({ leaders }) => leaders.fill(-1)]],
+  ['it cannot be fetched from broker 1: Error: no', [refused]],
+  ['it cannot be fetched from broker 1', [lookingUp('latest')]],
+  ['it waits for the handlers of other partitions', [withBacklog]],
+])('why a partition stands still (%#): %s', (reason, changes) => {
+  const fake = fakeRun()
+  fake.a.buffer.hasBacklog = false
+  for (const change of changes) change(fake)
+  const obstacle = new Progress(fake.run, fake.retries).obstacleOf(fake.a.partition)
+  expect(obstacle?.reason).toEqual(reason && expect.stringContaining(reason))
 })

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { listenerMs, ownOffsetMs, pollMs, Rewinds } from './rewinds'
-import { durationOf, type FakeRun, fakeRun, type Options, pass } from './testing/fake-run'
+import { commit, durationOf, type FakeRun, fakeRun, type Options, pass } from './testing/fake-run'
 
 withFakeTimers()
 
@@ -20,8 +20,7 @@ function expectSoonAfter(actualMs: number, ms: number) {
   expect(actualMs).toBeLessThan(ms + pollMs)
 }
 
-const commit = ({ commits }: FakeRun) =>
-  void commits.commit({ topics: [{ topic: 't', partitions: [{ partition: 0, offset: 5 }] }] })
+const committing = (fake: FakeRun) => void commit(fake, 5)
 const respond = ({ requests }: FakeRun) => void requests[0]!.respond()
 const seek = (id: number) => (fake: FakeRun) => fake.seeks.request(`t-${id}`, 2n)
 const revoke = ({ b }: FakeRun) => (b.partition.phase = 'draining')
@@ -30,8 +29,8 @@ test.each<[string, Options, ((fake: FakeRun) => unknown)[], number, string | nul
   ['nothing happens', {}, [], listenerMs, 'rewind'],
   ['autoCommit is on', { autoCommit: true }, [], 0, null],
   ['a transaction has committed', { takeTransactionOffset: () => 5n }, [], 0, 'rewind'],
-  ['a commit is pending', {}, [commit], listenerMs, null],
-  ['a commit is accepted', {}, [commit, respond], 45, null],
+  ['a commit is pending', {}, [committing], listenerMs, null],
+  ['a commit is accepted', {}, [committing, respond], 45, null],
   ['the partition is sought', {}, [seek(0)], 25, null],
   ['the consumer stops', {}, [({ run }) => run.stop()], 25, 'rewind'],
 ])('how long handlers wait for the listeners of a rebalance if %s', async (_, options, steps, ms, lookup) => {

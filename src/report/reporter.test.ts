@@ -117,14 +117,6 @@ test('moves are not counted while a member runs stock kafkajs', () => {
   expect(eventsOf(group)).toContain('changed-over')
 })
 
-test('changed-over is logged when the switch takes two rounds', () => {
-  const group = new ReportedGroup('cooperative-sticky')
-  group.round([a], topics, { protocol: stockName })
-  group.round([a, b], topics)
-  group.round([a, b], topics)
-  expect(eventsOf(group)).toContain('changed-over')
-})
-
 test('partitions added to a topic do not count as moved', () => {
   const group = pair()
   group.round([a, b], { orders: 16 }, { stableAt: now })

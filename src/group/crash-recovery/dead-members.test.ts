@@ -118,12 +118,6 @@ test('a group of the same name in another cluster neither takes nor destroys a n
   expect(await start(members)).toMatchObject({ last: claims(6, [1]) })
 })
 
-test('notes of another shape are ignored', async () => {
-  for (const memberId of ['', 7]) dies(memberId, null)
-  for (const last of [undefined, { generation: 1 }, claims(2 ** 31, [0]), claims(1, [0.5])]) dies('a', last)
-  expect(await start(new Set('a'))).toMatchObject({ asked: [], last: null, lines: [] })
-})
-
 test('with stateDirectory false nobody is removed, and a directory that cannot be used is logged once', async () => {
   dies('a', claims(7, [0]))
   expect(await start(new Set('a'), { stateDirectory: false })).toMatchObject({ asked: [], lines: [] })
@@ -152,12 +146,16 @@ test.each([
   [claims(0, [0], 't'), 1],
   [claims(-1, [0], 't'), 0],
   [claims(1, [0, -1], 't'), 0],
+  [claims(2 ** 31, [0], 't'), 0],
+  [claims(1, [0.5], 't'), 0],
+  [undefined, 0],
+  [{ generation: 1 }, 0],
   [{ generation: '1', partitions: [] }, 0],
   [{ generation: 1, partitions: [{ topic: 7, partitions: [0] }] }, 0],
   [{ generation: 1, partitions: [{ topic: 't', partitions: 0 }] }, 0],
   [{ generation: 1, partitions: [{ topic: 't', partitions: [0] }, null] }, 0],
 ])('a note with the claims %j removes %d members', async (last, removed) => {
-  const { deadMembers, broker } = finding([{ memberId: 'a', last }])
+  const { deadMembers, broker } = finding(['a', '', 7].map(memberId => ({ memberId, last })))
   await deadMembers.replace(Promise.resolve())
   expect(broker.leaveGroup).toHaveBeenCalledTimes(removed)
 })

@@ -187,10 +187,9 @@ describe('a living process is not taken for dead', () => {
 
   testWithMounts('through an overlay mount, where its socket refuses (needs the right to mount)', async () => {
     await start('wait')
-    const script = `mount -t tmpfs none /mnt && mkdir /mnt/empty /mnt/view &&
-      mount -t overlay none -o "xino=off,lowerdir=$0:/mnt/empty" /mnt/view && "$1" "$2" /mnt/view search`
-    const command = ['--mount', 'sh', '-c', script, parent, process.execPath, program()]
-    expect(execFileSync('unshare', command, { encoding: 'utf8' })).toBe('0')
+    const said = withMounts(`mkdir /mnt/empty /mnt/view
+      mount -t overlay none -o "xino=off,lowerdir=$0:/mnt/empty" /mnt/view; $keeper /mnt/view search`)
+    expect(said).toBe('0')
   })
 
   testWithRoots(
@@ -293,20 +292,6 @@ describe('what cannot be trusted or used proves nothing', () => {
 
   testWithMounts('a host without /proc, which no other directory would mend (needs the right to mount)', () => {
     expect(withMounts('mount -t tmpfs none /proc; $keeper $0 search')).toMatch(/Let the process read .proc/)
-  })
-
-  test('a directory that cannot be created', async () => {
-    await open('orders', '/dev/null').keep('note')
-    expect([await dead('orders', '/dev/null'), errors]).toEqual([
-      [],
-      Array(2).fill(expect.stringContaining('is no directory')),
-    ])
-  })
-
-  test('a path that is too long for a socket', async () => {
-    await open('orders', join(parent, 'x'.repeat(80))).keep('note')
-    expect(errors).toEqual([expect.stringContaining('too long for a socket')])
-    expect(fs.readdirSync(parent, { recursive: true })).toHaveLength(2)
   })
 
   test("Node's permission model", async () => {

@@ -2,8 +2,6 @@ import { expect, jest, test } from '@jest/globals'
 import type { AssignorOptions } from '../../options'
 import { type AssignmentExtension, noAssignmentExtension } from '../../protocol'
 import type { Round } from '../../report/reporter'
-import type { Group, Membership } from '../membership'
-import { Partitions } from '../partitions'
 import { noHandOver } from '../subscription'
 import { after, fakeMember, never, t } from '../testing/fake-group'
 import { timed, withFakeTimers } from '../testing/fake-timers'
@@ -11,73 +9,9 @@ import { HandOver, type HandOverResult } from './hand-over'
 
 withFakeTimers()
 
-/** Makes the `HandOver` of a new member, with a timeout of 1 s. `round(told)` ends a round with the leader's words. */
-function start() {
-  const rejoin = jest.fn()
-  const reporter = { log() {}, handOverTimedOut() {} }
-  const options = { handOverTimeoutMs: 1000, version: '2', onWarmUp: () => new Promise(() => {}) }
-  const partitions = new Partitions()
-  const group = {
-    reporter,
-    partitions,
-    subscription: { isCooperative: true, revoked: [] },
-    coordinator: { instanceId: null },
-  }
-  const handOverChanged = jest.fn()
-  const membership = { options, rejoin, handOverChanged, isActive: true, lastRound: { leaderId: 'a' } }
-  const handOver = new HandOver(membership as unknown as Membership, group as unknown as Group, () => false)
-  const round = (told: Partial<AssignmentExtension>) =>
-    handOver.roundEnded({ generation: 1 } as Round, { ...noAssignmentExtension, ...told }, [])
-  return { handOver, round, rejoin, membership, group }
-}
-
-test('a new member that is told to wait again after its time is up asks for its share, and does not wait for ever', async () => {
-  const { handOver, round, rejoin } = start()
-  round({ waiting: true })
-  await jest.advanceTimersByTimeAsync(500)
-  round({ incoming: [{ topic: 't', partitions: [0], from: 'a', isRevoked: false }] })
-  expect(handOver.announce()?.waiting).toBe(true)
-  await jest.advanceTimersByTimeAsync(500)
-  expect(rejoin).not.toHaveBeenCalled()
-  round({ waiting: true })
-  expect(rejoin).toHaveBeenCalledTimes(1)
-  expect(handOver.announce()?.waiting).toBe(false)
-})
-
-test('a new member reports that it waits, then that it warms up, and offers to wait no more once it has its place', () => {
-  const { handOver, round, membership } = start()
-  const stateAfter = (told: Partial<AssignmentExtension>) => {
-    round(told)
-    return [membership.handOverChanged.mock.lastCall?.[0], handOver.announce()?.waiting]
-  }
-  expect(stateAfter({ waiting: true })).toEqual(['waiting', true])
-  expect(stateAfter({ incoming: [{ topic: 't', partitions: [0], from: 'a', isRevoked: false }] })).toEqual([
-    'warming-up',
-    true,
-  ])
-  expect(stateAfter({})).toEqual([null, false])
-})
-
-test.each<[HandOverResult['outcome'], (member: ReturnType<typeof start>) => unknown]>([
-  ['stopped', ({ handOver }) => handOver.stop()],
-  ['stopped', ({ membership }) => (membership.isActive = false)],
-  ['disabled', ({ membership }) => (membership.options.handOverTimeoutMs = 0)],
-  ['static-member', ({ group }) => Object.assign(group.coordinator, { instanceId: 'pod' })],
-  ['eager', ({ group }) => (group.subscription.isCooperative = false)],
-  ['eager', ({ membership }) => Object.assign(membership.lastRound, { isCooperative: false })],
-  ['unsupported-leader', ({ membership }) => (membership.lastRound.leaderId = '')],
-  ['no-version', ({ membership }) => Object.assign(membership.options, { version: null })],
-])('handOver() returns at once with the outcome %s (%#)', async (outcome, prepare) => {
-  const member = start()
-  member.group.partitions.assign([{ topic: 't', partitions: [0] }], 1)
-  prepare(member)
-  expect(await member.handOver.leave(1000)).toEqual({ outcome, handedOver: {}, remaining: { t: [0] } })
-  expect(member.rejoin).not.toHaveBeenCalled()
-})
-
 /** The `HandOver` of a member of version 2 that holds t-0 and t-1, with a timeout of 1 s. */
-function running(options: AssignorOptions = {}, lastRound: Partial<Round> = {}) {
-  const member = fakeMember({ version: '2', handOverTimeoutMs: 1000, ...options }, lastRound)
+function running(options: AssignorOptions = {}) {
+  const member = fakeMember({ version: '2', handOverTimeoutMs: 1000, ...options })
   const handler = { isFailing: false }
   const handOver = new HandOver(member.membership, member.group, () => handler.isFailing)
   const round = (told: Partial<AssignmentExtension>, rest: Partial<Round> = {}) =>
@@ -109,6 +43,18 @@ test('what a member tells its leader', () => {
     waiting: false,
     warmsUp: true,
   })
+})
+
+test('a new member that is told to wait again after its time is up asks for its share, and does not wait for ever', async () => {
+  const { handOver, round, membership } = running({ onWarmUp: never })
+  round({ waiting: true })
+  await jest.advanceTimersByTimeAsync(500)
+  round({ incoming })
+  expect(handOver.announce()?.waiting).toBe(true)
+  await jest.advanceTimersByTimeAsync(500)
+  expect(membership.rejoinReason).toBeNull()
+  round({ waiting: true })
+  expect([membership.rejoinReason, handOver.announce()?.waiting]).toEqual([saying('handOverTimeoutMs'), false])
 })
 
 test('with handOverTimeoutMs 0 a member takes no part', () => {
@@ -192,6 +138,22 @@ test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => un
   happen(member)
   expect(await timed(leaving)).toMatchObject([{ outcome, handedOver: outcome === 'complete' ? { t: [0, 1] } : {} }, 0])
   expect([member.lines.length, member.membership.rejoinReason]).toEqual([1, 'this member is about to stop'])
+})
+
+test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => unknown]>([
+  ['stopped', ({ handOver }) => handOver.stop()],
+  ['stopped', ({ membership }) => membership.enter('stuck')],
+  ['disabled', ({ membership }) => Object.assign(membership.options, { handOverTimeoutMs: 0 })],
+  ['static-member', ({ coordinator }) => coordinator.open('pod')],
+  ['eager', ({ subscription }) => (subscription.strategies = ['sticky'])],
+  ['eager', ({ membership }) => Object.assign(membership.lastRound!, { isCooperative: false })],
+  ['unsupported-leader', ({ membership }) => Object.assign(membership.lastRound!, { leaderId: '' })],
+  ['no-version', ({ membership }) => Object.assign(membership.options, { version: null })],
+])('handOver() returns at once with the outcome %s (%#)', async (outcome, prepare) => {
+  const member = running()
+  prepare(member)
+  expect(await member.handOver.leave(1000)).toEqual({ outcome, handedOver: {}, remaining: { t: [0, 1] } })
+  expect(member.membership.rejoinReason).toBeNull()
 })
 
 test.each([

@@ -1,29 +1,28 @@
 import { expect, jest, test } from '@jest/globals'
 import type { MemberOptions, WarmUpEvent } from '../../options'
-import type { Reporter } from '../../report/reporter'
 import { after, fakeGroup, never, t } from '../testing/fake-group'
 import { withFakeTimers } from '../testing/fake-timers'
 import { WarmUps } from './warm-up'
 
 withFakeTimers()
 
-/** Makes `WarmUps` with a timeout of 1 s and an `onWarmUp` of 700 ms. `announce(0, 1)` names partitions of `t`. */
-function start() {
+/** Makes `WarmUps` with a timeout of 1 s. `announce([0, 1])` names partitions of `t`. */
+function start(onWarmUp: MemberOptions['onWarmUp']) {
   const calls: WarmUpEvent[] = []
-  const onWarmUp = (event: WarmUpEvent) => new Promise(resolve => calls.push(event) && setTimeout(resolve, 700))
-  const [onReady, handOverTimedOut] = [jest.fn(), jest.fn()]
-  const options = { onWarmUp, handOverTimeoutMs: 1000 } as unknown as MemberOptions
-  const warmUps = new WarmUps(options, { handOverTimedOut } as unknown as Reporter, onReady)
-  const announce = (...partitions: number[]) =>
-    warmUps.update([{ topic: 't', partitions, from: 'a', isRevoked: false }], [])
-  return { warmUps, announce, calls, onReady, handOverTimedOut }
+  const noted = onWarmUp && ((event: WarmUpEvent) => calls.push(event) && onWarmUp(event))
+  const { membership, reporter, lines } = fakeGroup({ handOverTimeoutMs: 1000, onWarmUp: noted })
+  const onReady = jest.fn()
+  const warmUps = new WarmUps(membership.options, reporter, onReady)
+  const announce = (partitions: number[], isRevoked = false, from = 'a') =>
+    warmUps.update([{ topic: 't', partitions, from, isRevoked }], [])
+  return { warmUps, announce, calls, onReady, lines }
 }
 
 test('a second onWarmUp for the same partitions does not prolong the hand-over', async () => {
-  const { announce, calls, onReady, handOverTimedOut } = start()
-  announce(0, 1)
+  const { announce, calls, onReady, lines } = start(() => after(700))
+  announce([0, 1])
   await jest.advanceTimersByTimeAsync(600)
-  announce(0, 2)
+  announce([0, 2])
   await jest.advanceTimersByTimeAsync(399)
   expect(calls.map(({ partitions, signal }) => [partitions.t, signal.aborted])).toEqual([
     [[0, 1], true],
@@ -32,40 +31,22 @@ test('a second onWarmUp for the same partitions does not prolong the hand-over',
   expect(onReady).not.toHaveBeenCalled()
   await jest.advanceTimersByTimeAsync(1)
   expect(onReady).toHaveBeenCalledTimes(1)
-  expect(handOverTimedOut).toHaveBeenCalledTimes(1)
+  expect(lines).toMatchObject([timedOut])
   expect(calls[1]!.signal.aborted).toBe(true)
-})
-
-test('a warm-up that is no longer needed is aborted, and no longer counts as running', async () => {
-  const { warmUps, announce, calls } = start()
-  announce(0)
-  await jest.advanceTimersByTimeAsync(1)
-  expect(warmUps.isRunning).toBe(true)
-  announce()
-  expect([warmUps.isRunning, calls[0]!.signal.aborted]).toEqual([false, true])
 })
 
 test.each([
   [[{ name: 't-0' }], false],
   [[], true],
 ])('a finished warm-up is aborted only if none of its partitions arrives: %j', async (gained, isAborted) => {
-  const { warmUps, announce, calls } = start()
-  announce(0, 1)
+  const { warmUps, announce, calls } = start(() => after(700))
+  announce([0, 1])
   await jest.advanceTimersByTimeAsync(700)
-  announce(0, 1)
+  announce([0, 1])
   warmUps.update([], gained)
-  announce()
+  announce([])
   expect(calls.map(({ signal }) => signal.aborted)).toEqual([isAborted])
 })
-
-function reporting(onWarmUp: MemberOptions['onWarmUp']) {
-  const { membership, reporter, lines } = fakeGroup({ handOverTimeoutMs: 1000, ...(onWarmUp && { onWarmUp }) })
-  const onReady = jest.fn()
-  const warmUps = new WarmUps(membership.options, reporter, onReady)
-  const announce = (partitions: number[], isRevoked = false, from = 'a') =>
-    warmUps.update([{ topic: 't', partitions, from, isRevoked }], [])
-  return { warmUps, announce, onReady, lines }
-}
 
 const timeout = { event: 'hand-over-timeout', waitingFor: 'warm-up', timeoutMs: 1000 }
 const timedOut = {
@@ -84,7 +65,7 @@ test.each<[string, MemberOptions['onWarmUp'], object[]]>([
     [timedOut],
   ],
 ])('a member becomes ready once if onWarmUp %s', async (_, onWarmUp, logged) => {
-  const { warmUps, announce, onReady, lines } = reporting(onWarmUp)
+  const { warmUps, announce, onReady, lines } = start(onWarmUp)
   announce([0, 1])
   expect(warmUps.lists).toEqual({ incoming: t(0, 1), warming: onWarmUp ? t(0, 1) : [] })
   await jest.advanceTimersByTimeAsync(2000)
@@ -98,8 +79,7 @@ test.each<[string, MemberOptions['onWarmUp'], object[]]>([
 })
 
 test('an arrival has its last owner, and the times of its announcement, readiness and revocation', async () => {
-  const onWarmUp = jest.fn((_event: WarmUpEvent) => after<void>(5))
-  const { warmUps, announce } = reporting(onWarmUp)
+  const { warmUps, announce, calls } = start(() => after(5))
   for (const [partitions, isRevoked] of [
     [[0], false],
     [[0, 1], true],
@@ -112,15 +92,15 @@ test('an arrival has its last owner, and the times of its announcement, readines
     { from: 'b', announcedAt: 10, readyAt: 15, revokedAt: 20 },
     { from: 'b', announcedAt: 20, readyAt: null, revokedAt: 20 },
   ])
-  expect([onWarmUp.mock.calls.length, warmUps.isExpecting]).toEqual([1, false])
+  expect([calls.length, warmUps.isExpecting]).toEqual([1, false])
 })
 
 test('each partition is warmed up once, and a finished call stays valid while any of its partitions is coming', async () => {
-  const { warmUps, announce, calls } = start()
-  announce(0, 1)
-  announce(0, 1)
+  const { warmUps, announce, calls } = start(() => after(700))
+  announce([0, 1])
+  announce([0, 1])
   await jest.advanceTimersByTimeAsync(700)
-  announce(1, 2)
+  announce([1, 2])
   await jest.advanceTimersByTimeAsync(1)
   const states = () => calls.map(({ partitions, signal }) => `${partitions.t} ${signal.aborted}`)
   expect([warmUps.isRunning, states()]).toEqual([true, ['0,1 false', '2 false']])

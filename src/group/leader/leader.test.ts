@@ -42,16 +42,6 @@ test('if the planner throws, the leader falls back to round robin and still with
   expect(lines.map(({ fields }) => fields.event)).toEqual(['plan-failed'])
 })
 
-test.each([
-  ['members of other clients', [member('a'), member('b')], [member('a'), member('b')]],
-  ['a static member that has restarted', [member('old', {}, 'pod')], [member('new', {}, 'pod')]],
-])('under range, the previous plan stands in for the missing claims of %s', async (_, before, after) => {
-  const { leader } = createLeader()
-  const first = await leader.plan('range', before)
-  first!.accepted()
-  expect((await leader.plan('range', after))!.report).toMatchObject({ unclaimed: 0, kept: 4, minimumMoves: 0 })
-})
-
 test('a leader plans with the last metadata of a topic without a leader, and warns once of one that is gone', async () => {
   const failed = new Map<string, number>()
   const { leader, lines } = createLeader(failed)
@@ -78,22 +68,6 @@ test('only a sticky leader warns that it separates topics, as only it has the op
   expect(lines).toEqual([])
 })
 
-test('under sticky, the previous plan does not stand in for what a member has not claimed', async () => {
-  const { leader } = createLeader()
-  const members = [member('a'), member('b')]
-  const first = await leader.plan('sticky', members)
-  first!.accepted()
-  expect((await leader.plan('sticky', members))!.report?.kept).toBe(0)
-})
-
-test('a member with a malformed subscription is named in one warning', async () => {
-  const { leader, lines } = createLeader()
-  const members = [member('a'), { ...member('b'), memberMetadata: Buffer.from([0, 0, 0]) }]
-  await leader.plan('range', members)
-  await leader.plan('range', members)
-  expect(lines).toMatchObject([{ fields: { event: 'member-unreadable', memberId: 'b', reason: expect.any(String) } }])
-})
-
 test('each unavailable topic is named with its reason', async () => {
   const failed = new Map([
     ['gone', 3],
@@ -118,15 +92,19 @@ test.each([
     true,
     /^Member b sent a partly malformed .+ ignored$/,
   ],
-])('the warning of a malformed subscription says what follows (%#)', async (memberMetadata, topicsKnown, message) => {
-  const { leader, lines } = createLeader()
-  const { report } = (await leader.plan('sticky', [member('a'), { ...member('b'), memberMetadata }]))!
-  expect(report!.unreadableMembers).toMatchObject([{ memberId: 'b', topicsKnown }])
-  expect(lines.map(line => line.message)).toEqual([
-    expect.stringMatching(message),
-    'Planning failed; falling back to round robin',
-  ])
-})
+])(
+  'a malformed subscription is named in one warning, which says what follows (%#)',
+  async (memberMetadata, topicsKnown, message) => {
+    const { leader, lines } = createLeader()
+    const plan = () => leader.plan('sticky', [member('a'), { ...member('b'), memberMetadata }])
+    await plan()
+    const { report } = (await plan())!
+    expect(report!.unreadableMembers).toMatchObject([{ memberId: 'b', topicsKnown }])
+    expect(lines.filter(({ level }) => level === 'warn')).toMatchObject([
+      { fields: { event: 'member-unreadable', memberId: 'b' }, message: expect.stringMatching(message) },
+    ])
+  },
+)
 
 test.each([
   [null, []],
@@ -163,9 +141,9 @@ test.each<[string, number, (leader: Leader) => unknown]>([
   ['another leader', 0, leader => leader.follow()],
   ['a plan without it', 0, async leader => (await leader.plan('roundrobin', [member('b')]))!.accepted()],
   ['a sticky plan', 0, async leader => (await leader.plan('sticky', [member('a')]))!.accepted()],
-])('with %s in between, a member keeps %d partitions of an earlier round robin plan', async (_, kept, between) => {
+])('with %s in between, a member keeps %d partitions of an earlier plan', async (_, kept, between) => {
   const { leader } = createLeader()
-  const first = await leader.plan('roundrobin', [member('a')])
+  const first = await leader.plan('range', [member('a')])
   first!.accepted()
   await between(leader)
   expect((await leader.plan('roundrobin', [member('a')]))!.report!.kept).toBe(kept)

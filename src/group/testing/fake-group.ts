@@ -108,12 +108,12 @@ export const pretend = (coordinator: Coordinator, identity: { memberId?: string;
   Object.assign(Reflect.get(coordinator, 'own'), identity)
 
 /** Like `fakeGroup`, but as the member `a`, which has got t-0 and t-1 from the leader `b` in generation 1. */
-export function fakeMember(options: AssignorOptions = {}, round: Partial<Round> = {}) {
+export function fakeMember(options: AssignorOptions = {}) {
   const member = fakeGroup(options)
   pretend(member.coordinator, { memberId: 'a', generation: 1 })
   member.membership.enter('consuming')
   member.membership.joinGroupSent(member.membership.sessionMs)
-  member.membership.synced({ generation: 1, leaderId: 'b', isCooperative: true, ...round } as Round)
+  member.membership.synced({ generation: 1, leaderId: 'b', isCooperative: true } as Round)
   member.partitions.assign(t(0, 1), 1)
   return member
 }
