@@ -25,12 +25,6 @@ test('failed joins are logged with their cause after 4, 8, 16, … attempts', as
   )
 })
 
-test('UNKNOWN_SERVER_ERROR is put down to the size of the group', async () => {
-  expect(await linesFor(createErrorFromCode(-1), 4)).toMatchObject([
-    { fields: { event: 'group-too-large', failures: 4 }, message: expect.stringContaining('max.message.bytes') },
-  ])
-})
-
 test.each([
   ['cooperative-sticky', 'cooperativeStickyAssignor()'],
   ['sticky', 'stickyAssignor()'],

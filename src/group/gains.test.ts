@@ -2,8 +2,7 @@ import { expect, test } from '@jest/globals'
 import type { PartitionMetadata } from '../cluster/requests'
 import { stockName } from '../report/rebalance-report'
 import { Gains } from './gains'
-
-const t = (...partitions: number[]) => [{ topic: 't', partitions }]
+import { t } from './testing/fake-group'
 
 /** A member that got partitions 0 and 1 of four in its first round, and has revoked partition 2. */
 function member(protocol: string) {

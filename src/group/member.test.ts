@@ -20,11 +20,9 @@ import {
   synced,
   t,
 } from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
+import { pass, timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
-
-const pass = (ms: number) => jest.advanceTimersByTimeAsync(ms)
 
 /** A cooperative member that each round assigns t-0 and t-1. `reasons()` lists why it has joined. */
 function create(options: AssignorOptions = {}) {

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals'
 import { claimsOf, decodeSubscription } from '../protocol'
 import { stockName } from '../report/rebalance-report'
-import { holdsPartitions, noHandOver, type Subscription, strategyOf } from './subscription'
-import { fakeGroup, fakeMember, groupMember, metadata, t } from './testing/fake-group'
+import { noHandOver, type Subscription, strategyOf } from './subscription'
+import { fakeGroup, fakeMember, metadata, t } from './testing/fake-group'
 
 const sent = (subscription: Subscription, name: string) => decodeSubscription(subscription.under(name).metadata)
 const claims = (subscription: Subscription, name: string) => claimsOf(sent(subscription, name), name)
@@ -62,13 +62,4 @@ test('a member names its revoked partitions and the co-partitioned lists that it
   expect(head()).toEqual([255, 255, 255, 255])
   partitions.giveUp(partitions.held)
   expect(head()).toEqual([0, 0, 0, 0])
-})
-
-test('a member holds partitions if it lists one in any topic', () => {
-  const lists = [[], t(), [...t(), { topic: 'u', partitions: [0] }]]
-  expect(lists.map(ownedPartitions => holdsPartitions(groupMember('a', { ownedPartitions })))).toEqual([
-    false,
-    false,
-    true,
-  ])
 })

@@ -2,14 +2,13 @@ import { expect, jest, test } from '@jest/globals'
 import { topicErrors } from '../cluster/requests'
 import type { Group } from './membership'
 import { Partitions } from './partitions'
-import { withFakeTimers } from './testing/fake-timers'
+import { pass, withFakeTimers } from './testing/fake-timers'
 import { TopicWatch } from './topic-watch'
 import { type TopicRacks, withoutRacks } from './topics'
 
 withFakeTimers()
 
 const maxAgeMs = 10_000
-const pass = (ms: number) => jest.advanceTimersByTimeAsync(ms)
 
 /** Makes a `TopicWatch` of a cluster whose topics the test changes in `found`. A response takes 10 ms. */
 function start(counts: Record<string, number>) {

@@ -1,12 +1,10 @@
-import { expect, jest, test } from '@jest/globals'
-import type { Broker } from '../cluster/requests'
-import type { Coordinator } from './coordinator'
-import { Topics } from './topics'
+import { expect, test } from '@jest/globals'
+import type { MetadataResponse } from '../cluster/requests'
+import { fakeGroup } from './testing/fake-group'
 
 function start(brokers: { nodeId: number; rack: string | null }[], topicMetadata: object[]) {
-  const metadata = jest.fn(async (_topics: string[]) => ({ brokers, topicMetadata }))
-  const sendWithRetries = (request: (broker: Broker) => unknown) => request({ metadata } as unknown as Broker)
-  return { topics: new Topics({ sendWithRetries } as Coordinator), metadata }
+  const { topics, broker } = fakeGroup()
+  return { topics, metadata: broker.metadata.mockResolvedValue({ brokers, topicMetadata } as MetadataResponse) }
 }
 
 test('each topic without partitions has an error code, and an illegal name is never sent', async () => {

@@ -1,9 +1,9 @@
 import { expect, jest, test } from '@jest/globals'
 import { backoffMs } from '../cluster/failures'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { BrokerFetcher, lingerMs, overdueMs, shortWait, timerErrorMs } from './broker-fetcher'
-import { fakeRun, kafkaError, type Options, pass, records } from './testing/fake-run'
+import { fakeRun, kafkaError, type Options, records } from './testing/fake-run'
 
 withFakeTimers()
 

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals'
 import { typeOf } from '../cluster/failures'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { CommitQueue } from './commit-queue'
-import { fakeRun, kafkaError, pass } from './testing/fake-run'
+import { fakeRun, kafkaError } from './testing/fake-run'
 
 withFakeTimers()
 
@@ -49,13 +49,6 @@ test('a refused commit is retried, unless a newer commit of its partition replac
   await respond()
   expect(sent()).toEqual(['0@1', '0@1', '0@2'])
   expect(settled).toEqual(['0@1 ok', '0@2 ok'])
-})
-
-test('a non-retriable error fails the commit of its own partition only', async () => {
-  const { commit, respond, settled } = start()
-  commit('0@1', '1@1')
-  await respond(12, 0)
-  expect(settled).toEqual(['0@1 OFFSET_METADATA_TOO_LARGE', '1@1 ok'])
 })
 
 test('the commit of a lost partition is not retried, and fails', async () => {

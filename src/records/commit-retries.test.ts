@@ -1,9 +1,9 @@
 import { expect, jest, test } from '@jest/globals'
 import { backoffMs, typeOf } from '../cluster/failures'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { duringRebalanceMs, failuresToLog } from './commit-queue'
-import { commit, durationOf, type FakeRun, fakeRun, kafkaError, pass } from './testing/fake-run'
+import { commit, durationOf, type FakeRun, fakeRun, kafkaError } from './testing/fake-run'
 
 withFakeTimers()
 
@@ -81,13 +81,14 @@ test('the commit of a partition that is lost during a back-off is rejected at on
 
 test('commits that fail one after another are retried in one request, and only accepted ones are announced', async () => {
   const fake = fakeRun()
-  for (const partition of [0, 1]) void commit(fake, 1, partition)
+  const outcomes = Promise.all([0, 1].map(partition => commit(fake, 1, partition)))
   for (const request of [...fake.requests]) {
     await request.fail(kafkaError(16))
     await pass(backoffMs(1) / 2)
   }
   expect(fake.sentCommits()).toEqual(['0@1', '1@1', '0@1 1@1'])
   await fake.requests[2]!.respond({ error: kafkaError(12) }, {})
+  expect(await outcomes).toEqual(['OFFSET_METADATA_TOO_LARGE', 'ok'])
   const topics = [{ topic: 't', partitions: [{ partition: 1, offset: 1 }] }]
   expect([fake.events.committed.mock.calls, fake.a.committed, fake.b.committed]).toEqual([[[{ topics }]], 0n, 1n])
 })

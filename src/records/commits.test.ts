@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { maxWaitMs, overdueMs } from './commits'
-import { commit, durationOf, type FakeRun, fakeRun, kafkaError, pass } from './testing/fake-run'
+import { commit, durationOf, type FakeRun, fakeRun, kafkaError } from './testing/fake-run'
 
 withFakeTimers()
 

@@ -1,8 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
 import { Partition } from '../group/partitions'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { ConsumeLoop, startOffsetsMs } from './consume-loop'
-import { durationOf, fakeRun, type Options, pass, records } from './testing/fake-run'
+import { durationOf, fakeRun, type Options, records } from './testing/fake-run'
 
 withFakeTimers()
 

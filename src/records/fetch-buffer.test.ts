@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals'
-import { withFakeTimers } from '../group/testing/fake-timers'
-import { fakeRun, pass, records } from './testing/fake-run'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { fakeRun, records } from './testing/fake-run'
 
 withFakeTimers()
 

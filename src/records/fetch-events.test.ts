@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { FetchEvents } from './fetch-events'
-import { fakeRun, type Options, pass, records } from './testing/fake-run'
+import { fakeRun, type Options, records } from './testing/fake-run'
 
 withFakeTimers()
 

@@ -1,9 +1,9 @@
 import { expect, jest, test } from '@jest/globals'
 import type { EachBatchPayload } from 'kafkajs'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { graceMs, HandlerTurn, turnMs, yieldMs } from './handlers'
-import { type FakeRun, fakeRun, type Options, pass, records } from './testing/fake-run'
+import { type FakeRun, fakeRun, type Options, records } from './testing/fake-run'
 
 withFakeTimers()
 

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals'
 import { backoffMs, connectionClosed } from '../cluster/failures'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { firstCommitMs, overdueMs, Positions } from './positions'
 import type { PartitionState } from './state'
-import { commit, type FakeRun, fakeRun, kafkaError, type Options, pass, records } from './testing/fake-run'
+import { commit, type FakeRun, fakeRun, kafkaError, type Options, records } from './testing/fake-run'
 
 withFakeTimers()
 

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { listenerMs, ownOffsetMs, pollMs, Rewinds } from './rewinds'
-import { commit, durationOf, type FakeRun, fakeRun, type Options, pass } from './testing/fake-run'
+import { commit, durationOf, type FakeRun, fakeRun, type Options } from './testing/fake-run'
 
 withFakeTimers()
 

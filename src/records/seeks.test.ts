@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import type { PartitionState } from './state'
-import { type FakeRun, fakeRun, pass } from './testing/fake-run'
+import { type FakeRun, fakeRun } from './testing/fake-run'
 
 withFakeTimers()
 

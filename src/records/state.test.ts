@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
-import { fakeRun, pass } from './testing/fake-run'
+import { fakeRun } from './testing/fake-run'
 
 withFakeTimers()
 

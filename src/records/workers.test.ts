@@ -1,9 +1,9 @@
 import { expect, jest, test } from '@jest/globals'
 import type { EachBatchPayload, EachMessagePayload } from 'kafkajs'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { overdueMs } from './commits'
 import { graceMs, turnMs } from './handlers'
-import { fakeRun, type Options, pass, records } from './testing/fake-run'
+import { fakeRun, type Options, records } from './testing/fake-run'
 import { Workers } from './workers'
 
 withFakeTimers()

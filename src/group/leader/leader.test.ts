@@ -1,9 +1,8 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import { expect, test } from '@jest/globals'
 import { topicErrors } from '../../cluster/requests'
-import { decodeAssignment, encodeSubscription } from '../../protocol'
+import { decodeAssignment } from '../../protocol'
 import { timers } from '../../timing'
-import { toBuffer } from '../subscription'
 import { fakeGroup, groupMember, t } from '../testing/fake-group'
 import { ReportedGroup } from '../testing/reported-group'
 import { Leader } from './leader'
@@ -28,9 +27,8 @@ function createLeader(failed = new Map<string, number>()) {
 
 const orders = (...partitions: number[]) => [{ topic: 'orders', partitions }]
 const member = (memberId: string, claims = {}, groupInstanceId: string | null = null) => ({
-  memberId,
+  ...groupMember(memberId, { topics: ['orders'], ...claims }),
   groupInstanceId,
-  memberMetadata: toBuffer(encodeSubscription({ topics: ['orders'], ...claims })),
 })
 
 test('if the planner throws, the leader falls back to round robin and still withholds held partitions', async () => {

@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals'
 import { plan } from '../../planner'
 import type { Plan } from '../../planner/types'
 import { runAtOnce } from '../../planner/work'
+import { t } from '../testing/fake-group'
 import { type MemberHistory, Owners } from './owners'
 
-const t = (...partitions: number[]) => [{ topic: 't', partitions }]
 const member = (memberId: string, generation: number | null, says: Partial<MemberHistory> = {}): MemberHistory => ({
   memberId,
   topics: ['t'],

@@ -15,6 +15,8 @@ export function withFakeTimers(options?: { now: number }): void {
   })
 }
 
+export const pass = (ms = 0) => jest.advanceTimersByTimeAsync(ms)
+
 /** Runs the fake timers until `promise` has settled. Returns its value, and the ms that this took. */
 export async function timed<Value>(promise: Promise<Value>): Promise<[Value, number]> {
   const start = timers.now()

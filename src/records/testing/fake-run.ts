@@ -1,6 +1,7 @@
 import { jest } from '@jest/globals'
 import type { ByTopic, FetchedPartition, FetchSettings } from '../../cluster/requests'
 import { Partition } from '../../group/partitions'
+import { pass } from '../../group/testing/fake-timers'
 import { Condition } from '../../timing'
 import { Commits } from '../commits'
 import { Retries } from '../retries'
@@ -11,8 +12,6 @@ import { PartitionState, RunState } from '../state'
 export const kafkaError: (code: number) => Error = require('kafkajs/src/protocol/error').createErrorFromCode
 
 const retrier = require('kafkajs/src/retry')({ retries: 3, initialRetryTime: 100, maxRetryTime: 100, factor: 0 })
-
-export const pass = (ms = 0) => jest.advanceTimersByTimeAsync(ms)
 
 /** A partition's part of a Fetch response, with the records from `from` up to `to`. Each has 10 bytes. */
 export const records = (from: number, to: number, rest: Partial<FetchedPartition> = {}): FetchedPartition => ({
