@@ -1,4 +1,4 @@
-import { retriableError, typeOf } from '../cluster/failures'
+import { backoffMs, kindOf, retriableError, typeOf } from '../cluster/failures'
 import { type Address, byName, byTopic, type Connection, errorOf, type FetchedPartition } from '../cluster/requests'
 import { now, whileOverdue } from '../timing'
 import { fetchBudget } from './fetch-budget'
@@ -64,6 +64,8 @@ export class BrokerFetcher {
   private leftOutAt: number | null = null
   /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last one succeeded. */
   private retryAt = 0
+  /** How many short polls in a row could not reach the broker, and when the next one may be sent. */
+  private shortPolls = { failures: 0, retryAt: 0 }
   /** How many responses in a row have come early and empty, and until when no Fetch is sent for that reason. */
   private early = { count: 0, pausedUntil: 0 }
   private isClosed = false
@@ -93,7 +95,7 @@ export class BrokerFetcher {
   }
 
   private get canSend(): boolean {
-    if (this.main.inFlight && this.second.inFlight) return false
+    if (this.main.inFlight && (this.second.inFlight || !this.run.isDueOrWake(this.shortPolls.retryAt))) return false
     return this.run.isDueOrWake(Math.max(this.retryAt, this.early.pausedUntil))
   }
 
@@ -212,6 +214,7 @@ export class BrokerFetcher {
       const hasRecords = [...offsets].some(([{ name }, offset]) => advances(results.get(name), offset))
       this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
       this.retryAt = 0
+      if (via === this.second) this.shortPolls.failures = 0
       const hasNews = hasRecords || [...results.values()].some(({ error }) => error)
       this.pace(hasNews || size.minBytes <= 0 ? 0 : sentAt + maxWaitTime - now())
       for (const state of current()) {
@@ -222,10 +225,14 @@ export class BrokerFetcher {
         else state.backoff.error = errorOf(result)
       }
     } catch (error) {
-      for (const state of current()) {
-        this.failed(state, error)
-        this.retryAt = Math.max(this.retryAt, state.retryAt)
-      }
+      // Only the second connection backs off then. Partitions that did would miss every long poll, which may still work.
+      if (via === this.second && kindOf(error) === 'unreachable')
+        this.shortPolls.retryAt = now() + backoffMs(++this.shortPolls.failures)
+      else
+        for (const state of current()) {
+          this.failed(state, error)
+          this.retryAt = Math.max(this.retryAt, state.retryAt)
+        }
     }
     via.inFlight = null
     this.respondedAt = now()

@@ -144,6 +144,20 @@ export default {
   'the group does not wait for a member whose connection for commits cannot be opened again':
     rebalancesWithout('OffsetCommit'),
 
+  'gained partitions are read while new connections are refused': async testbed => {
+    const sim = testbed({ partitions: 4 })
+    const service = await sim.start()
+    const other = await sim.start()
+    await sleep(10_000)
+    sim.stream(5000)
+    // By then the second connection for fetching has been closed as idle.
+    await sleep(130_000)
+    sim.network.refusals.set(service.name, sim.now + 60_000)
+    await other.consumer.disconnect()
+    await sleep(70_000)
+    sim.check('longestWait', sim.longestWait(), below(6000))
+  },
+
   'a long round survives while new connections are refused': withoutStock(async testbed => {
     const sim = testbed({ partitions: 6 })
     const { service, revoked } = await startCountingRevocations(sim)
