@@ -40,8 +40,8 @@ export async function checkAssignment(
 function membersOf(group: GroupDescription | undefined, protocol: string, ownId: string) {
   const members = group?.members ?? []
   if (!members.some(({ memberId }) => memberId === ownId)) throw new Error('the response does not list this member')
-  if (members.every(({ memberAssignment }) => !memberAssignment?.length))
-    throw new Error('the response has no assignments')
+  if (!members.some(({ memberAssignment, memberMetadata }) => memberAssignment?.length && memberMetadata?.length))
+    throw new Error('the response lacks the assignments or the subscriptions')
   const names = new NameTable()
   return members.map(({ memberId, memberMetadata, memberAssignment }) => {
     const subscription = decodeSubscription(memberMetadata, names)

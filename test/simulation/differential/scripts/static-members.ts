@@ -5,6 +5,13 @@ import { below, quick, range, sleep, sum } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
+const omits =
+  (field: string) =>
+  ({ cluster }: Testbed) => {
+    const none = { [field]: Buffer.alloc(0) }
+    cluster.distortGroup = group => ({ ...group, members: group.members.map(each => ({ ...each, ...none })) })
+  }
+
 /** The ways in which a broker can fail at DescribeGroups. */
 const obstacles: Record<string, (sim: Testbed, service: Service) => void> = {
   lacks: ({ cluster }) => (cluster.describesGroups = false),
@@ -12,10 +19,8 @@ const obstacles: Record<string, (sim: Testbed, service: Service) => void> = {
   'says NOT_COORDINATOR to': ({ cluster }) =>
     (cluster.distortGroup = group => ({ ...group, error: errors.notCoordinator })),
   'lists no members in': ({ cluster }) => (cluster.distortGroup = group => ({ ...group, members: [] })),
-  'lists no assignments in': ({ cluster }) => {
-    const none = Buffer.alloc(0)
-    cluster.distortGroup = group => ({ ...group, members: group.members.map(each => ({ ...each, assignment: none })) })
-  },
+  'lists no assignments in': omits('assignment'),
+  'lists no subscriptions in': omits('metadata'),
   'hangs up at': (_, { process }) =>
     (process.lossOf = api => (api === 'DescribeGroups' ? { what: 'request' } : undefined)),
   ignores: (_, { process }) =>
@@ -97,6 +102,27 @@ export default {
     await follower.start()
     await sleep(10_000)
     sim.check('partitions', sum(pods.map(({ status }) => status!.partitions)), 10)
+  }),
+
+  'a deploy of static members that adds coPartitioned ends with whole units': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 4 })
+    sim.createTopic('payments', 4)
+    const start = (pod: number, coPartitioned?: string[][]) =>
+      sim.start({}, { assignor: { groupInstanceId: `pod-${pod}`, coPartitioned } })
+    const pods: Service[] = []
+    for (const pod of range(3)) pods.push(await start(pod))
+    await sleep(10_000)
+    for (const pod of range(3)) {
+      await pods[pod]!.consumer.disconnect()
+      pods[pod] = await start(pod, [['orders', 'payments']])
+    }
+    await sleep(15_000)
+    const assignments = pods.map(each => each.emitted('GROUP_JOIN').at(-1)!.memberAssignment)
+    sim.check(
+      'orders',
+      assignments.map(each => each.orders),
+      assignments.map(each => each.payments),
+    )
   }),
 
   'a static member that dies in a release leaves no partition unread, though a DescribeGroups is lost': withoutStock(
