@@ -4,7 +4,7 @@ import type { Address, Broker, Connection } from '../cluster/requests'
 import { now, whileOverdue, within } from '../timing'
 
 /** While a request is unanswered, FindCoordinator is sent at this interval in case of a failover. */
-const overdueMs = 1000
+export const overdueMs = 1000
 /** While a JoinGroup or SyncGroup is unanswered, a request at this interval checks that the coordinator is still up. */
 const livenessMs = 3000
 

@@ -2,7 +2,18 @@ import { expect, jest, test } from '@jest/globals'
 import type { Cluster } from '../cluster/cluster'
 import { backoffMs, connectionClosed } from '../cluster/failures'
 import { Coordinator, isOfInstance } from './coordinator'
-import { after, type FakeGroup, fakeGroup, fakeMember, joined, kafkaError, never, pretend } from './testing/fake-group'
+import { overdueMs } from './coordinator-connections'
+import {
+  after,
+  type FakeGroup,
+  fakeGroup,
+  fakeMember,
+  host,
+  joined,
+  kafkaError,
+  never,
+  pretend,
+} from './testing/fake-group'
 import { timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
@@ -113,6 +124,15 @@ test('an abandoned JoinGroup does not count as a failure of the coordinator', as
   expect(member.broker.findGroupCoordinator).toHaveBeenCalledTimes(1)
 })
 
+test('a request that a frozen coordinator does not answer fails once it is overdue, if another has taken over', async () => {
+  const { coordinator, broker } = fakeMember()
+  await coordinator.heartbeat()
+  broker.heartbeat.mockImplementation(never)
+  broker.findGroupCoordinator.mockResolvedValue({ coordinator: host(2) })
+  expect(await timed(coordinator.heartbeat().catch(() => 'failed'))).toEqual(['failed', expect.closeTo(overdueMs, -1)])
+  expect(coordinator).toMatchObject({ address: 'kafka2:9092', mayHaveReloaded: true })
+})
+
 test.each([
   ['is repeated after half a session', fakeMember, false, 15_000],
   ['is repeated without a member id too', fakeGroup, true, 15_000],
@@ -126,6 +146,13 @@ test.each([
   expect(member.broker.findGroupCoordinator.mock.calls.length).toBeGreaterThan(2)
   expect(await timed(joining)).toEqual([joined, expect.closeTo(1, -1)])
   expect(member.coordinator).toMatchObject({ hasUnansweredJoin: false, memberId: 'a', generation: 1 })
+})
+
+test('a member joins with the id that it is issued, but does not ask for ids without end', async () => {
+  const member = fakeGroup()
+  member.broker.joinGroup.mockRejectedValue({ memberId: 'issued' })
+  await expect(join(member)).rejects.toMatchObject({ retriable: true, message: expect.stringContaining('member id') })
+  expect(member.broker.joinGroup.mock.calls.map(([{ memberId }]) => memberId)).toEqual(['', 'issued'])
 })
 
 test.each([

@@ -3,7 +3,7 @@ import { backoffMs } from '../cluster/failures'
 import { now } from '../timing'
 import { Heartbeats, minHeartbeatMs } from './heartbeats'
 import { type FakeGroup, fakeMember, kafkaError, pretend } from './testing/fake-group'
-import { withFakeTimers } from './testing/fake-timers'
+import { timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
 
@@ -89,4 +89,16 @@ test('a failed heartbeat is retried after a back-off, which a success resets, an
   const expected = [1000, backoffMs(1), backoffMs(2), 1000, backoffMs(1)].map(ms => (at += ms))
   await jest.advanceTimersByTimeAsync(at)
   expect([dueAt, notify.mock.calls.length]).toEqual([expected, 2])
+})
+
+test('no heartbeat is sent without a generation or after a stop, which leaves no timer', async () => {
+  const { broker, coordinator, membership, running } = start(({ coordinator }) =>
+    pretend(coordinator, { generation: -1 }),
+  )
+  await jest.advanceTimersByTimeAsync(1000)
+  pretend(coordinator, { generation: 0 })
+  await jest.advanceTimersByTimeAsync(1000)
+  membership.enter('out')
+  await timed(running)
+  expect([broker.heartbeat.mock.calls, jest.getTimerCount()]).toMatchObject([[[{ groupGenerationId: 0 }]], 0])
 })

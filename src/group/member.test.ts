@@ -8,7 +8,18 @@ import { StateDirectory } from './crash-recovery/state-directory'
 import { betweenRoundsMs, Member, secondRoundMs } from './member'
 import { catchUpMs } from './membership'
 import { commitTimeoutMs } from './ownership'
-import { after, fakeConsumer, fakeGroup, groupMember, joined, kafkaError, never, synced, t } from './testing/fake-group'
+import {
+  after,
+  fakeConsumer,
+  fakeGroup,
+  groupMember,
+  joined,
+  kafkaError,
+  metadata,
+  never,
+  synced,
+  t,
+} from './testing/fake-group'
 import { pass, timed, withFakeTimers } from './testing/fake-timers'
 
 withFakeTimers()
@@ -162,6 +173,14 @@ test.each([
   },
 )
 
+test('a leaving member ends its hand-over at the next heartbeat if its handler keeps failing', async () => {
+  const { member, consumer, broker } = await started({ version: '1' })
+  broker.describeGroups.mockImplementation(never)
+  const leaving = member.handOver.leave(5000)
+  consumer.keepsFailing.mockReturnValue(true)
+  expect((await timed(leaving))[0].outcome).toBe('failing')
+})
+
 test('a stop commits, leaves, logs that, and leaves no timer behind', async () => {
   const { member, consumer, coordinator, membership, linesOf } = await started()
   expect([await timed(member.stop()), jest.getTimerCount()]).toEqual([[undefined, 0], 0])
@@ -231,6 +250,24 @@ test('slow files delay a start and a stop only briefly, and only the first join 
   expect([await timed(member.stop()), findDead.mock.calls.length]).toEqual([[undefined, patienceMs], 1])
 })
 
+test.each([
+  ['cooperative-sticky', 2],
+  ['sticky', 1],
+])('a %s member that is asked to rejoin while a handler is busy has joined %d times', async (strategy, joins) => {
+  const { membership, subscription, busy, reasons } = await started()
+  subscription.strategies = [strategy]
+  await pass(100)
+  busy.add(0)
+  membership.rejoin('asked')
+  await pass(5000)
+  expect([membership.state, reasons().length]).toEqual(['consuming', joins])
+  expect(membership.revokedAllAt).toBe(joins === 1 ? 100 : Number.POSITIVE_INFINITY)
+  busy.clear()
+  membership.changed.notify()
+  await pass(0)
+  expect([reasons().length, membership.revokedAllAt]).toEqual([2, Number.POSITIVE_INFINITY])
+})
+
 test('a cooperative member gives a release drainTimeoutMs before it joins with what it holds', async () => {
   const { membership, broker, consumer, reasons } = await started({ drainTimeoutMs: 500 })
   await pass(100)
@@ -243,6 +280,17 @@ test('a cooperative member gives a release drainTimeoutMs before it joins with w
   expect(reasons().at(-1)).toBe('first')
   await pass(1)
   expect(reasons().at(-1)).toBe('second')
+})
+
+test('a stable member joins again when a heartbeat finds its topic deleted', async () => {
+  const { broker, cluster, reasons, listener } = await started()
+  await pass(100)
+  cluster.update(metadata({ t: 0 }))
+  broker.metadata.mockResolvedValue(metadata({}))
+  broker.syncGroup.mockResolvedValue(synced([]))
+  await pass(1000)
+  expect(reasons()[1]).toBe('topic t was deleted')
+  expect(listener.heartbeat).toHaveBeenCalledTimes(broker.heartbeat.mock.calls.length)
 })
 
 test('a member that is expelled while it waits for a JoinGroup response joins again at once', async () => {
@@ -271,6 +319,16 @@ test.each<[string, number, (parts: ReturnType<typeof create>) => unknown]>([
   parts.busy.clear()
   await timed(parts.member.stop())
   expect(parts.broker.leaveGroup).toHaveBeenCalledTimes(count)
+})
+
+test('a stop waits for a late heartbeat only until it is answered, and then commits', async () => {
+  const { member, broker, membership, consumer } = await started()
+  const answered = after(8000)
+  broker.heartbeat.mockImplementation(() => answered)
+  membership.joinGroupSent(6000)
+  await pass(7000)
+  expect((await timed(member.stop()))[1]).toBeLessThanOrEqual(2000)
+  expect(consumer.flush).toHaveBeenCalled()
 })
 
 test('a stop waits for onPartitionsLost, but not for a heartbeat if no partition is left', async () => {

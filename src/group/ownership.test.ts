@@ -70,6 +70,18 @@ test.each([
   expect([calls.filter(each => each !== 'commit '), membership.rejoinReason]).toEqual([[call], null])
 })
 
+test('onPartitionsLost waits for the running handlers of its partitions', async () => {
+  const { ownership, busy, calls, membership } = await start()
+  busy.add(1).add(2)
+  ownership.lose()
+  await pass(1000)
+  expect(calls).toEqual([])
+  busy.delete(1)
+  membership.changed.notify()
+  await pass(0)
+  expect(calls).toEqual(['lost 0,1 of a in 1'])
+})
+
 test('a handler that hangs delays onPartitionsLost by half a session', async () => {
   const { ownership, busy, calls, membership } = await start()
   busy.add(1)
@@ -78,6 +90,14 @@ test('a handler that hangs delays onPartitionsLost by half a session', async () 
   expect(calls).toEqual([])
   await pass(1)
   expect(calls).toEqual(['lost 0,1 of a in 1'])
+})
+
+test('no record is handled until onPartitionsLost has finished, or half a session has passed', async () => {
+  const { ownership, partitions, callbacks } = await start()
+  callbacks.configure({ onPartitionsLost: never })
+  ownership.lose()
+  expect(await timed(ownership.accept(partitions.assign(t(0), 2)))).toEqual([undefined, 15_000])
+  expect(partitions.active).toHaveLength(1)
 })
 
 test('a member waits for a commit without a limit, but not once it stops', async () => {

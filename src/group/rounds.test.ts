@@ -92,6 +92,21 @@ test.each([
   },
 )
 
+test('a follower sends no plan, and asking for a member id counts as being in a round', async () => {
+  const { rounds, round, broker, membership } = start()
+  const asking = rounds.requestMemberId()
+  expect(membership.isInRound).toBe(true)
+  await asking
+  expect(membership.isInRound).toBe(false)
+  let isSendingPlan: boolean | undefined
+  setTimeout(() => ({ isSendingPlan } = membership), 32)
+  await round()
+  expect(isSendingPlan).toBe(false)
+  expect(broker.syncGroup.mock.calls).toEqual([
+    [{ groupId: 'orders-service', generationId: 1, memberId: 'a', groupAssignment: [] }],
+  ])
+})
+
 test('a leaving member keeps the usual session if the broker refuses the short one, and only then', async () => {
   const { rounds, round, handOver, broker, membership } = start({ version: '1' })
   await round(synced(t(0)))
@@ -105,6 +120,20 @@ test('a leaving member keeps the usual session if the broker refuses the short o
   expect(broker.joinGroup.mock.calls.map(([each]) => each.sessionTimeout)).toEqual([30_000, 6000, 6000, 30_000])
   expect(membership.sessionMs).toBe(30_000)
 })
+
+test.each([
+  [t(0), [[], []]],
+  [t(), [t(0, 2), t(1, 3)]],
+])(
+  "under stock kafkajs' protocol, a leader assigns nothing while a member holds partitions: %j",
+  async (ownedPartitions, expected) => {
+    const { round, broker } = start()
+    const members = [groupMember('a'), groupMember('b', { ownedPartitions })]
+    await round(synced([]), { leaderId: 'a', groupProtocol: stockName, members })
+    const sent = broker.syncGroup.mock.calls[0]![0].groupAssignment.map(each => decodeAssignment(each.memberAssignment))
+    expect(sent).toMatchObject(expected.map(partitions => ({ partitions, problem: null })))
+  },
+)
 
 test('a leader that cannot plan logs that, and repeats the round', async () => {
   const { round, broker, lines } = start()

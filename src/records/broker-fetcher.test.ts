@@ -247,6 +247,18 @@ test.each<[string, number, object, number, boolean]>([
   expect([a.buffer.fetchOffset, a.buffer.hasBacklog, a.backoff.error]).toEqual([BigInt(offset), hasBacklog, null])
 })
 
+test('status() can tell of a partition that gets no records although it has some, or that is left out', async () => {
+  const { a, b, c, update, respond } = start()
+  update(a, b, c)
+  await respond(records(0, 0, { highWatermark: 3n }), null, nothing)
+  expect([a.buffer.hasBacklog, ...[a, b, c].map(({ backoff }) => String(backoff.error))]).toEqual([
+    false,
+    'Error: No records come from offset 0, but the log ends at 3',
+    'Error: The response leaves the partition out',
+    'null',
+  ])
+})
+
 test.each<[string, (setting: Setting) => unknown]>([
   ['a seek', ({ a }) => a.moveTo(1n)],
   ['the start of a lookup', ({ a }) => (a.lookup = 'rewind')],

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import { Partition } from '../group/partitions'
 import { pass, withFakeTimers } from '../group/testing/fake-timers'
 import { ConsumeLoop, startOffsetsMs } from './consume-loop'
@@ -62,6 +62,18 @@ test('a stop closes the fetch connections and commits at once, and waits for the
     membership.changed.notify()
   }, 70)
   expect(await durationOf(stopped)).toBe(70)
+})
+
+test('with many partitions, a change of one does not make the fetcher look at all', async () => {
+  const { loop, state, leaders } = start()
+  leaders.push(...Array(30).fill(1))
+  loop.assigned(leaders.map((_, id) => new Partition('many', id)))
+  loop.start()
+  await pass(5)
+  const brokerOf = jest.spyOn(loop.run, 'brokerOf')
+  loop.run.wake(state)
+  await pass()
+  expect(brokerOf.mock.calls).toEqual([[state]])
 })
 
 test('a partition whose handler keeps failing no longer counts once it is gone', async () => {

@@ -232,6 +232,27 @@ test.each([
   expect(fake.sentCommits()).toEqual(sent)
 })
 
+test.each([
+  [{ autoCommit: true }, 'leaving', ['0@1']],
+  [{ autoCommit: true }, '', []],
+  [{ autoCommit: false, autoCommitThreshold: 1 }, '', []],
+])(
+  'eachMessage commits in mid-batch while the member waits for its successor (%#)',
+  async (options, handOver, sent) => {
+    const { turn, open, membership, sentCommits } = await start({ eachMessage() {}, ...options })
+    membership.handOver = handOver
+    await turn.eachMessage(open, () => false)
+    expect(sentCommits()).toEqual(sent)
+  },
+)
+
+test("a seek during a batch's last message leaves that message unresolved", async () => {
+  let calls = 0
+  const fake: Awaited<ReturnType<typeof start>> = await start({ eachMessage: () => ++calls === 5 && seek(fake) })
+  await fake.turn.eachMessage(fake.open, () => false)
+  expect(fake.a.position).toBe(4n)
+})
+
 test('a fast handler has the lease checked once per ms, not for each message', async () => {
   const { turn, open, membership } = await start({ eachMessage() {} })
   const get = jest.fn(() => true)

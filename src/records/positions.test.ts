@@ -248,3 +248,10 @@ test('a rewind goes to a pending commit rather than to the stored one, and asks 
   await requestFor('committed')!.respond({ offset: '30' })
   expect([a.position, requests.length]).toEqual([2n, 2])
 })
+
+test('a commit that is cut off together with the position is withdrawn to the new position', async () => {
+  const { a, lookUp, sentCommits } = start('range', { autoCommit: false })
+  Object.assign(a, { committed: 20n, position: 20n }).delivering(4n, 20n)
+  await lookUp(logOf(0, 9))
+  expect(sentCommits()).toEqual(['0@9'])
+})

@@ -75,6 +75,17 @@ test('uncommittedOffsets() lists a partition that is to be rewound only during t
   expect(counts).toEqual([1, 0, 0, 1])
 })
 
+test('handlers are told to hurry only while the events wait for them', async () => {
+  const { rewinds, run, a, occupy, membership } = start()
+  occupy(a)
+  const finished = rewinds.finishCalls()
+  expect(run.eventsDueAt).toBe(now())
+  run.turns.clear()
+  membership.changed.notify()
+  await finished
+  expect(run.eventsDueAt).toBe(Number.POSITIVE_INFINITY)
+})
+
 test('handlers start again only for the partitions that GROUP_JOIN has listed', async () => {
   const { rewinds, a, b, passes } = start()
   await rewinds.finishCalls()

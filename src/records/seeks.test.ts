@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import type { PartitionState } from './state'
 import { type FakeRun, fakeRun } from './testing/fake-run'
 
 withFakeTimers()
@@ -18,6 +19,20 @@ test('a seek waits for the committed offset and the handler, then ends a back-of
   run.turns.clear()
   seeks.update(a)
   expect([seeks.has(a), a.position, a.lookup, a.retryAt, sentCommits()]).toEqual([false, 7n, null, 0, ['0@7']])
+})
+
+test.each<[number, boolean, boolean, PartitionState['lookup'], string[]]>([
+  [0, false, true, null, ['0@0']],
+  [-1, true, true, 'earliest', []],
+  [-2, false, true, 'latest', []],
+  [-1, false, false, 'zero', []],
+  [-2, false, false, 'earliest', []],
+])('a seek to %i with fromBeginning %p and autoCommit %p looks up %p', (offset, isFirst, autoCommit, lookup, sent) => {
+  const { seeks, a, sentCommits } = fakeRun({ fromBeginning: () => isFirst, autoCommit })
+  a.committed = 5n
+  seeks.request(a.name, BigInt(offset))
+  seeks.update(a)
+  expect([a.lookup, sentCommits()]).toEqual([lookup, sent])
 })
 
 const applied = ({ seeks, a }: FakeRun) => seeks.update(a)

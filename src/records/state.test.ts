@@ -5,6 +5,20 @@ import { fakeRun } from './testing/fake-run'
 
 withFakeTimers()
 
+test('wake-ups share one pass, which looks only at the partitions named', async () => {
+  const { run, a, b, passes } = fakeRun()
+  for (const states of [
+    [a, a],
+    [b, a],
+    [a, undefined, b],
+  ]) {
+    for (const state of states) run.wake(state)
+    expect(jest.getTimerCount()).toBe(1)
+    await pass()
+  }
+  expect(passes).toEqual([[0], [1, 0], 'all'])
+})
+
 test('a stop leaves no pass and no timer behind', async () => {
   const { run, passes } = fakeRun()
   run.wake()

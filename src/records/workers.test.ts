@@ -40,6 +40,20 @@ test.each<[string, (setting: Setting) => unknown]>([
   expect(setting.update(setting.a)).toEqual([])
 })
 
+test.each<[(setting: Setting) => unknown, number[]]>([
+  [() => {}, [1]],
+  [({ paused }) => paused.add(1), [0]],
+  [({ workers, b }) => workers.drop(b), [0]],
+])('a free worker takes the least recently served partition that is still to be read (%#)', async (change, ids) => {
+  const setting = start({ eachBatch() {}, autoCommit: false })
+  const { a, b, update } = setting
+  expect(update(a, b)).toEqual([0])
+  await pass()
+  a.buffer.add(records(3, 4))
+  change(setting)
+  expect(update(a)).toEqual(ids)
+})
+
 test('a late heartbeat is caught up before a handler starts, and when that is all that a worker waits for', async () => {
   const { a, update, membership } = start()
   const callsAfter = async (mayConsume: boolean, isHeartbeatLate: boolean, ...states: (typeof a)[]) => {
@@ -158,6 +172,20 @@ test.each([
   expect([a.position, a.buffer.fetchOffset, events.handlerFailed.mock.calls]).toEqual([at, at, []])
 })
 
+test('a handler that is interrupted for the events of a kept partition keeps its position for the listeners', async () => {
+  const eachBatch = async (given: object) => {
+    const { resolveOffset, heartbeat } = given as EachBatchPayload
+    resolveOffset('0')
+    a.awaitsEvents = true
+    run.eventsDueAt = 0
+    await heartbeat()
+  }
+  const { a, run, update, events } = start({ eachBatch, autoCommit: false })
+  update(a)
+  await pass(10)
+  expect([a.position, run.turns.size, events.handlerFailed.mock.calls]).toEqual([1n, 0, []])
+})
+
 test('records that are resolved while they are being decoded are not delivered', async () => {
   const { a, update, events } = start()
   update(a)
@@ -185,4 +213,21 @@ test('an accepted commit does not wake the loop for a partition without records'
   await requests[0]!.respond()
   await pass(5)
   expect(passes).toEqual([[0]])
+})
+
+test('a batch of control records is skipped without a call of eachBatch', async () => {
+  const eachBatch = jest.fn()
+  const { a, update } = start({ eachBatch })
+  a.moveTo(0n)
+  a.buffer.add(records(0, 1, { records: Buffer.alloc(1) }))
+  update(a)
+  await pass(5)
+  expect([a.position, eachBatch.mock.calls]).toEqual([1n, []])
+})
+
+test('without autoCommit, a handler that throws goes on after what it has resolved', async () => {
+  const { a, update } = start({ ...failingAfter('0'), autoCommit: false })
+  update(a)
+  await pass()
+  expect([a.position, a.buffer.fetchOffset]).toEqual([1n, 1n])
 })
