@@ -21,7 +21,7 @@ export interface SubscriptionExtension {
   readonly warming: readonly PartitionList[]
   readonly coPartitioned: readonly (readonly string[])[]
   readonly waitingSince: number | null
-  /** The partitions that the last round took from the member. The leader uses them only to count moves. */
+  /** The partitions that the last round took from the member. The leader counts moves by them, and moves them first. */
   readonly revoked: readonly PartitionList[]
 }
 
