@@ -128,7 +128,7 @@ export class Handlers {
   private sendOffsets({ topics }: Offsets) {
     const { sim, sharedOffsets } = this
     const entry = sim.inGroup(this.member)
-    if (!entry) return
+    if (!entry || sim.memberOf(entry.id) !== this.member) return
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
         sim.group.offsets.commit([{ topic, partitions: [{ partition, offset: Number(offset) }] }], entry.id)

@@ -23,6 +23,7 @@ export class Moves {
   /** Each member's name with each generation whose assignment it has received. */
   private readonly received = new Set<string>()
   private generation = -1
+  private leader: Member | undefined
 
   constructor(private readonly sim: World) {}
 
@@ -37,11 +38,14 @@ export class Moves {
     // When a static member takes its former place, the same assignment is stored again.
     if (generation === this.generation) return
     this.generation = generation
-    // If all who read a topic are new, the group was empty as far as that topic is concerned, and nothing has moved.
-    const established = all.filter(entry => subscriptionOf(entry, protocol!).generation !== null)
+    const leader = sim.memberOf(sim.group.leader!)
+    // If the leader and all who read a topic are new, the group was empty as far as that topic is concerned.
+    const established = all.filter(
+      entry => leader === this.leader || subscriptionOf(entry, protocol!).generation !== null,
+    )
+    this.leader = leader
     const known = new Set(established.flatMap(({ id }) => sim.memberOf(id).topics))
     for (const key of this.owners.keys()) if (!known.has(topicOf(key))) this.owners.delete(key)
-    const leader = sim.memberOf(sim.group.leader!)
     for (const move of this.moves) move.nextLeader ??= leader
     for (const { id, instanceId, assignment } of all) {
       const to = sim.memberOf(id)

@@ -46,7 +46,10 @@ export class Progress {
     // A coordinator that is loading knows no owners.
     const owner = group.loading ? wait.owner : readers.find(member => sim.owns(member, key))
     const isEagerRound = group.state !== 'stable' && !(owner?.isCooperative && group.protocol === 'cooperative-sticky')
-    if (!owner || owner !== wait.owner || isEagerRound) wait.movedAt = now
+    if (!owner || owner !== wait.owner || isEagerRound) {
+      wait.movedAt = now
+      wait.turns.clear()
+    }
     wait.owner = owner
     for (const call of recorder.running) {
       if (call.member !== owner?.name) continue

@@ -5,6 +5,7 @@ import { Callbacks } from '../../driver/callbacks'
 import { leftoversOf } from '../../driver/leftovers'
 import type { Modules, Trace } from '../../driver/simulation'
 import type { Exchange } from '../../kafka/cluster'
+import { errors } from '../../kafka/protocol'
 import { Assignments } from './assignments'
 import { Deploys } from './deploy'
 import { GroupInvariants } from './group-invariants'
@@ -51,10 +52,23 @@ class GroupSimulation extends World<Pod> {
     }
     cluster.onExchange = exchange => {
       const member = exchange.link.process.member as Pod
+      if (this.revealsTruncation(exchange)) member.faults.add(this.clock.now, this.clock.now)
       for (const checks of [sessions, assignments])
         if (exchange.response) checks.responded(member, exchange as Required<Exchange>)
         else checks.requested(member, exchange)
     }
+  }
+
+  /** A truncation disturbs a member when that reads the partition, which can be long afterwards. */
+  private revealsTruncation({ api, response }: Exchange) {
+    if (api === 'OffsetForLeaderEpoch') return true
+    if (api !== 'Fetch' || !response) return false
+    return response.topics?.some(({ topic, partitions }) =>
+      partitions?.some(
+        ({ partition, error }) =>
+          error === errors.offsetOutOfRange && this.cluster.partition(topic!, partition!)?.epoch,
+      ),
+    )
   }
 
   readonly channels = {
@@ -77,7 +91,8 @@ class GroupSimulation extends World<Pod> {
     if (group.loading || cluster.liveBrokers().length < cluster.brokers.length)
       this.clusterFaults.add(clock.now, clock.now + checkEveryMs)
     for (const checks of [groupInvariants, this.sessions, this.progress]) checks.check()
-    if (!this.producing) this.converged ||= clock.now > this.changedAt && groupInvariants.hasConverged()
+    const isQuiet = !this.producing && clock.now > this.changedAt && !this.callbacks.isRunning
+    this.converged ||= isQuiet && groupInvariants.hasConverged()
     clock.at(clock.now + checkEveryMs, null, 11, () => this.checkPeriodically())
   }
 
