@@ -122,7 +122,7 @@ export interface AssignorOptions {
    */
   readonly handOverTimeoutMs?: number | undefined
   /**
-   * The application's version, such as a commit hash. While a member of another version has partitions, a new member
+   * Names the rollout that started this process. While a member of another version has partitions, a new member
    * waits for it to stop instead of taking partitions from everyone. Default: in a pod of a Kubernetes Deployment, the
    * name of its ReplicaSet; elsewhere none. A member without a version waits neither when it starts nor when it stops.
    */

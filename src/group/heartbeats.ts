@@ -87,10 +87,11 @@ export class Heartbeats {
   /**
    * The time to the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A
    * cooperative rebalance is often followed by a second one at once, and the member learns of it only from a heartbeat.
+   * Once it has joined that round, there is no hurry.
    */
   private get intervalMs(): number {
-    const { syncedAt, options, leaseMs } = this.membership
-    const afterRound = minHeartbeatMs + (now() - syncedAt) / 4
+    const { syncedAt, options, leaseMs, isInRound } = this.membership
+    const afterRound = isInRound ? leaseMs : minHeartbeatMs + (now() - syncedAt) / 4
     return Math.max(minHeartbeatMs, Math.min(afterRound, options.heartbeatIntervalMs, leaseMs / 3))
   }
 }

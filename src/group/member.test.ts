@@ -299,7 +299,7 @@ test('a member that is expelled while it waits for a JoinGroup response joins ag
   membership.rejoin('asked')
   await pass(100)
   broker.heartbeat.mockRejectedValueOnce(kafkaError('UNKNOWN_MEMBER_ID'))
-  await pass(500)
+  await pass(membership.options.heartbeatIntervalMs + 100)
   expect([membership.state, reasons().length]).toEqual(['consuming', 3])
 })
 

@@ -1,10 +1,13 @@
-import { Backoff, isMembershipLost, isRebalancing, typeOf } from '../cluster/failures'
+import { Backoff, isMembershipLost, isRebalancing, maxBackoffMs, typeOf } from '../cluster/failures'
 import { byName, byTopic, errorOf, type PartitionOffset } from '../cluster/requests'
 import { describeError } from '../errors'
 import { Condition, now, timers } from '../timing'
 import type { PartitionState, RunState } from './state'
 
-/** The delay before a retry after REBALANCE_IN_PROGRESS. It is constant, as that error lasts only briefly. */
+/**
+ * The delay before a retry after REBALANCE_IN_PROGRESS, which usually lasts only briefly. In a round that takes long,
+ * as in a large group, it grows to a quarter of the time so far, or the retries would slow that round down.
+ */
 export const duringRebalanceMs = 50
 /** The warning `commit-failed` is logged once this many retries of a commit have failed, after about three seconds. */
 export const failuresToLog = 6
@@ -51,6 +54,8 @@ export class CommitQueue {
   /** The names of the queued commits that `send()` has not yet found to be backing off, or behind one in flight. */
   private readonly unchecked = new Set<string>()
   private retryTimer: NodeJS.Timeout | undefined
+  /** The last generation whose round has made the coordinator refuse a commit, and when it first did. */
+  private refused: { generation: number; since: number } | undefined
 
   constructor(private readonly run: RunState) {}
 
@@ -151,10 +156,16 @@ export class CommitQueue {
           { error: describeError(error) },
           `Commits keep failing (${describeError(error)}); retrying`,
         )
-      this.retry(pending, error, isRebalancing(error) ? duringRebalanceMs : pending.backoff.failed(error))
+      this.retry(pending, error, isRebalancing(error) ? this.delayInRound() : pending.backoff.failed(error))
     } catch {
       this.settle(pending, error)
     }
+  }
+
+  private delayInRound(): number {
+    const { generation } = this.run.coordinator
+    if (!this.refused || this.refused.generation !== generation) this.refused = { generation, since: now() }
+    return Math.min(Math.max(duringRebalanceMs, (now() - this.refused.since) / 4), maxBackoffMs / 2)
   }
 
   private retry(pending: Pending, error: unknown, delayMs: number): void {

@@ -115,3 +115,15 @@ test('auto commits that were merged into one report its error once', async () =>
   await requests[1]!.respond({ error: kafkaError(12) })
   expect(crash).toHaveBeenCalledTimes(1)
 })
+
+test('a commit is retried quickly in a short round, and less and less often in a long one', async () => {
+  const fake = fakeRun()
+  void commit(fake, 1)
+  const delays: number[] = []
+  for (let i = 0; i < 12; i++) delays.push((await refuse(fake, 27))!)
+  expect([delays[0], delays[1], delays.at(-1)! > 2 * duringRebalanceMs]).toEqual([
+    duringRebalanceMs,
+    duringRebalanceMs,
+    true,
+  ])
+})
