@@ -111,7 +111,7 @@ async function main() {
     },
   })
   if (Object.keys(summaries).length === 0) throw new Error('nothing matches these options')
-  console.log(`${excuses}`)
+  for (const line of excuses.table({ withUnused: values.all })) console.log(line)
   for (const [name, summary] of Object.entries(summaries).sort()) {
     console.log(`${verdict(summary.failed)} ${name}: ${summary}`)
     if (summary.failed) process.exitCode = 1

@@ -37,7 +37,7 @@ export class Summary {
   }
 }
 
-/** Adds up how often each excuse was used. `toString()` lists them all, the unused ones too. */
+/** Adds up how often each excuse was used. */
 export class ExcuseSummary {
   private readonly totals = new Map(Object.keys(excuses).map(name => [name as Excuse, { uses: 0, runs: 0 }]))
 
@@ -48,12 +48,12 @@ export class ExcuseSummary {
     }
   }
 
-  toString() {
+  table({ withUnused = false }: { withUnused?: boolean | undefined }) {
     const column = (value: number | string) => String(value).padStart(8)
-    const rows = [...this.totals].map(([name, { uses, runs }]) => `${column(uses)}${column(runs)}  ${name}`)
-    return [
-      `${column('uses')}${column('runs')}  of the ${rows.length} excuses in test/support/excuses.ts`,
-      ...rows,
-    ].join('\n')
+    const rows = [...this.totals]
+      .filter(([, { uses }]) => withUnused || uses > 0)
+      .map(([name, { uses, runs }]) => `${column(uses)}${column(runs)}  ${name}`)
+    const heading = `${column('uses')}${column('runs')}  of the ${this.totals.size} excuses in test/support/excuses.ts`
+    return rows.length > 0 ? [heading, ...rows] : []
   }
 }

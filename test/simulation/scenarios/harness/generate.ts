@@ -157,6 +157,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
     steps.push({ at, do: 'cut', who, broker: 'coordinator', ms })
     const backAt = at + ms + random.int(3000, 8000)
     start(backAt)
+    if (random.chance(0.5)) config.callbacks.revoked = 600
     config.durationMs = Math.max(config.durationMs, backAt + 1)
   }
   for (const step of subscriptionsDiffer ? steps : [])

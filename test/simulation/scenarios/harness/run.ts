@@ -90,6 +90,9 @@ class GroupSimulation extends World<Pod> {
     const { clock, cluster, group, groupInvariants } = this
     if (group.loading || cluster.liveBrokers().length < cluster.brokers.length)
       this.clusterFaults.add(clock.now, clock.now + checkEveryMs)
+    // A killed member disturbs the group for as long as it is in it. If it was in a round, that can be several sessions.
+    for (const member of group.all.map(({ id }) => this.memberOf(id)))
+      if (member.killed) member.faults.add(clock.now, clock.now + checkEveryMs)
     for (const checks of [groupInvariants, this.sessions, this.progress]) checks.check()
     const isQuiet = !this.producing && clock.now > this.changedAt && !this.callbacks.isRunning
     this.converged ||= isQuiet && groupInvariants.hasConverged()
