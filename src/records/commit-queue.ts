@@ -53,6 +53,8 @@ export class CommitQueue {
   private readonly inFlight = new Map<string, Pending>()
   /** The names of the queued commits that `send()` has not yet found to be backing off, or behind one in flight. */
   private readonly unchecked = new Set<string>()
+  /** When the first commit failed since a request was last accepted in full, by `now()`. */
+  private failingSince: number | undefined
   private retryTimer: NodeJS.Timeout | undefined
   /** The last generation whose round has made the coordinator refuse a commit, and when it first did. */
   private refused: { generation: number; since: number } | undefined
@@ -123,6 +125,7 @@ export class CommitQueue {
       )
     const accepted = commits.filter((_, i) => !errors[i])
     this.isStalled = accepted.length < commits.length
+    if (!this.isStalled) this.failingSince = undefined
     commits.forEach((pending, i) => {
       this.inFlight.delete(pending.name)
       this.unchecked.add(pending.name)
@@ -142,9 +145,9 @@ export class CommitQueue {
         if (!cluster.partitions(pending.topic)[Number(pending.entry.partition)]) throw error
         void cluster.refresh([pending])
       }
-      // `stop()` waits for the last commits, but not for ever. So after it a commit is retried for at most one session
+      // `stop()` waits for the last commits, but not for ever. So after it commits may fail for at most one session
       // timeout, and only while the session lives and brokers respond. Until `stop()`, `stoppingMs` is negative.
-      const stoppingMs = now() - stoppedAt
+      const stoppingMs = now() - Math.max(stoppedAt, (this.failingSince ??= now()))
       if (stoppingMs >= (membership.mayCommit ? membership.config.sessionTimeout : 0)) throw error
       const keepsFailing = pending.backoff.failures >= failuresToLog
       // After ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID, no commit succeeds until the member rejoins. That can take a
