@@ -42,6 +42,11 @@ test.each<[string, ...Event[]]>([
   ['a call by an expelled member', ...sessionOfALost(3), handles('b', 1, 4), commit(2, 5), handles('a', 1, 6)],
   ['the same offset committed by the next owner', assigned('b', 3), commit(1, 4), handles('b', 1, 5)],
   ['a seek back, with its commit', seek(0, 3), commit(0, 4), handles('a', 0, 5), handles('a', 1, 6)],
+  [
+    'a seek that takes effect when its partition comes back',
+    ...[seek(0, 2.5), assigned('b', 3), handles('b', 1, 4), commit(2, 5), assigned('a', 6)],
+    { type: 'commit', member: 'a', ...record(0), at: 7 },
+  ],
   ['a seek past a record', seek(2, 3), commit(2, 4)],
   ['a seek past a record that has failed', throws('a', 1, 3), seek(2, 4), commit(2, 5)],
   ['a call while its partition is revoked and comes back', handles('a', 1, 3, 6), revoked(4), assigned('a', 5)],

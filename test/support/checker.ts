@@ -154,17 +154,15 @@ function place(
     } else if (entry.type !== 'seek') place = stored?.place ?? place
     else if (next?.offset === offset) place = next.place
     if (entry.type !== 'lookup') entries.push({ ...entry, place })
-    const isBlind = entry.type === 'seek' || (entry.type === 'lookup' && all.isLost(place - 1))
-    if (isBlind && !(next && all.isLost(next.place)))
-      blindStarts.push({
-        member: entry.member,
-        at,
-        until: next?.start ?? Infinity,
-        place: next?.place ?? all.at(offset),
-      })
+    const cut = all.removerOf(place - 1)
+    const hasSeenOldLog = next && cut && all.removerOf(next.place) === cut
+    if ((entry.type === 'seek' || (entry.type === 'lookup' && cut)) && !hasSeenOldLog) {
+      const until = next?.start ?? Infinity
+      blindStarts.push({ member: entry.member, at, until, place: next?.place ?? all.at(offset) })
+    }
   }
   const places = [...new Set([...acknowledged, ...calls].map(({ place }) => place))].sort((a, b) => a - b)
-  return { acknowledged, calls, entries, blindStarts, places, lasting: places.filter(each => !all.isLost(each)) }
+  return { acknowledged, calls, entries, blindStarts, places, lasting: places.filter(each => !all.removerOf(each)) }
 }
 
 /** The number of records before `place`. Two places with the same rank differ only by a gap in the log. */
@@ -249,9 +247,15 @@ function* checkCommits(partition: Partition): Iterable<Violation> {
     const { member, place, start } = call
     return { member, place: place + 1, start, end: endOf(call), isLate: isZombie(call, partition) }
   })
-  // A seek takes effect only after the last record of the batch that its member is handling.
-  const effectOf = (member: string, at: number) =>
-    Math.max(at, calls.findLast(call => call.member === member && call.calledAt <= at)?.start ?? at)
+  // A seek takes effect only after the last record of the batch that its member is handling, and while that is the owner.
+  const effectOf = (member: string, at: number) => {
+    const own = calls.filter(call => call.member === member)
+    const nextCallAt = own.find(({ calledAt }) => calledAt > at)?.calledAt ?? Infinity
+    const nextCommit = entries.find(each => each.type === 'commit' && each.member === member && each.at > at)
+    const usedAt = Math.min(nextCallAt, nextCommit?.at ?? Infinity)
+    const ownedFrom = ownerships.findLast(each => each.member === member && each.from <= usedAt)?.from ?? at
+    return Math.max(at, usedAt < Infinity ? ownedFrom : at, own.findLast(({ calledAt }) => calledAt <= at)?.start ?? at)
+  }
   const sought = entries
     .filter(entry => entry.type === 'seek')
     .map(({ member, place, at }) => ({ member, place, start: effectOf(member, at), end: at, isLate: false }))

@@ -13,7 +13,8 @@ export const excuses = {
     'a member cannot know at once that it was removed, so its calls may overlap those of the next owner',
   'stock leader': 'in a rollback, a stock member that becomes the leader gives away partitions that others still hold',
   'repeat after a removal': 'a member that was killed or removed could not commit its last records',
-  'repeat after a stop in an outage': 'a stopping member does not wait for ever for a coordinator that it cannot reach',
+  'repeat after a stop in an outage':
+    'a stopping member does not wait for ever for the coordinator to accept its commit',
   'repeat after a failed batch': 'an eachBatch that throws does not get to its own commit',
   'service without commits': 'the service commits on a timer, or never',
   rewind: 'after a crash or a rebalance, a member may go back to the committed offset',
@@ -43,8 +44,8 @@ export const excuses = {
   'release under way': 'a release that has begun is finished, even if the partition is assigned back meanwhile',
 
   'moves with faults': 'the log and the metrics count exactly only in runs without faults and stock members',
-  'unreceived move':
-    'a member that stops in a round, or misses its end, can neither count it nor tell a new leader of it',
+  'unknown move':
+    'a member that has missed an assignment, or forgotten it in a restart, cannot count it or tell a new leader',
 
   // ---- Progress: simulation/scenarios/harness/progress.ts, group-invariants.ts
   turn: 'a partition may wait for one call of each other partition of its owner, and for its callbacks',

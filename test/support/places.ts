@@ -24,8 +24,8 @@ export class Places {
     return offset + stride * (this.truncations.findLastIndex(each => each.at < time && each.offset < offset) + 1)
   }
 
-  /** Whether a truncation has removed the record. */
-  isLost(place: number): boolean {
-    return this.truncations.slice(Math.floor(place / stride)).some(({ offset }) => offset <= place % stride)
+  /** The truncation that has removed the record, if any. */
+  removerOf(place: number): object | undefined {
+    return this.truncations.slice(Math.floor(place / stride)).find(({ offset }) => offset <= place % stride)
   }
 }

@@ -41,6 +41,8 @@ export class Log {
   batches: Batch[] = []
   start = 0
   end = 0
+  /** The highest end that the log has had before a truncation; -1 if there was none. */
+  formerEnd = -1
   /** The leader epoch: each election raises it. */
   epoch = 0
   /** The first offset of each open transaction, by producer id. */
@@ -63,6 +65,7 @@ export class Log {
 
   /** Removes the batches from the one that contains `offset` on, as an election of a replica that lacks them does. */
   truncate(offset: number) {
+    this.formerEnd = Math.max(this.formerEnd, this.end)
     const [first] = this.batches.splice(this.indexOf(offset))
     this.end = first?.base ?? this.end
   }

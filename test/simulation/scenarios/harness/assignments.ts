@@ -88,10 +88,12 @@ export class Assignments {
     const members = all.map(entry => {
       const { held, released, ...said } = subscriptionOf(entry, protocol!)
       const [before, after] = [previous.keys.get(nameOf(entry)) ?? [], partitionsOf(entry.assignment)]
-      const claimed = new Set([...held, ...released, ...before].filter(isPlanned))
-      const lost = before.filter(key => isPlanned(key) && !after.includes(key))
+      const member = sim.memberOf(entry.id)
+      const mayStay = (key: string) => isPlanned(key) && member.topics.includes(topicOf(key))
+      const claimed = new Set([...held, ...released, ...before].filter(mayStay))
+      const lost = before.filter(key => mayStay(key) && !after.includes(key))
       const kept = this.unitsIn(after.filter(key => claimed.has(key)))
-      return { ...said, member: sim.memberOf(entry.id), before, keys: [...claimed, ...after], lost, kept }
+      return { ...said, member, before, keys: [...claimed, ...after], lost, kept }
     })
     const units = this.unitsIn(members.flatMap(({ keys }) => keys))
     const share = Math.floor(units / members.length)

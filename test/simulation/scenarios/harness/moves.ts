@@ -22,6 +22,8 @@ export class Moves {
   private readonly owners = new Map<string, string>()
   /** Each member's name with each generation whose assignment it has received. */
   private readonly received = new Set<string>()
+  /** For how many partitions a new leader could not learn the last owner. */
+  private forgotten = 0
   private generation = -1
   private leader: Member | undefined
 
@@ -43,6 +45,9 @@ export class Moves {
     const established = all.filter(
       entry => leader === this.leader || subscriptionOf(entry, protocol!).generation !== null,
     )
+    // A static member that has restarted, and has had no assignment since, cannot tell a new leader what it has owned.
+    const silent = all.filter(entry => !established.includes(entry)).map(({ instanceId }) => instanceId)
+    this.forgotten += [...this.owners.values()].filter(owner => silent.includes(owner)).length
     this.leader = leader
     const known = new Set(established.flatMap(({ id }) => sim.memberOf(id).topics))
     for (const key of this.owners.keys()) if (!known.has(topicOf(key))) this.owners.delete(key)
@@ -90,7 +95,7 @@ export class Moves {
       sim.fail(`wrong number of moves in the ${where}`, `${moves} instead of ${total}`, {
         unless: {
           'moves with faults': sim.isAnyDisturbed(0) || hasStock,
-          'unreceived move': Math.abs(moves - total) <= this.moves.filter(isUncertain).length,
+          'unknown move': Math.abs(moves - total) <= this.moves.filter(isUncertain).length + this.forgotten,
         },
       })
     }

@@ -303,7 +303,7 @@ export class Pod extends Member {
     await this.consumer.disconnect().catch(error => this.log(`disconnect() failed: ${error.message}`))
     this.log('has stopped')
     this.stoppedAt = clock.now
-    if (sessions.isCutOff(this, this.stopAt)) recorder.note('cannotCommit', this)
+    if (sessions.couldNotCommit(this)) recorder.note('cannotCommit', this)
     clock.at(clock.now + 10_000, null, this.process.id, () => this.checkForLeaks())
   }
 

@@ -20,6 +20,8 @@ interface Wait {
 
 export class Progress {
   private readonly waits = new Map<string, Wait>()
+  /** The generation at the last check. */
+  private generation = 0
 
   constructor(
     private readonly sim: World,
@@ -28,6 +30,7 @@ export class Progress {
 
   check() {
     for (const partition of this.sim.cluster.partitions) this.checkPartition(partition)
+    this.generation = this.sim.group.generation
   }
 
   private checkPartition({ topic, key, end }: Partition) {
@@ -45,7 +48,8 @@ export class Progress {
     }
     // A coordinator that is loading knows no owners.
     const owner = group.loading ? wait.owner : readers.find(member => sim.owns(member, key))
-    const isEagerRound = group.state !== 'stable' && !(owner?.isCooperative && group.protocol === 'cooperative-sticky')
+    const isRound = group.state !== 'stable' || group.generation !== this.generation
+    const isEagerRound = isRound && !(owner?.isCooperative && group.protocol === 'cooperative-sticky')
     if (!owner || owner !== wait.owner || isEagerRound) {
       wait.movedAt = now
       wait.turns.clear()

@@ -113,8 +113,9 @@ class GroupSimulation extends World<Pod> {
     await clock.runUntil(durationMs + 600_000, () => !this.deploys.isRunning)
     if (recorder.count < minRecords) this.fail('too few records', `${recorder.count} records were handled`)
     for (const { id } of cluster.brokers) cluster.start(id)
-    // A truncated log that has grown back to its old end under the same leader shows no change until its next record.
-    for (const { topic, id, epoch } of cluster.partitions) if (epoch > 0) cluster.produce(topic, id, 1)
+    // A truncated log that has grown back just to its reader's position shows no change until its next record.
+    for (const { topic, id, end, formerEnd } of cluster.partitions)
+      if (end <= formerEnd) cluster.produce(topic, id, formerEnd + 1 - end)
     this.producing = false
     this.log('faults end; nothing is produced any more')
     this.changed()

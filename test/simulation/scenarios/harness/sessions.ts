@@ -21,6 +21,7 @@ class Session {
   /** The latest generation that the coordinator has told the member. */
   generation = -1
   leaseEndsAt = -1
+  isCommitRefused = false
   /** When a heartbeat first told it of the round that ends `generation`. */
   toldToJoin = { at: -1, generation: -1 }
   /** The connections on which it has sent requests of its membership, and how long the last of them has taken. */
@@ -66,6 +67,10 @@ export class Sessions {
     const session = this.of(member)
     if (membershipApis.includes(api) && session.sockets.has(link)) session.sockets.get(link)!.until = clock.now
     if (api === 'JoinGroup' && !response.error) session.generation = response.generation!
+    if (api === 'OffsetCommit')
+      session.isCommitRefused = Boolean(
+        response.topics?.some(({ partitions }) => partitions?.some(({ error }) => error)),
+      )
     if (api !== 'Heartbeat' && api !== 'SyncGroup') return
     const isRebalancing = response.error === errors.rebalanceInProgress
     if (response.error && !isRebalancing) return
@@ -165,9 +170,10 @@ export class Sessions {
     else this.coordinatorOutages.add(now)
   }
 
-  /** Whether a fault keeps the member from the coordinator, or has done so at some time `since`. */
-  isCutOff(member: Member, since: number) {
-    return this.outagesOf(member).some(({ from, until }) => from <= this.sim.clock.now && since <= until)
+  /** Whether a fault has kept a stopping member from committing: an outage, or a round that waits for a dead leader. */
+  couldNotCommit(member: Member) {
+    if (this.of(member).isCommitRefused && this.sim.isAnyDisturbed()) return true
+    return this.outagesOf(member).some(({ from, until }) => from <= this.sim.clock.now && member.stopAt <= until)
   }
 
   /** The times at which faults have kept the member from the coordinator. */
