@@ -45,6 +45,11 @@ export class Assignments {
     this.parts.set(member, { at: clock.now, memberId, generation, protocol: group.protocol, keys, releasing })
   }
 
+  /** Whether the last part that the coordinator has sent to this very process contains the partition. */
+  wasSent(member: Member, key: string) {
+    return this.parts.get(member)?.keys.includes(key) ?? false
+  }
+
   /** A JoinGroup lists the partitions that its member holds. They must include its whole last assignment. */
   requested(member: Member, { api, request }: Exchange) {
     const part = this.parts.get(member)

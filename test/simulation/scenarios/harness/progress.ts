@@ -1,6 +1,7 @@
 // Checks that no partition stands still: a record that is not paused gets its handler call within a few seconds.
 import { partitionKey } from '../../../support/history'
 import type { Partition } from '../../kafka/cluster'
+import type { Assignments } from './assignments'
 import type { GroupInvariants } from './group-invariants'
 import type { Member } from './member'
 import type { World } from './world'
@@ -25,6 +26,7 @@ export class Progress {
 
   constructor(
     private readonly sim: World,
+    private readonly assignments: Assignments,
     private readonly groupInvariants: GroupInvariants,
   ) {}
 
@@ -47,7 +49,9 @@ export class Progress {
       return
     }
     // A coordinator that is loading knows no owners.
-    const owner = group.loading ? wait.owner : readers.find(member => sim.owns(member, key))
+    const owner = group.loading
+      ? wait.owner
+      : readers.find(member => sim.owns(member, key) && this.assignments.wasSent(member, key))
     const isRound = group.state !== 'stable' || group.generation !== this.generation
     const isEagerRound = isRound && !(owner?.isCooperative && group.protocol === 'cooperative-sticky')
     if (!owner || owner !== wait.owner || isEagerRound) {

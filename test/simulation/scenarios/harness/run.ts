@@ -25,7 +25,7 @@ class GroupSimulation extends World<Pod> {
   readonly callbacks = new Callbacks(this)
   readonly assignments = new Assignments(this)
   readonly groupInvariants = new GroupInvariants(this, this.assignments)
-  readonly progress = new Progress(this, this.groupInvariants)
+  readonly progress = new Progress(this, this.assignments, this.groupInvariants)
   readonly moves = new Moves(this)
   readonly deploys = new Deploys(this)
   readonly restarts = new Restarts(this)
