@@ -85,21 +85,18 @@ export class StateDirectory {
 
   /** Returns the notes on this subject whose process is certainly gone, and deletes stale files, also of others. */
   async findDead(): Promise<DeadNote[]> {
-    const dead: DeadNote[] = []
     try {
       const { folder, scope } = await this.open()
       const names = (await fs.readdir(folder)).filter(name => fileName.test(name))
       await Promise.allSettled(sampleOf(names).map(name => removeIfStale(join(folder, name))))
-      for (const name of names.filter(name => name.startsWith(scope))) {
-        const [base, kind] = name.split('.') as [string, string]
-        if (kind === 'sock' || kind === 'new') continue
-        // Other processes rename and delete files meanwhile, and a file may be torn. Such a file proves nothing.
-        dead.push(...(await readIfDead(join(folder, base), kind).catch(() => [])))
-      }
+      const notes = names.filter(name => name.startsWith(scope) && !/\.(sock|new)$/.test(name))
+      const read = ([base, kind]: string[]) => readIfDead(join(folder, base!), kind!)
+      // Other processes rename and delete files meanwhile, and a file may be torn. Such a file proves nothing.
+      return (await Promise.all(notes.map(name => read(name.split('.')).catch(() => [])))).flat()
     } catch (error) {
       this.onError(error)
+      return []
     }
-    return dead
   }
 
   private enqueue(change: () => Promise<void>): Promise<void> {
