@@ -24,16 +24,18 @@ export interface Target {
   groupId: string
   clientId?: string
   routes?: Record<number, number>
+  /** Options for the package's assignor. */
+  options?: object
 }
 
 export function consumerOf(target: Target, config?: Partial<ConsumerConfig>) {
-  const { contender, broker, groupId, clientId = 'kafkajs', routes } = target
+  const { contender, broker, groupId, clientId = 'kafkajs', routes, options } = target
   // Only `ours` loads the package, so that its code does not count as stock's memory.
   const sticky: typeof import('../../src') | false = contender === 'ours' && require('kafkajs-sticky-assignor')
   // kafkajs' default connection timeout of one second is too short when hundreds of consumers connect at once.
   const client = { brokers: [broker], clientId, connectionTimeout: 10_000, logLevel: logLevel.NOTHING }
   const kafka = new Kafka({ ...client, ...(routes && { socketFactory: routedSockets(routes) }) })
-  const assigners = sticky && { partitionAssigners: [sticky.cooperativeStickyAssignor()] }
+  const assigners = sticky && { partitionAssigners: [sticky.cooperativeStickyAssignor(options)] }
   return kafka.consumer({ groupId, ...config, ...assigners })
 }
 

@@ -4,6 +4,7 @@
  *
  *     npm run bench:scale -- [--only creating,leave,return] [--runs 3] [--members 200] [--processes 10]
  *                            [--partitions 3000] [--topics 30] [--settle-seconds 30] [--step-seconds 6]
+ *                            [--options '{"stateDirectory":false}']
  */
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
@@ -45,6 +46,7 @@ const { values } = parseArgs({
     topics: { type: 'string', default: '30' },
     'settle-seconds': { type: 'string', default: '30' },
     'step-seconds': { type: 'string', default: '6' },
+    options: { type: 'string', default: '{}' },
   },
 })
 const chosen = select(rows, values.only?.split(','))
@@ -83,7 +85,7 @@ async function main(argv: string[]): Promise<number> {
 async function measure(broker: Broker, contender: Contender) {
   const groupId = randomUUID()
   const children = Array.from({ length: processes }, () => startChild<MembersCommands>('bench/scale/members.ts'))
-  const target = { contender, broker: broker.address, groupId, topics }
+  const target = { contender, broker: broker.address, groupId, topics, options: JSON.parse(values.options) }
   const start = (process: number) => children[process]!.call('start', { ...target, names: namesIn(process) })
   const usage = () => Promise.all(children.map(child => child.call('usage')))
   let owners: Owners = new Map()
