@@ -79,7 +79,15 @@ export class Commits {
     const offset = state.hasUncommitted && !wentBack ? uncommittedFrom : position
     state.uncommittedFrom = offset
     const entry = { partition: String(state.partition.id), offset: String(offset) }
-    this.queue.add({ topic, name, entry, state }, this.autoCommitEnded)
+    // The next records wait for this commit. A transaction's commit does not queue behind it, and could be overwritten.
+    const holdsBack = !this.run.service.autoCommit
+    state.awaitsCommit ||= holdsBack
+    this.queue.add({ topic, name, entry, state }, error => {
+      this.autoCommitEnded(error)
+      if (!holdsBack) return
+      state.awaitsCommit = false
+      this.run.wake(state)
+    })
     this.queue.send()
   }
 

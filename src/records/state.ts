@@ -54,7 +54,8 @@ export class PartitionState {
   retryAt = 0
   /**
    * True while the partition's next batch is held back for the auto commit of its previous batch. Without that wait,
-   * several batches could be uncommitted when the process crashes, and all of them would be handled again.
+   * several batches could be uncommitted when the process crashes, and all of them would be handled again. Without
+   * `autoCommit`, it is held back for the commit that replaces a lost offset.
    */
   awaitsCommit = false
   /**

@@ -251,6 +251,24 @@ export default {
     sim.expect({ committed: [10] })
   },
 
+  'the commit that follows a truncation does not overwrite those of later transactions': withoutStock(async testbed => {
+    const sim = testbed({ brokers: 2 })
+    sim.fill(10, { batches: 2 })
+    const service = sim.service(quick)
+    await service.start({
+      autoCommit: false,
+      eachMessage: each => service.transact({ topics: [{ topic, partitions: [after(each)] }] }),
+    })
+    await sleep(2000)
+    sim.cluster.refusals.commit = errors.loadInProgress
+    sim.cluster.truncate(sim.partition(), 10, 3 - sim.partition().leader)
+    sim.send(0, 40)
+    await sleep(3000)
+    sim.cluster.refusals.commit = 0
+    await sleep(3000)
+    sim.expect({ committed: [50] })
+  }),
+
   'the commit of a paused partition follows a truncation': async testbed => {
     const sim = testbed({ brokers: 2, stockFails: true })
     sim.fill(10, { batches: 2 })
