@@ -6,7 +6,7 @@ import { plant, plantedBugs } from './runner/planted'
 import { runAll } from './runner/pool'
 import { suite } from './runner/suite'
 import { ExcuseSummary, Summary } from './runner/summary'
-import { matchingScripts, randomCalls, randomService, seeds, type Task } from './runner/tasks'
+import { isOurs, matchingScripts, randomCalls, randomService, seeds, type Task } from './runner/tasks'
 import { assigners } from './scenarios/harness/config'
 import { anyScenario, randomScenario } from './scenarios/harness/generate'
 import { loadScenarios } from './scenarios/harness/scenario'
@@ -107,7 +107,7 @@ async function main() {
       if (!values.each) return
       const { violations, events, figures = `hash ${result.hash.toString(16)}` } = result
       const name = `${'script' in task ? task.script : task.name}, seed ${task.seed}`
-      console.log(`${verdict(violations.length > 0)} ${name}: ${events} events, ${figures}`)
+      console.log(`${verdict(violations.some(({ kind }) => isOurs(kind)))} ${name}: ${events} events, ${figures}`)
     },
   })
   if (Object.keys(summaries).length === 0) throw new Error('nothing matches these options')

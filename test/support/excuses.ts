@@ -15,7 +15,7 @@ export const excuses = {
   'repeat after a removal': 'a member that was killed or removed could not commit its last records',
   'repeat after a stop in an outage':
     'a stopping member does not wait for ever for the coordinator to accept its commit',
-  'repeat after a failed batch': 'an eachBatch that throws does not get to its own commit',
+  'repeat after a failed batch': 'an eachBatch that throws, or whose transaction fails, has not committed its records',
   'service without commits': 'the service commits on a timer, or never',
   rewind: 'after a crash or a rebalance, a member may go back to the committed offset',
   jump: 'a seek, or a reset of the committed offset, passes over records or repeats them',

@@ -22,7 +22,7 @@ export interface Handling extends RecordId {
   calledAt?: number
   /** Whether the record was left unresolved, for example because the handler threw. It is then due again. */
   failed?: boolean
-  /** Whether the failure has also kept the handler from committing the earlier records of its batch. */
+  /** Whether its batch has ended here without a commit, because the handler or its transaction failed. */
   skipsCommit?: boolean
 }
 

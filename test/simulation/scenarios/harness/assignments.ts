@@ -34,6 +34,9 @@ export class Assignments {
   constructor(private readonly sim: World) {}
 
   responded(member: Member, { api, request, response }: Required<Exchange>) {
+    // From the moment that a member hears of an eager protocol, nothing stays.
+    if (api === 'JoinGroup' && !response.error && response.protocol !== cooperative && this.parts.has(member))
+      this.parts.get(member)!.protocol = response.protocol!
     if (api !== 'SyncGroup' || response.error) return
     const { clock, group } = this.sim
     const { memberId, generation } = request

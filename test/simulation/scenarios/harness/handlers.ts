@@ -1,7 +1,7 @@
 // The eachMessage and eachBatch handlers of a scenario's consumers. They report each record's start and end.
 import type { Consumer, EachBatchPayload, EachMessagePayload, KafkaMessage, Offsets, TopicPartition } from 'kafkajs'
 import { partitionKey, recordKey } from '../../../support/history'
-import { idOf } from '../../driver/recorder'
+import { type Call, idOf } from '../../driver/recorder'
 import { sleep } from '../../runtime/clock'
 import { createRandom, mix, type Random } from '../../runtime/random'
 import type { Member } from './member'
@@ -63,7 +63,7 @@ export class Handlers {
     recorder.ended(call, fails)
     const key = partitionKey(call)
     this.failures.set(key, fails ? (this.failures.get(key) ?? 0) + 1 : 0)
-    if (!fails) return
+    if (!fails) return call
     call.skipsCommit = !config.autoCommit && config.each === 'batch'
     member.faults.add(clock.now, clock.now)
     throw new Error('the handler failed')
@@ -83,14 +83,13 @@ export class Handlers {
     const { topic, partition } = batch
     const { autoCommit, autoResolve, commitsIfNecessary, commitsUncommitted, transactions } = this.sim.config
     const calledAt = this.sim.recorder.now()
-    let last: KafkaMessage | undefined
+    let last: Call | undefined
     for (const message of batch.messages) {
       // Leave the batch early only without eachBatchAutoResolve. With that option, stock kafkajs would resolve the
       // whole batch after an early return, and so skip the remaining records.
       if (!autoResolve && (!isRunning() || isStale())) break
-      await this.work(batch, message, calledAt)
+      last = await this.work(batch, message, calledAt)
       resolveOffset(message.offset)
-      last = message
       if (autoCommit || commitsIfNecessary) await commitOffsetsIfNecessary()
       // heartbeat() rejects when the partition is revoked. The handler then leaves the loop instead of throwing, so
       // that the code after the loop can still commit the records handled so far.
@@ -104,7 +103,7 @@ export class Handlers {
     const offsets = commitsUncommitted
       ? payload.uncommittedOffsets()
       : { topics: [{ topic, partitions: [{ partition, offset: after(last) }] }] }
-    if (transactions) this.sendOffsets(offsets)
+    if (transactions) last.skipsCommit = !this.sendOffsets(offsets)
     else await this.commit(offsets, () => commitOffsetsIfNecessary(offsets))
   }
 
@@ -124,18 +123,22 @@ export class Handlers {
       }
   }
 
-  /** Simulates a producer's `transaction.sendOffsets()`: stores offsets at the coordinator, bypassing the consumer. */
+  /**
+   * Simulates a producer's `transaction.sendOffsets()`: stores offsets at the coordinator, bypassing the consumer. Returns
+   * false if the coordinator does not know the member, for example while it loads.
+   */
   private sendOffsets({ topics }: Offsets) {
     const { sim, sharedOffsets } = this
     const entry = sim.inGroup(this.member)
-    if (!entry || sim.memberOf(entry.id) !== this.member) return
+    if (!entry || sim.memberOf(entry.id) !== this.member) return false
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
         sim.group.offsets.commit([{ topic, partitions: [{ partition, offset: Number(offset) }] }], entry.id)
         if (sim.config.transactions !== 'elsewhere')
           sharedOffsets[topic] = { ...sharedOffsets[topic], [partition]: offset }
       }
+    return true
   }
 }
 
-const after = (message: KafkaMessage) => String(Number(message.offset) + 1)
+const after = ({ offset }: Call | KafkaMessage) => String(Number(offset) + 1)

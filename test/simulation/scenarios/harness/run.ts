@@ -52,15 +52,16 @@ class GroupSimulation extends World<Pod> {
     }
     cluster.onExchange = exchange => {
       const member = exchange.link.process.member as Pod
-      if (this.revealsTruncation(exchange)) member.faults.add(this.clock.now, this.clock.now)
+      if (this.revealsFault(exchange)) member.faults.add(this.clock.now, this.clock.now)
       for (const checks of [sessions, assignments])
         if (exchange.response) checks.responded(member, exchange as Required<Exchange>)
         else checks.requested(member, exchange)
     }
   }
 
-  /** A truncation disturbs a member when that reads the partition, which can be long afterwards. */
-  private revealsTruncation({ api, response }: Exchange) {
+  /** A truncation, or a coordinator that has forgotten the members' protocols, can reach a member long afterwards. */
+  private revealsFault({ api, response }: Exchange) {
+    if (api === 'JoinGroup') return response?.error === errors.inconsistentProtocol && this.cluster.movedAt
     if (api === 'OffsetForLeaderEpoch') return true
     if (api !== 'Fetch' || !response) return false
     return response.topics?.some(({ topic, partitions }) =>

@@ -167,7 +167,7 @@ const steps = {
     const broker = step.broker === 'coordinator' ? sim.cluster.coordinator : step.broker
     const name = broker ? `${member.name}-b${broker}` : member.name
     sim.log(`${name} is cut off for ${ms.toFixed()} ms`)
-    sim.network.cuts.set(name, sim.clock.now + ms)
+    sim.network.cuts.set(name, Math.max(sim.clock.now + ms, sim.network.cuts.get(name) ?? 0))
     sim.outage(member, ms, broker || undefined)
   }),
   /** For `ms`, the member's new connections are refused, as at a broker's limit. Its open ones go on working. */
