@@ -20,7 +20,8 @@ export interface PartitionsEvent {
 
 /**
  * The type of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. A returned promise is awaited for
- * up to half the session timeout. If the callback throws or times out, that is logged, and the rebalance continues.
+ * up to half of `sessionTimeout`, or of `rebalanceTimeout` if that is less. If the callback throws or times out, that
+ * is logged, and the rebalance continues.
  */
 export type PartitionsCallback = (event: PartitionsEvent) => unknown
 
@@ -57,7 +58,7 @@ export interface AssignorOptions {
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
   /**
    * Called instead of `onPartitionsRevoked` when the membership was lost: others may already own the partitions. It
-   * comes after their running handler calls, for which it waits up to half of `sessionTimeout`.
+   * comes after their running handler calls, for which it waits as long as a callback may take.
    */
   readonly onPartitionsLost?: PartitionsCallback | undefined
   /** This consumer's rack, like Java's `client.rack` (KIP-881). It preferably gets partitions with a replica there. */

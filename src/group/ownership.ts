@@ -149,7 +149,9 @@ export class Ownership {
     return { memberId: this.group.coordinator.memberId, generation, partitions: listOf(partitions) }
   }
 
+  /** An eager member joins no round during a callback. If that outlasted the round, members would remove each other. */
   private get callbackMs(): number {
-    return this.membership.config.sessionTimeout / 2
+    const { sessionTimeout, rebalanceTimeout } = this.membership.config
+    return Math.min(sessionTimeout, rebalanceTimeout) / 2
   }
 }
