@@ -193,7 +193,7 @@ function* checkLosses(partition: Partition): Iterable<Violation> {
   for (const record of acknowledged.filter(({ place }) => !finished.has(place))) {
     const passesOver = ({ at, place }: Placed<{ at: number }>) => {
       const last = calls[countWhile(calls, ({ start }) => start < at) - 1]
-      return (last ? last.place - (last.failed ? 1 : 0) : -1) < record.place && record.place < place
+      return (last ? last.place - (isFinished(last) ? 0 : 1) : -1) < record.place && record.place < place
     }
     if (excuse('deleted topic', deletedAt < Infinity) || excuse('jump', jumps.some(passesOver))) continue
     if (excuse('unseen truncation', blindStarts.some(passesOver))) continue

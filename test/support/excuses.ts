@@ -24,7 +24,7 @@ export const excuses = {
     'a member that starts at an offset which the log has lost cannot know where the new records begin',
 
   // ---- Callbacks and listeners: simulation/driver/callbacks.ts, simulation/scenarios/harness/listeners.ts
-  'callback timeout': 'nothing waits longer than half a session for a callback, nor onPartitionsLost for a handler',
+  'callback timeout': 'nothing waits longer than half a lease for a callback, nor onPartitionsLost for a handler',
   'lost partition': 'nobody waits for a member that has lost a partition, and it is told so only by onPartitionsLost',
   'event beside a lost call': 'an event cannot wait for a handler call that began before its partition was lost',
 

@@ -143,7 +143,7 @@ export class Pod extends Member {
     return {
       ...this.sim.callbacks.of(this, config.callbacks, (what, keys, ms) => {
         this.inCallback.add(clock.now, clock.now + ms)
-        if (ms >= this.sim.callbackTimeoutMs) this.sim.fault(this, ms)
+        if (ms >= this.sim.callbackTimeoutMs) this.faults.add(clock.now, clock.now + ms)
         if (what === 'assigned' && config.seeksBack) for (const key of keys) this.seekBack(key)
       }),
       rackId: this.spec.rack,

@@ -160,7 +160,8 @@ export class Sessions {
   mayLose(member: Member) {
     member.out.add(this.sim.clock.now)
     this.sim.recorder.note('expelled', member)
-    this.sim.fault(member)
+    // This is no `World.fault`, which would extend the time for recovery: members could then remove each other for ever.
+    member.faults.add(this.sim.clock.now, this.sim.clock.now)
   }
 
   /** Called when the coordinator fails, and when a new one has loaded the group. */

@@ -49,7 +49,7 @@ export class World<Pod extends Member = Member> extends Simulation {
   }
 
   get callbackTimeoutMs() {
-    return this.config.sessionTimeout / 2
+    return Math.min(this.config.sessionTimeout, this.config.rebalanceTimeout) / 2
   }
 
   /** What the network and a slow process can add to a few requests in a row. */
