@@ -9,6 +9,8 @@ import type { World } from './world'
 interface Move {
   generation: number
   to: Member
+  /** Whether the new owner has missed the assignment before, and so may think that it has had the partition all along. */
+  isBehind: boolean
   leader: Member
   nextLeader?: Member
 }
@@ -39,6 +41,7 @@ export class Moves {
     const { all, generation, protocol } = sim.group
     // When a static member takes its former place, the same assignment is stored again.
     if (generation === this.generation) return
+    const previous = this.generation
     this.generation = generation
     const leader = sim.memberOf(sim.group.leader!)
     // If the leader and all who read a topic are new, the group was empty as far as that topic is concerned.
@@ -52,12 +55,14 @@ export class Moves {
     const known = new Set(established.flatMap(({ id }) => sim.memberOf(id).topics))
     for (const key of this.owners.keys()) if (!known.has(topicOf(key))) this.owners.delete(key)
     for (const move of this.moves) move.nextLeader ??= leader
-    for (const { id, instanceId, assignment } of all) {
+    for (const entry of all) {
+      const { id, instanceId, assignment } = entry
+      const isBehind = (subscriptionOf(entry, protocol!).generation ?? previous) < previous
       const to = sim.memberOf(id)
       const owner = instanceId ?? to.name
       for (const key of partitionsOf(assignment)) {
         if ((this.owners.get(key) ?? owner) !== owner) {
-          this.moves.push({ generation, to, leader })
+          this.moves.push({ generation, to, isBehind, leader })
           sim.quote(`${key} moves from ${this.owners.get(key)} to ${owner}`)
         }
         this.owners.set(key, owner)
@@ -100,6 +105,6 @@ export class Moves {
       })
     }
     compare('log', inLog, move => hasMissed(move.to, move) && move.nextLeader !== move.leader)
-    compare('metrics', inMetrics, move => hasMissed(move.to, move) || hasMissed(move.leader, move))
+    compare('metrics', inMetrics, move => move.isBehind || hasMissed(move.to, move) || hasMissed(move.leader, move))
   }
 }
