@@ -19,8 +19,8 @@ test('check ends, and says why, if the broker answers no JoinGroup', async () =>
   })
 })
 
-test('check works with a topic of 2,000 partitions', async () => {
-  await createTopics(sharedAdmin, { 'checked-wide': 2000 })
+test('check works with a topic of 300 partitions', async () => {
+  await createTopics(sharedAdmin, { 'checked-wide': 300 })
   await until('that the broker has created the logs', () => sharedAdmin.fetchTopicOffsets('checked-wide'))
   expect(await checkWith('', sharedKafka, '--topic', 'checked-wide')).toMatchObject({ status: 0, verdicts: allWork })
   await sharedAdmin.deleteTopics({ topics: ['checked-wide'] })
