@@ -161,6 +161,14 @@ function place(
       blindStarts.push({ member: entry.member, at, until, place: next?.place ?? all.at(offset) })
     }
   }
+  // A blind member may commit where it is going to start, and lose the partition first. The next reader starts there.
+  for (const start of [...blindStarts]) {
+    const isOwnCommit = (entry: (typeof entries)[number]) => entry.type === 'commit' && entry.member === start.member
+    const commit = between(entries, start.at, start.until).find(isOwnCommit)
+    const next = commit && calls.find(({ calledAt }) => calledAt > commit.at)
+    if (next && next.member !== start.member)
+      blindStarts.push({ member: next.member, at: commit.at, until: next.start, place: next.place })
+  }
   const places = [...new Set([...acknowledged, ...calls].map(({ place }) => place))].sort((a, b) => a - b)
   return { acknowledged, calls, entries, blindStarts, places, lasting: places.filter(each => !all.removerOf(each)) }
 }
