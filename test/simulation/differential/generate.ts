@@ -52,7 +52,8 @@ export function generate(seed: number) {
       ...(random.chance(0.4) && { heartbeatInterval: random.pick([500, 1000]) }),
       ...(random.chance(0.1) && { maxInFlightRequests: random.pick([1]) }),
       // `factor: 0` turns off the jitter of kafkajs' retries, so that stock and the package get the same delays.
-      retry: { factor: 0, initialRetryTime: random.pick([50, 300]) },
+      // Stock adds up unrelated errors, so with the default `retries` it could crash after an outage and two incidents.
+      retry: { retries: 10, factor: 0, initialRetryTime: random.pick([50, 300]) },
     },
     run: {
       autoCommit: commits === 'auto',

@@ -167,9 +167,13 @@ export class Recorder implements Observer {
     const reached = new Map<string, number>()
     const reach = (record: RecordAt, pick = Math.max) =>
       reached.set(partitionKey(record), pick(record.offset, reached.get(partitionKey(record)) ?? 0))
+    const truncated = new Set<string>()
     for (const entry of log) {
-      if (entry.type === 'commit') reach(entry)
-      if (entry.type === 'truncated') reach(entry, Math.min)
+      // A commit that arrives after a truncation may be meant in the old log, and then says nothing of the new one.
+      if (entry.type === 'commit' && !truncated.has(partitionKey(entry))) reach(entry)
+      if (entry.type !== 'truncated') continue
+      reach(entry, Math.min)
+      truncated.add(partitionKey(entry))
     }
     for (const record of handlings) if (!this.isLost(record)) reach(record)
     const acknowledged: History['acknowledged'] = []

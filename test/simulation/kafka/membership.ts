@@ -61,7 +61,7 @@ export abstract class Membership {
   /** The time limit of the current `phase`, and one for each member id. */
   protected readonly deadlines: Deadlines
   /** The member ids that were sent with MEMBER_ID_REQUIRED (KIP-394), and have not been used in a JoinGroup yet. */
-  private readonly issuedIds = new Set<string>()
+  readonly issuedIds = new Set<string>()
   private readonly joins = new Held<JoinResponse>()
   private readonly syncs = new Held<SyncResponse>()
   private arrivals = 0

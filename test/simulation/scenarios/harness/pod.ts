@@ -65,6 +65,8 @@ export class Pod extends Member {
         ready = true
       } catch (error) {
         this.log(`cannot start yet: ${error}`)
+        // After one timeout, kafkajs' connect() can fail in this way for ever, unless its socket is closed.
+        if (/Broker not connected/.test(String(error))) await consumer.disconnect()
         await sleep(1000)
       }
       if (this.stopping) return this.end()

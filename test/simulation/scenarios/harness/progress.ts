@@ -64,7 +64,11 @@ export class Progress {
       if (!wait.turns.has(partitionKey(call))) wait.turns.set(partitionKey(call), call.calledAt)
       if (wait.turns.get(partitionKey(call)) === call.calledAt) wait.queuedAt = now
     }
-    if (owner?.inCallback.overlaps(now, now)) wait.queuedAt = now
+    // The partition may not be active before its callback has ended, so the turns of others count only from then.
+    if (owner?.inCallback.overlaps(now, now)) {
+      wait.queuedAt = now
+      wait.turns.clear()
+    }
     // The limit grows with the latency, because the partition may wait for a handler that commits after each record.
     const dueSince = now - (config.maxKeptStallMs ?? 4000 + 50 * config.latency[1])
     if (wait.since >= dueSince) return

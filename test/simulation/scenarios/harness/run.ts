@@ -94,6 +94,9 @@ class GroupSimulation extends World<Pod> {
     // A killed member disturbs the group for as long as it is in it. If it was in a round, that can be several sessions.
     for (const member of group.all.map(({ id }) => this.memberOf(id)))
       if (member.killed) member.faults.add(clock.now, clock.now + checkEveryMs)
+    // So does a member id whose JoinGroup response was lost: each round waits for it until it expires.
+    for (const member of [...group.issuedIds].map(id => this.memberOf(id)))
+      if (member.isDisturbed()) member.faults.add(clock.now, clock.now + checkEveryMs)
     for (const checks of [groupInvariants, this.sessions, this.progress]) checks.check()
     const isQuiet = !this.producing && clock.now > this.changedAt && !this.callbacks.isRunning
     this.converged ||= isQuiet && groupInvariants.hasConverged()
