@@ -199,6 +199,8 @@ export class Sessions {
     for (const member of sim.live().filter(({ isCooperative }) => isCooperative)) {
       const [entry, { toldToJoin }] = [sim.inGroup(member), this.of(member)]
       if (group.protocol !== 'cooperative-sticky' || toldToJoin.generation !== group.generation) continue
+      // A new coordinator may have loaded an older generation, and then uses the same numbers again.
+      if (toldToJoin.at < (sim.cluster.movedAt ?? 0)) continue
       const ms = Math.round(clock.now - toldToJoin.at)
       if (entry && group.waitsFor(entry) && ms > this.drainMs + sim.noiseMs)
         sim.fail('late join', `${member.name} for ${ms} ms`, { unless: { 'late join': member.isDisturbed() } })
