@@ -49,9 +49,11 @@ const interruptedAuthentication =
 
 /**
  * Matches the message of a sign-in that the broker has refused for its rate, as Amazon MSK does with "Too many
- * connects". It has the error code of wrong credentials, but counts as `unreachable`, since waiting helps.
+ * connects". It has the error code of wrong credentials, but counts as `unreachable`, since waiting helps. "Too many
+ * failed attempts" is about the credentials after all.
  */
-const throttledAuthentication = /too many|\brate\b|rate.?limit|limit (exceeded|reached)|throttl|quota/i
+const throttledAuthentication =
+  /too many(?!.*(fail|invalid|incorrect|wrong|unsuccessful))|\brate\b|rate.?limit|limit (exceeded|reached)|throttl|quota/i
 
 type KafkaError = Partial<Record<'name' | 'type' | 'code' | 'message' | 'retriable', unknown>>
 
