@@ -35,10 +35,10 @@ export class Consumer {
   private readonly plansOnlyMember: PlansOnlyMember
   private readonly runs: Runs
   /**
-   * Why this package could not take over the consume loop, usually the name of a missing kafkajs internal; null if no
-   * warning is due. The initial value covers the case that kafkajs never calls the hook on `Runner.prototype.start`.
+   * Set as soon as it is known that kafkajs runs its own consume loop. `missing` says why, usually with the name of a
+   * missing kafkajs internal; it is null if no warning is due.
    */
-  private missing: string | null = 'Runner.prototype.start'
+  private fallback: { readonly missing: string | null } | undefined
 
   constructor(
     { groupId, logger }: AssignerConfig,
@@ -55,7 +55,7 @@ export class Consumer {
     void clientIdOf(kafkajs).then(clientId => {
       reporter.clientId = clientId
     })
-    if (options.plansOnly) this.missing = null
+    if (options.plansOnly) this.fallBack(null)
     else this.takeOver(kafkajs)
     this.plansOnlyMember.install(kafkajs, () => this.ownCoordinator())
   }
@@ -67,9 +67,8 @@ export class Consumer {
   async handOver(timeoutMs: number): Promise<HandOverResult> {
     if (this.runs.latest) return this.runs.latest.handOver(timeoutMs)
     const { assigned } = this.plansOnlyMember
-    const mayGetPartitions = this.options.plansOnly || 'state' in this.plansOnlyMember.status()
     return {
-      outcome: mayGetPartitions ? 'eager' : 'complete',
+      outcome: this.fallback ? 'eager' : 'complete',
       handedOver: partitionsByTopic([]),
       remaining: partitionsByTopic(assigned),
     }
@@ -106,25 +105,28 @@ export class Consumer {
       repair(cluster, new ServiceFunctions(() => this.runs.live !== null, this.group.reporter))
       hookRunner(cluster, (runner, modules) => this.start(runner, modules))
     } catch (error) {
-      this.missing = (error as Error).message
+      this.fallBack((error as Error).message)
     }
   }
 
   private start(runner: Runner, modules: Modules): Promise<void> | null {
     try {
       assume({ runner, consumerGroup: runner.consumerGroup })
-      this.missing = null
       // If the consumer also lists a third-party assigner, the coordinator might choose that one, and only kafkajs can
       // call it. Returning null leaves such a consumer to kafkajs' own consume loop.
       const { strategies } = this.group.subscription
       const isOurs = ({ name }: { name: string }) => name === stockName || strategies.includes(name)
-      if (!runner.consumerGroup.assigners.every(isOurs)) return null
+      if (!runner.consumerGroup.assigners.every(isOurs)) return this.fallBack(null)
       return this.runs.start(runner, () => this.createRun(runner, modules))
     } catch (error) {
       if (error instanceof StickyAssignorError) throw error
-      this.missing = (error as Error).message
-      return null
+      return this.fallBack((error as Error).message)
     }
+  }
+
+  private fallBack(missing: string | null): null {
+    this.fallback = { missing }
+    return null
   }
 
   private createRun(runner: Runner, modules: Modules): Run {
@@ -150,7 +152,9 @@ export class Consumer {
   }
 
   private warnOfFallback(): void {
-    const { missing } = this
+    // If no reason is known yet, kafkajs has never called the hook on `Runner.prototype.start`.
+    this.fallback ??= { missing: 'Runner.prototype.start' }
+    const { missing } = this.fallback
     if (missing === null) return
     const why =
       missing === plansOnlyVariable

@@ -89,6 +89,12 @@ export interface GroupConfig {
   rebalanceTimeout: number
 }
 
+/**
+ * For how many ms after an acknowledged heartbeat the coordinator lets a member keep its partitions. It removes a silent
+ * member when the session ends, or when a round has waited `rebalanceTimeout` for it.
+ */
+export const leaseOf = (config: GroupConfig): number => Math.min(config.sessionTimeout, config.rebalanceTimeout)
+
 export interface JoinGroupRequest extends GroupConfig {
   memberId: string
   groupProtocols: GroupProtocol[]

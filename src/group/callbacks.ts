@@ -1,3 +1,4 @@
+import { type GroupConfig, leaseOf } from '../cluster/requests'
 import { describeError } from '../errors'
 import type { AssignorOptions, PartitionsEvent } from '../options'
 import type { PartitionList } from '../protocol'
@@ -8,6 +9,12 @@ import { timers, within } from '../timing'
 
 /** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */
 export const onRebalanceMs = 30_000
+
+/**
+ * How long a partition callback is awaited. An eager member joins no round during a callback. If that outlasted the
+ * round, members would remove each other.
+ */
+export const callbackTimeoutOf = (config: GroupConfig): number => leaseOf(config) / 2
 
 export type PartitionsCallbackName = 'onPartitionsAssigned' | 'onPartitionsRevoked' | 'onPartitionsLost'
 

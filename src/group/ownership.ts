@@ -1,5 +1,5 @@
 import { now, within } from '../timing'
-import type { PartitionsChange } from './callbacks'
+import { callbackTimeoutOf, type PartitionsChange } from './callbacks'
 import type { Group, MemberListener, Membership, PartitionConsumer } from './membership'
 import { listOf, type Partition } from './partitions'
 import { unitOf } from './units'
@@ -149,9 +149,7 @@ export class Ownership {
     return { memberId: this.group.coordinator.memberId, generation, partitions: listOf(partitions) }
   }
 
-  /** An eager member joins no round during a callback. If that outlasted the round, members would remove each other. */
   private get callbackMs(): number {
-    const { sessionTimeout, rebalanceTimeout } = this.membership.config
-    return Math.min(sessionTimeout, rebalanceTimeout) / 2
+    return callbackTimeoutOf(this.membership.config)
   }
 }

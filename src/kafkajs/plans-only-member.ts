@@ -1,6 +1,6 @@
 import { isMembershipLost, retriableError } from '../cluster/failures'
 import type { Broker, GroupMember, JoinGroupRequest, JoinGroupResponse, SyncGroupRequest } from '../cluster/requests'
-import type { PartitionsCallbackName } from '../group/callbacks'
+import { callbackTimeoutOf, type PartitionsCallbackName } from '../group/callbacks'
 import { type GroupPlan, noPlan } from '../group/leader/leader'
 import type { Group } from '../group/membership'
 import { holdsPartitions, strategyOf, toBuffer } from '../group/subscription'
@@ -10,6 +10,7 @@ import { stockName } from '../report/rebalance-report'
 import { sizeOf } from '../report/topics'
 import { dateOf, now } from '../timing'
 import type { KafkaJSCluster } from './internals'
+import { groupConfigOf } from './settings'
 
 type State = 'out' | 'joining' | 'consuming'
 
@@ -28,7 +29,7 @@ export class PlansOnlyMember {
   /** The leader of this member's last round; empty before its first. */
   private leaderId = ''
   private splitUnit: string | null = null
-  private joined!: JoinGroupResponse & { startedAt: number; joinMs: number; sessionMs: number }
+  private joined!: JoinGroupResponse & { startedAt: number; joinMs: number; callbackMs: number }
   private plan: GroupPlan | null = null
   /** True from a plan that failed until the next JoinGroup, which a rejected heartbeat makes kafkajs send. */
   private mustPlanAgain = false
@@ -117,7 +118,8 @@ export class PlansOnlyMember {
     const added = request.groupProtocols.some(({ name }) => name === stockName) ? [] : [subscription.under(stockName)]
     const startedAt = now()
     const response = await coordinator.joinGroup({ ...request, groupProtocols: [...request.groupProtocols, ...added] })
-    this.joined = { ...response, startedAt, joinMs: now() - startedAt, sessionMs: request.sessionTimeout }
+    const callbackMs = callbackTimeoutOf(groupConfigOf(request))
+    this.joined = { ...response, startedAt, joinMs: now() - startedAt, callbackMs }
     // On the leader, kafkajs looks up an assigner by the name of the chosen protocol. If `stockName` was added above,
     // kafkajs has no assigner of that name and would fail. So it is told the name of this package's assignor instead.
     const needsOurName = response.groupProtocol === added[0]?.name && response.leaderId === response.memberId
@@ -202,7 +204,7 @@ export class PlansOnlyMember {
 
   private async callService(callback: PartitionsCallbackName): Promise<void> {
     const { generation, partitions } = this.group.subscription.last!
-    const { memberId, sessionMs } = this.joined
-    await this.group.callbacks.partitions(callback, sessionMs / 2, () => ({ memberId, generation, partitions }))
+    const { memberId, callbackMs } = this.joined
+    await this.group.callbacks.partitions(callback, callbackMs, () => ({ memberId, generation, partitions }))
   }
 }

@@ -1,3 +1,4 @@
+import type { GroupConfig } from '../cluster/requests'
 import { describeValue, invalidOption } from '../option-checks'
 import { maxDelayMs } from '../timing'
 import type { KafkaJSCluster, Runner } from './internals'
@@ -21,6 +22,12 @@ function positive(name: string, value: unknown): number {
 export const metadataMaxAgeOf = ({ brokerPool }: KafkaJSCluster): number =>
   duration(brokerPool?.metadataMaxAge, 300_000)
 
+export const groupConfigOf = (group: Pick<Runner['consumerGroup'], keyof GroupConfig>): GroupConfig => ({
+  groupId: group.groupId,
+  sessionTimeout: positive('sessionTimeout', group.sessionTimeout),
+  rebalanceTimeout: duration(group.rebalanceTimeout, 60_000),
+})
+
 export type Settings = ReturnType<typeof settingsOf>
 
 /** Reads the options of `kafka.consumer()`, `subscribe()` and `run()` from kafkajs' runner. */
@@ -28,11 +35,7 @@ export function settingsOf(runner: Runner) {
   const group = runner.consumerGroup
   return {
     heartbeatInterval: duration(runner.heartbeatInterval, 3000),
-    group: {
-      groupId: group.groupId,
-      sessionTimeout: positive('sessionTimeout', group.sessionTimeout),
-      rebalanceTimeout: duration(group.rebalanceTimeout, 60_000),
-    },
+    group: groupConfigOf(group),
     loop: {
       topics: group.topicsSubscribed,
       fetch: {

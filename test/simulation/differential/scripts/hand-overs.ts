@@ -52,6 +52,15 @@ export default {
   }),
   'a second member takes no partitions after a handOver() during run() is complete': duringRun({ others: 1 }),
 
+  'handOver() during run() is not complete if kafkajs runs its own loop': withoutStock(async testbed => {
+    const sim = testbed({ latency: 10 })
+    const service = sim.service({ plansOnly: true })
+    await service.subscribe()
+    const running = service.run()
+    sim.check('outcome', (await service.assignor!.handOver()).outcome, 'eager')
+    await running
+  }),
+
   'both members say so if a warm-up outlasts the timeoutMs of handOver()': withoutStock(async testbed => {
     const sim = testbed({ partitions: 2 })
     const old = await sim.start({}, { assignor: { version: '1' } })

@@ -159,6 +159,14 @@ const scripts: Scripts = {
   'run() fails at once with sessionTimeout NaN': isRefused('sessionTimeout', Number.NaN),
   'with the option plansOnly, all is as with stock, without a warning': plansOnly({ assignor: { plansOnly: true } }, 0),
   'with KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY, all is as with stock': plansOnly({ plansOnly: true }, atMost(0, 1)),
+  'with plansOnly, a callback that hangs does not outlast a short rebalanceTimeout': withoutStock(async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const assignor = { plansOnly: true, onPartitionsRevoked: () => sleep(60_000) }
+    const first = await sim.start({}, { rebalanceTimeout: 10_000, assignor })
+    await sim.start({}, { rebalanceTimeout: 10_000 })
+    sim.check('members', sim.group.members.size, 2)
+    await sim.until(() => first.status!.partitions === 1)
+  }),
   'the options of a service may be frozen': consumesAll({ client: { retry: frozen }, retry: frozen, assignor: frozen }),
 }
 for (const [place, examples] of Object.entries(options))
