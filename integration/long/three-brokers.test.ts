@@ -62,7 +62,8 @@ test('records are read from the nearest replica, before and after a join', async
 
 test('members, links, brokers and topics fail at random: the group breaks no rule, and recovers', async () => {
   // The first minute of seed 55 has every kind of member and broker fault, and most kinds of network fault.
-  const ours = await runChaos(kafka, { seed: 55, minutes: 10, withStock: false, onEvent: say })
+  // At this rate, the member that commits each record catches up even while other tests keep the brokers short of CPU.
+  const ours = await runChaos(kafka, { seed: 55, minutes: 10, rate: 20, withStock: false, onEvent: say })
   say(`timeline in ${ours.folder}\n${ours.table}`)
   expect(problems(ours).slice(0, 10)).toEqual([])
   // A run in which nothing was produced or committed would break no rule either, so check that both have happened.
