@@ -162,7 +162,9 @@ export class BrokerFetcher {
       !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
       wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
     if (wouldDelayBacklog && !this.run.isDueOrWake(this.respondedAt + shortWait.minMs)) return
-    if (this.isNeeded(due)) void this.fetch(this.second, due, size, Math.min(this.shortWaitMs, maxWaitTime))
+    // A partition that is resolved in part is not prefetched, so its handler would be idle until this Fetch returns.
+    const waitMs = wanted.some(({ resolvesInPart }) => resolvesInPart) ? shortWait.minMs : this.shortWaitMs
+    if (this.isNeeded(due)) void this.fetch(this.second, due, size, Math.min(waitMs, maxWaitTime))
   }
 
   /** Whether a Fetch is due: a partition may have a backlog or its buffer is empty. `lingerMs` can delay the latter. */

@@ -191,6 +191,24 @@ export default {
     sim.check('ms', await sim.until(() => sim.handled.length > 0), below(220))
   },
 
+  'a handler that takes a few records of each batch is not slowed by a resumed, idle partition': async testbed => {
+    const sim = testbed({ partitions: 3 })
+    sim.send(2, 80)
+    let handled = 0
+    const eachBatch = async ({ batch, resolveOffset }: EachBatchPayload) => {
+      const taken = batch.messages.slice(0, 4)
+      await sleep(170)
+      handled += taken.length
+      resolveOffset(taken.at(-1)!.offset)
+    }
+    const service = sim.service()
+    const idle = [{ topic, partitions: [1] }]
+    service.on('GROUP_JOIN', () => service.consumer.pause(idle))
+    await service.start({ eachBatch, eachBatchAutoResolve: false, partitionsConsumedConcurrently: 3 })
+    setTimeout(() => service.consumer.resume(idle), 100)
+    sim.check('ms', await sim.until(() => handled === 80), atMost(1.1))
+  },
+
   'an idle consumer sends few requests': async testbed => {
     const sim = testbed({ partitions: 12 })
     const { requests } = await sim.start()
