@@ -43,9 +43,10 @@ export const withNoise = ({ cluster }: Spec, ms: number) => 1.1 * ms + 8 * clust
 export type Phase = 'start' | 'backlog' | 'traffic' | 'rewind' | 'wait' | 'stop'
 /**
  * `idleMs` is the part of `ms` in which records waited although a worker was free.
- * `calls` counts the handler's calls, and `rounds` the group's rounds.
+ * `drainMs` is the part of `idleMs` in which a round of the group was open, and a handler was still running.
+ * `calls` counts the handler's calls, `rounds` the group's rounds, and `seeks` the calls of `seek()`.
  */
-export type Duration = { ms: number; idleMs: number; calls: number; rounds: number }
+export type Duration = { ms: number; idleMs: number; drainMs: number; calls: number; rounds: number; seeks: number }
 
 export interface Delay extends Measured<Duration> {
   phase: Phase
@@ -92,8 +93,8 @@ export const delays: Allowance<Delay>[] = [
   {
     name: 'seek',
     reason: 'a seek waits for a pending short poll. Stock usually waits longer, but not at all between two fetches',
-    when: ({ phase }) => phase === 'rewind',
-    ceiling: delay => idleFor(200, delay),
+    when: ({ ours }) => ours.seeks > 0,
+    ceiling: delay => idleFor(200 * delay.ours.seeks, delay),
   },
   {
     name: 'rebalance',
@@ -107,7 +108,9 @@ export const delays: Allowance<Delay>[] = [
       // The time between two rounds includes onPartitionsRevoked, which the measured durations leave out.
       const heartbeatMs = hasMoreRounds ? Math.min(1000, (delay.ours.ms + (callbacks.revoked ?? 0)) / 4) : 0
       const fetchMs = consumer.minBytes ? consumer.maxWaitTimeInMs : 0
-      return idleFor(heartbeatMs + fetchMs + 25 + 16 * cluster.latency, delay)
+      // An eager round gives a running handler 3 s. Stock interrupts it at its next heartbeat, which may be due at once.
+      const graceMs = assigner === 'cooperative' ? 0 : Math.min(3000, delay.ours.drainMs)
+      return idleFor(heartbeatMs + fetchMs + graceMs + 25 + 16 * cluster.latency, delay)
     },
   },
   {

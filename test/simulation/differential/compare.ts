@@ -152,7 +152,8 @@ const shapeOf = (payload: unknown) =>
 
 function* batchCount({ spec, stock, ours }: Runs): Iterable<Finding> {
   const figures = ({ sim }: Observed) => ({
-    batches: sim.emitted('START_BATCH_PROCESS').length,
+    // How many attempts fail in an outage depends on when they are made, so those are not counted.
+    batches: sim.emitted('START_BATCH_PROCESS').length - (spec.outage ? sim.emitted('throw').length : 0),
     handlerMs: sum(sim.emitted('END_BATCH_PROCESS').map(({ duration }) => duration)),
   })
   const difference = { spec, stock: figures(stock), ours: figures(ours) }

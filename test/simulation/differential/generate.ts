@@ -37,7 +37,7 @@ export function generate(seed: number) {
   // What the handler can do at a chosen record. It never seeks if another consumer joins later (`second`): the
   // rebalance would undo an uncommitted seek, so the expected records would depend on timing.
   const actions = ['throw', 'pause', 'pause and throw', 'slow', ...(second ? [] : ['seek', 'seek'])]
-  return {
+  const spec = {
     assigner: random.chance(0.25) ? random.pick(eager) : ('cooperative' as const),
     cluster: { brokers: random.pick([1, 1, 2, 3]), latency: random.pick([0.3, 1, 10]), partitions: topics.orders },
     ...{ topics, partitions, handler, commits, second },
@@ -52,7 +52,7 @@ export function generate(seed: number) {
       ...(random.chance(0.4) && { heartbeatInterval: random.pick([500, 1000]) }),
       ...(random.chance(0.1) && { maxInFlightRequests: random.pick([1]) }),
       // `factor: 0` turns off the jitter of kafkajs' retries, so that stock and the package get the same delays.
-      // Stock adds up unrelated errors, so with the default `retries` it could crash after an outage and two incidents.
+      // Stock adds up unrelated errors, so with the default `retries` it could crash in an outage.
       retry: { retries: 10, factor: 0, initialRetryTime: random.pick([50, 300]) },
     },
     run: {
@@ -90,6 +90,10 @@ export function generate(seed: number) {
     /** From the handler's `afterRecords`-th record on, it fails at every record for `ms`: its database is away. */
     outage: random.chance(0.15) && { afterRecords: random.int(0, 20), ms: random.int(20, 700) },
   }
+  // An outage hits other records in the two runs. An error right after it continues its back-off, which has grown by
+  // then, and an error before it does not. So a service with an outage has no other errors.
+  if (spec.outage) spec.incidents = spec.incidents.filter(({ action }) => !action.includes('throw'))
+  return spec
 }
 
 /**

@@ -28,7 +28,7 @@ export interface Observed {
   commits?: Record<'before' | 'after', number[]>
 }
 
-const lasting = (ms: number): Duration => ({ ms, idleMs: ms, calls: 0, rounds: 0 })
+const lasting = (ms: number): Duration => ({ ms, idleMs: ms, drainMs: 0, calls: 0, rounds: 0, seeks: 0 })
 
 /** Runs the service that `spec` describes in `sim`. Returns the observations that compare.ts compares. */
 export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
@@ -94,6 +94,8 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
     const { key, end } = sim.cluster.partitions[spec.rewind.partition]!
     const offset = end - spec.rewind.back
     phases.set('rewind', await measure(() => workload.seek(sim.services[0]!.consumer, key, offset)))
+    // Stock applies and commits a seek only after its pending Fetch. If no record follows, the phase has not waited.
+    if (phases.get('rewind')!.calls === 0) await sleep(spec.consumer.maxWaitTimeInMs)
   }
 
   const waits: Duration[] = []
@@ -117,7 +119,8 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
 /** Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. */
 async function measureReading(sim: Testbed, workload: Workload, begin?: () => unknown): Promise<Duration> {
   const read = workload.stopwatch()
-  const [idleMs, calls, generation] = [workload.idleMs, workload.calls, sim.group.generation]
+  const { idleMs, drainMs, calls, seeks } = workload
+  const { generation } = sim.group
   sim.log('a phase begins')
   await begin?.()
   for (let before = ''; workload.unread.length > 0 && before !== String([...workload.positions]); ) {
@@ -130,8 +133,10 @@ async function measureReading(sim: Testbed, workload: Workload, begin?: () => un
   return {
     ms: read(),
     idleMs: Math.round(workload.idleMs - idleMs),
+    drainMs: Math.round(workload.drainMs - drainMs),
     calls: workload.calls - calls,
     rounds: sim.group.generation - generation,
+    seeks: workload.seeks - seeks,
   }
 }
 

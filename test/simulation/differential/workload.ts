@@ -12,7 +12,10 @@ export class Workload {
   readonly paused = new Set<string>()
   /** The total ms in which an unpaused partition had records waiting although the consumer had a free worker. */
   idleMs = 0
+  /** The part of `idleMs` in which a round of the group was open, and a handler was still running. */
+  drainMs = 0
   calls = 0
+  seeks = 0
   /** The total ms in which a partition callback ran. Records may wait then, so it is no part of `idleMs`. */
   callbackMs = 0
   private callbacksEndAt = 0
@@ -45,7 +48,9 @@ export class Workload {
     const isWorkerFree = working.size < this.spec.run.partitionsConsumedConcurrently
     const inCallbacksMs = Math.max(0, Math.min(sim.now, this.callbacksEndAt) - this.updatedAt)
     this.callbackMs += inCallbacksMs
-    if (isWorkerFree && this.unread.some(isReady)) this.idleMs += sim.now - this.updatedAt - inCallbacksMs
+    const idleMs = isWorkerFree && this.unread.some(isReady) ? sim.now - this.updatedAt - inCallbacksMs : 0
+    this.idleMs += idleMs
+    if (working.size > 0 && sim.group.state === 'preparing') this.drainMs += idleMs
     this.updatedAt = sim.now
     change?.()
   }
@@ -74,6 +79,7 @@ export class Workload {
   /** Makes the consumer seek to `offset`, or to the start of the log if `offset` lies before that start. */
   seek(consumer: Consumer, key: string, offset: number): void {
     const { topic, id, start } = this.sim.cluster.partitions.find(log => log.key === key)!
+    this.seeks++
     this.update(() => this.positions.set(key, Math.max(start, offset)))
     consumer.seek({ topic, partition: id, offset: String(this.positions.get(key)) })
   }
