@@ -142,8 +142,6 @@ export interface AssignorOptions {
   readonly plansOnly?: boolean | undefined
 }
 
-const defaults = { drainTimeoutMs: 500, handOverTimeoutMs: 20_000, onStop: 'default' } as const
-
 export type MemberOptions = Readonly<ReturnType<typeof memberOptions>>
 
 /** Fills in the assignor's default options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
@@ -155,10 +153,10 @@ export const memberOptions = (
   heartbeatIntervalMs: options.heartbeatIntervalMs ?? Math.min(1000, heartbeatInterval),
   maxPollIntervalMs: options.maxPollIntervalMs ?? Math.max(300_000, sessionTimeout),
   isMaxPollIntervalSet: options.maxPollIntervalMs !== undefined,
-  drainTimeoutMs: options.drainTimeoutMs ?? defaults.drainTimeoutMs,
+  drainTimeoutMs: options.drainTimeoutMs ?? 500,
   serviceKeepsUncommittedRecords: options.serviceKeepsUncommittedRecords ?? false,
-  onStop: options.onStop ?? defaults.onStop,
-  handOverTimeoutMs: options.handOverTimeoutMs ?? defaults.handOverTimeoutMs,
+  onStop: options.onStop ?? 'default',
+  handOverTimeoutMs: options.handOverTimeoutMs ?? 20_000,
   version: options.version ?? podVersion(),
   onWarmUp: options.onWarmUp,
   stateDirectory: options.stateDirectory ?? defaultStateDirectory(),

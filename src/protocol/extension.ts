@@ -91,7 +91,7 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
     incoming: reader.topicPartitions('extension.incoming'),
     warming: reader.topicPartitions('extension.warming'),
     coPartitioned: reader.array('extension.coPartitioned', 4, () => stringsOf(reader, 'extension.coPartitioned')),
-    waitingSince: generationOrNull(reader.int32('extension.waitingSince')),
+    waitingSince: reader.generation('extension.waitingSince'),
     revoked: reader.topicPartitions('extension.revoked'),
   }
   const listed = extension.coPartitioned.flat()
@@ -141,8 +141,6 @@ export function decodeAssignmentUserData(userData: Uint8Array | null, names: Nam
 }
 
 const stringsOf = (reader: Reader, field: string) => reader.array(field, 2, () => reader.string(field))
-
-const generationOrNull = (generation: number) => (generation < 0 ? null : generation)
 
 /** Packs booleans into a bit field, the first into the lowest bit. */
 const flagsOf = (...bits: boolean[]): number => bits.reduce((flags, bit, i) => flags | (Number(bit) << i), 0)

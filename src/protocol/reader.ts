@@ -49,6 +49,12 @@ export class Reader {
     return this.advance(field, 4) ? int32At(this.bytes, at) : 0
   }
 
+  /** Reads a generation. A negative one means that there is none, and gives null. */
+  generation(field: string): number | null {
+    const generation = this.int32(field)
+    return generation < 0 ? null : generation
+  }
+
   /** Advances the read offset by `size` bytes. Returns false if too few remain, or an earlier field was malformed. */
   private advance(field: string, size: number): boolean {
     if (size > this.remaining) this.fail(field, 'truncated', this.offset)

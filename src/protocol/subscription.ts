@@ -20,11 +20,11 @@ export function decodeSubscription(bytes: Uint8Array | null | undefined, names =
   const topics = reader.topics()
   const userData = reader.nullableBytes('userData')
   const ownedPartitions = version >= 1 ? reader.topicPartitions('ownedPartitions') : []
-  const generationId = version >= 2 ? reader.int32('generationId') : -1
+  const generationId = version >= 2 ? reader.generation('generationId') : null
   const rackId = version >= 3 ? reader.nullableString('rackId') : null
   const { problem } = reader
   if (problem) return { topics, userData, ownedPartitions: [], generationId: null, rackId: null, problem }
-  return { topics, userData, ownedPartitions, generationId: generationId < 0 ? null : generationId, rackId, problem }
+  return { topics, userData, ownedPartitions, generationId, rackId, problem }
 }
 
 /**

@@ -1,9 +1,8 @@
 /** Decoded messages of Kafka's consumer protocol, as plain values. */
 
-export interface PartitionList {
-  readonly topic: string
-  readonly partitions: readonly number[]
-}
+import type { PartitionList } from '../planner/types'
+
+export type { PartitionList }
 
 /** The reasons why a field cannot be read, with their descriptions for log lines. */
 const descriptions = {

@@ -52,7 +52,4 @@ export function encodeCooperativeUserData(generation: number | null): Uint8Array
   return writer.written
 }
 
-function generationIn(reader: Reader): number | null {
-  const generation = reader.int32('userData.generation')
-  return generation < 0 ? null : generation
-}
+const generationIn = (reader: Reader) => reader.generation('userData.generation')
