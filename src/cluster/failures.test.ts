@@ -1,5 +1,5 @@
 import { expect, jest, test } from '@jest/globals'
-import { withFakeTimers } from '../group/testing/fake-timers'
+import { useFakeTimers } from '../group/testing/fake-timers'
 import { Backoff, backoffMs, deniedMs, kindOf, maxBackoffMs, minBackoffMs } from './failures'
 
 const errors = require('kafkajs/src/errors')
@@ -7,8 +7,6 @@ const { createErrorFromCode } = require('kafkajs/src/protocol/error')
 
 const sasl = (why: string) => new errors.KafkaJSSASLAuthenticationError(`SASL PLAIN authentication failed: ${why}`)
 const socket = (code: string) => new errors.KafkaJSConnectionError('Connection error', { code })
-
-withFakeTimers()
 
 test.each([
   ['a leader has moved', 'retriable', createErrorFromCode(6)],
@@ -52,6 +50,7 @@ test('the back-off has jitter, and is reset by a success', () => {
 })
 
 test('an authorization error is retried for a limited time, also with other failures in between', () => {
+  useFakeTimers()
   const backoff = new Backoff()
   for (let step = 0; step <= 10; step++) {
     backoff.failed(step % 2 ? socket('ECONNRESET') : createErrorFromCode(30))

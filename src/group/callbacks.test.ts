@@ -1,10 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
 import type { RebalanceReport } from '../report/rebalance-report'
 import { onRebalanceMs } from './callbacks'
-import { after, fakeGroup, never, t } from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
-
-withFakeTimers()
+import { fakeGroup, t } from './testing/fake-group'
+import { after, never, pass, timed } from './testing/fake-timers'
 
 test('a callback that times out and then throws is counted once', async () => {
   const callbackFailed = jest.fn()
@@ -14,7 +12,7 @@ test('a callback that times out and then throws is counted once', async () => {
   await timed(
     callbacks.partitions('onPartitionsRevoked', 5, () => ({ memberId: 'a', generation: 1, partitions: t(0) })),
   )
-  await jest.advanceTimersByTimeAsync(60)
+  await pass(60)
   expect(lines.map(({ message }) => message)).toEqual([
     'onPartitionsRevoked did not finish within 5 ms; the group continues',
     'onPartitionsRevoked threw Error: late',
@@ -44,7 +42,7 @@ test.each([
 ])('onRebalance is optional, and is logged if it hangs (%#)', async (options, messages) => {
   const { callbacks, lines } = fakeGroup(options)
   callbacks.rebalanced({} as RebalanceReport)
-  await jest.advanceTimersByTimeAsync(onRebalanceMs)
+  await pass(onRebalanceMs)
   const fields = { event: 'callback-failed', callback: 'onRebalance' }
   expect(lines).toMatchObject(messages.map(message => ({ level: 'error', fields, message })))
 })

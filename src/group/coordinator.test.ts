@@ -3,30 +3,16 @@ import type { Cluster } from '../cluster/cluster'
 import { backoffMs, connectionClosed } from '../cluster/failures'
 import { Coordinator, isOfInstance } from './coordinator'
 import { overdueMs } from './coordinator-connections'
-import {
-  after,
-  type FakeGroup,
-  fakeGroup,
-  fakeMember,
-  host,
-  joined,
-  kafkaError,
-  never,
-  pretend,
-} from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
-
-withFakeTimers()
+import { type FakeGroup, fakeGroup, fakeMember, host, joined, kafkaError, pretend } from './testing/fake-group'
+import { after, never, pass, timed } from './testing/fake-timers'
 
 const join = ({ coordinator, membership }: Pick<FakeGroup, 'coordinator' | 'membership'>) =>
   coordinator.joinGroup(membership.config, [])
 
 test('after the first join only heartbeats renew the session: a JoinGroup or SyncGroup response may be read late', async () => {
-  let now = 1_800_000_000_000
-  jest.spyOn(Date, 'now').mockImplementation(() => now)
   const { coordinator, membership } = fakeGroup()
   await join({ coordinator, membership })
-  now += 10_000
+  jest.advanceTimersByTime(10_000)
   await join({ coordinator, membership })
   await coordinator.syncGroup([])
   expect(coordinator.silenceMs).toBe(10_000)
@@ -142,7 +128,7 @@ test.each([
   Object.assign(member.broker, { issuesMemberIds })
   member.broker.joinGroup.mockImplementationOnce(() => after(20_000, joined))
   const joining = join(member)
-  await jest.advanceTimersByTimeAsync(ms - 1)
+  await pass(ms - 1)
   expect(member.broker.findGroupCoordinator.mock.calls.length).toBeGreaterThan(2)
   expect(await timed(joining)).toEqual([joined, expect.closeTo(1, -1)])
   expect(member.coordinator).toMatchObject({ hasUnansweredJoin: false, memberId: 'a', generation: 1 })
@@ -190,7 +176,7 @@ test.each([
 ])('after a heartbeat with the response %s the coordinator has been silent for %d ms', async (type, silenceMs) => {
   const { coordinator, broker } = fakeMember()
   await coordinator.heartbeat()
-  await jest.advanceTimersByTimeAsync(500)
+  await pass(500)
   broker.heartbeat.mockRejectedValue(kafkaError(type))
   await expect(coordinator.heartbeat()).rejects.toMatchObject({ type })
   expect(coordinator.silenceMs).toBe(silenceMs)

@@ -3,9 +3,7 @@ import { backoffMs } from '../cluster/failures'
 import { now } from '../timing'
 import { Heartbeats, minHeartbeatMs } from './heartbeats'
 import { type FakeGroup, fakeMember, kafkaError, pretend } from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
-
-withFakeTimers()
+import { pass, timed } from './testing/fake-timers'
 
 /** Starts the heartbeats of a member whose last round was long ago. `events` has all that they report. */
 function start(prepare: (member: FakeGroup) => unknown = () => {}) {
@@ -50,7 +48,7 @@ test.each<[string, keyof typeof states, string[]]>([
     states[state](member)
     throw kafkaError(type)
   })
-  await jest.advanceTimersByTimeAsync(1000)
+  await pass(1000)
   expect([member.events, member.membership.stableAt]).toEqual([expected, 0])
 })
 
@@ -64,13 +62,13 @@ test.each([
     membership.joinGroupSent(sessionMs)
     Object.assign(membership.config, { rebalanceTimeout })
   })
-  await jest.advanceTimersByTimeAsync(expected[1]!)
+  await pass(expected[1]!)
   expect([dueAt, membership.stableAt, events]).toEqual([expected, expected[1], ['acknowledged', 'acknowledged']])
 })
 
 test('heartbeats are frequent after a round, and slow down to the configured interval', async () => {
   const { dueAt } = start(({ membership }) => jest.spyOn(membership, 'syncedAt', 'get').mockReturnValue(0))
-  await jest.advanceTimersByTimeAsync(20_000)
+  await pass(20_000)
   const gaps = dueAt.map((at, i) => at - (dueAt[i - 1] ?? 0))
   expect([gaps[0], gaps.at(-1), gaps[1]! < 2 * minHeartbeatMs]).toEqual([minHeartbeatMs, 1000, true])
   expect(gaps).toEqual(gaps.toSorted((a, b) => a - b))
@@ -87,7 +85,7 @@ test('a failed heartbeat is retried after a back-off, which a success resets, an
     .mockRejectedValueOnce(error)
   let at = 0
   const expected = [1000, backoffMs(1), backoffMs(2), 1000, backoffMs(1)].map(ms => (at += ms))
-  await jest.advanceTimersByTimeAsync(at)
+  await pass(at)
   expect([dueAt, notify.mock.calls.length]).toEqual([expected, 2])
 })
 
@@ -95,9 +93,9 @@ test('no heartbeat is sent without a generation or after a stop, which leaves no
   const { broker, coordinator, membership, running } = start(({ coordinator }) =>
     pretend(coordinator, { generation: -1 }),
   )
-  await jest.advanceTimersByTimeAsync(1000)
+  await pass(1000)
   pretend(coordinator, { generation: 0 })
-  await jest.advanceTimersByTimeAsync(1000)
+  await pass(1000)
   membership.enter('out')
   await timed(running)
   expect([broker.heartbeat.mock.calls, jest.getTimerCount()]).toMatchObject([[[{ groupGenerationId: 0 }]], 0])

@@ -1,16 +1,13 @@
-import { beforeEach, expect, jest, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import { backoffMs } from '../cluster/failures'
 import { now } from '../timing'
 import { JoinBackoff } from './join-backoff'
-import { withFakeTimers } from './testing/fake-timers'
-
-withFakeTimers()
-beforeEach(() => {
-  jest.spyOn(Math, 'random').mockReturnValue(0.5)
-  jest.advanceTimersByTime(5000)
-})
+import { useFakeTimers } from './testing/fake-timers'
 
 test('a member joins at once after three refusals, and backs off after more, until a heartbeat gets through', () => {
+  useFakeTimers()
+  jest.spyOn(Math, 'random').mockReturnValue(0.5)
+  jest.advanceTimersByTime(5000)
   const backoff = new JoinBackoff()
   const waitAfter = (attemptMs: number) => {
     jest.advanceTimersByTime(attemptMs)

@@ -1,10 +1,8 @@
 import { expect, test } from '@jest/globals'
 import type { AssignorOptions } from '../options'
 import { lastPlanMs, leaveGroup, memberIdMs, timeoutMs } from './leave'
-import { type FakeGroup, fakeGroup, fakeMember, kafkaError, never, pretend } from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
-
-withFakeTimers()
+import { type FakeGroup, fakeGroup, fakeMember, kafkaError, pretend } from './testing/fake-group'
+import { never, timed } from './testing/fake-timers'
 
 async function stop({ membership, group, broker }: FakeGroup, wasRebalancing = false) {
   const [remains, ms] = await timed(leaveGroup(membership, group, wasRebalancing))

@@ -8,21 +8,8 @@ import { StateDirectory } from './crash-recovery/state-directory'
 import { betweenRoundsMs, Member, secondRoundMs } from './member'
 import { catchUpMs } from './membership'
 import { commitTimeoutMs } from './ownership'
-import {
-  after,
-  fakeConsumer,
-  fakeGroup,
-  groupMember,
-  joined,
-  kafkaError,
-  metadata,
-  never,
-  synced,
-  t,
-} from './testing/fake-group'
-import { pass, timed, withFakeTimers } from './testing/fake-timers'
-
-withFakeTimers()
+import { fakeConsumer, fakeGroup, groupMember, joined, kafkaError, metadata, synced, t } from './testing/fake-group'
+import { after, never, pass, timed } from './testing/fake-timers'
 
 /** A cooperative member that each round assigns t-0 and t-1. `reasons()` lists why it has joined. */
 function create(options: AssignorOptions = {}) {

@@ -1,9 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
 import { catchUpMs, lateMs, type MemberState } from './membership'
 import { fakeGroup, fakeMember } from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
-
-withFakeTimers()
+import { timed } from './testing/fake-timers'
 
 test.each<[MemberState, boolean, boolean]>([
   ['out', false, false],

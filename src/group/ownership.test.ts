@@ -1,10 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
 import type { PartitionsEvent } from '../options'
 import { commitTimeoutMs, Ownership } from './ownership'
-import { after, fakeConsumer, fakeMember, never, t } from './testing/fake-group'
-import { pass, timed, withFakeTimers } from './testing/fake-timers'
-
-withFakeTimers()
+import { fakeConsumer, fakeMember, t } from './testing/fake-group'
+import { after, never, pass, timed } from './testing/fake-timers'
 
 /** A member that consumes t-0 and t-1. `calls` lists its commits and callbacks from then on; a callback takes 10 ms. */
 async function start() {

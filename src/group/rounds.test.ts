@@ -5,11 +5,9 @@ import { decodeAssignment } from '../protocol'
 import { stockName } from '../report/rebalance-report'
 import { HandOver } from './hand-over/hand-over'
 import { Rounds } from './rounds'
-import { after, fakeGroup, groupMember, host, joined, kafkaError, metadata, synced, t } from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
+import { fakeGroup, groupMember, host, joined, kafkaError, metadata, synced, t } from './testing/fake-group'
+import { after, timed } from './testing/fake-timers'
 import { TopicWatch } from './topic-watch'
-
-withFakeTimers()
 
 /** `round()` runs one round, in which JoinGroup takes 30 ms and SyncGroup 5 ms. */
 function start(options: AssignorOptions = {}) {

@@ -3,9 +3,7 @@ import { connectionClosed } from '../cluster/failures'
 import type { PartitionList, SubscriptionFields } from '../protocol'
 import { checkAssignment } from './static-restart'
 import { described, fakeMember, groupMember, metadata, synced, t } from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
-
-withFakeTimers()
+import { timed } from './testing/fake-timers'
 
 type Described = [assigned: PartitionList[], subscription?: Partial<SubscriptionFields>]
 const u = (...partitions: number[]) => [{ topic: 'u', partitions }]

@@ -2,20 +2,19 @@ import { expect, jest, test } from '@jest/globals'
 import { topicErrors } from '../cluster/requests'
 import type { Group } from './membership'
 import { Partitions } from './partitions'
-import { pass, withFakeTimers } from './testing/fake-timers'
+import { after, pass, useFakeTimers } from './testing/fake-timers'
 import { TopicWatch } from './topic-watch'
 import { type TopicRacks, withoutRacks } from './topics'
-
-withFakeTimers()
 
 const maxAgeMs = 10_000
 
 /** Makes a `TopicWatch` of a cluster whose topics the test changes in `found`. A response takes 10 ms. */
 function start(counts: Record<string, number>) {
+  useFakeTimers()
   const found = new Map(Object.entries(counts).map(([topic, count]) => [topic, withoutRacks(count)]))
   const reasons: string[] = []
   const read = jest.fn(async (topics: Iterable<string>) => {
-    await new Promise(resolve => setTimeout(resolve, 10))
+    await after(10)
     const missing = [...topics].filter(topic => !found.has(topic))
     return { found: new Map(found), failed: new Map<string, number>(missing.map(each => [each, topicErrors.unknown])) }
   })

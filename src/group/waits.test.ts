@@ -1,10 +1,9 @@
-import { expect, jest, test } from '@jest/globals'
+import { beforeEach, expect, jest, test } from '@jest/globals'
 import { Condition } from '../timing'
-import { after, never } from './testing/fake-group'
-import { timed, withFakeTimers } from './testing/fake-timers'
+import { after, never, timed, useFakeTimers } from './testing/fake-timers'
 import { Waits } from './waits'
 
-withFakeTimers()
+beforeEach(() => useFakeTimers())
 
 test.each<[string, (waits: Waits) => Promise<unknown>]>([
   ['forChange', waits => waits.forChange()],

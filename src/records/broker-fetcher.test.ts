@@ -1,11 +1,9 @@
 import { expect, jest, test } from '@jest/globals'
 import { backoffMs } from '../cluster/failures'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { BrokerFetcher, lingerMs, overdueMs, shortWait, timerErrorMs } from './broker-fetcher'
 import { fakeRun, kafkaError, type Options, records } from './testing/fake-run'
-
-withFakeTimers()
 
 /** Makes a fetcher and partitions without a backlog. `sent()` has each Fetch's partitions and wait, as `0,1 5000`. */
 function start(options?: Options) {

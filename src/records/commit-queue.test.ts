@@ -1,10 +1,8 @@
 import { expect, test } from '@jest/globals'
 import { typeOf } from '../cluster/failures'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { CommitQueue } from './commit-queue'
 import { fakeRun, kafkaError } from './testing/fake-run'
-
-withFakeTimers()
 
 /**
  * Makes a `CommitQueue` with a fake coordinator. `commit('0@5')` commits offset 5 of partition 0, and `'0@5@note'` adds

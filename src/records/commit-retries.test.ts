@@ -1,11 +1,9 @@
 import { expect, jest, test } from '@jest/globals'
 import { backoffMs, typeOf } from '../cluster/failures'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { duringRebalanceMs, failuresToLog } from './commit-queue'
 import { commit, durationOf, type FakeRun, fakeRun, kafkaError } from './testing/fake-run'
-
-withFakeTimers()
 
 /** Refuses the latest commit, and returns after how many ms it is sent again; null if it is not. */
 async function refuse({ requests }: FakeRun, code: number) {

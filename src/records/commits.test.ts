@@ -1,10 +1,8 @@
 import { expect, test } from '@jest/globals'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { maxWaitMs, overdueMs } from './commits'
 import { commit, durationOf, type FakeRun, fakeRun, kafkaError } from './testing/fake-run'
-
-withFakeTimers()
 
 const uncommitted = ({ commits }: FakeRun) =>
   commits.uncommitted().topics.flatMap(({ partitions }) => partitions.map(each => `${each.partition}@${each.offset}`))

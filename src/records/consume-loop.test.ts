@@ -1,10 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
 import { Partition } from '../group/partitions'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { ConsumeLoop, startOffsetsMs } from './consume-loop'
 import { durationOf, fakeRun, type Options, records } from './testing/fake-run'
-
-withFakeTimers()
 
 /** A loop that has not started, with partition 0 of the topics `t` and `u`. */
 function start(options?: Options) {

@@ -1,8 +1,6 @@
 import { expect, jest, test } from '@jest/globals'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { fakeRun, records } from './testing/fake-run'
-
-withFakeTimers()
 
 test.each([{ maxBytesPerPartition: 50 }, { maxBytes: 50 }])('responses are merged into batches of %p', async limit => {
   const { buffer, partition } = fakeRun(limit).a

@@ -1,9 +1,7 @@
 import { expect, test } from '@jest/globals'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { FetchEvents } from './fetch-events'
 import { fakeRun, type Options, records } from './testing/fake-run'
-
-withFakeTimers()
 
 function start(options?: Options) {
   const fake = fakeRun(options)

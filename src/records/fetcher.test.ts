@@ -1,9 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { withFakeTimers } from '../group/testing/fake-timers'
 import { Fetcher } from './fetcher'
 import { fakeRun, records } from './testing/fake-run'
-
-withFakeTimers()
 
 /** A member with 22 partitions, all of which broker 1 is being asked for. */
 function start() {

@@ -1,11 +1,9 @@
 import { expect, jest, test } from '@jest/globals'
 import type { EachBatchPayload } from 'kafkajs'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { graceMs, HandlerTurn, turnMs, yieldMs } from './handlers'
 import { type FakeRun, fakeRun, type Options, records } from './testing/fake-run'
-
-withFakeTimers()
 
 /** Begins a turn of `a`, whose batch has five messages from `first` on, and then a control record. */
 async function start(options: Options, first = 0n) {

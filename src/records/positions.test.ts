@@ -1,12 +1,10 @@
 import { expect, test } from '@jest/globals'
 import { backoffMs, connectionClosed } from '../cluster/failures'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { firstCommitMs, overdueMs, Positions } from './positions'
 import type { PartitionState } from './state'
 import { commit, type FakeRun, fakeRun, kafkaError, type Options, records } from './testing/fake-run'
-
-withFakeTimers()
 
 type Question = 'committed' | 'start' | 'end' | 'highWatermark' | 'epochEnd' | 'nextEpochEnd'
 /** The offset or error with which a broker answers each question. A request for any other stays open. */

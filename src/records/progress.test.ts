@@ -1,12 +1,9 @@
 import { expect, test } from '@jest/globals'
 import { Partition } from '../group/partitions'
-import { withFakeTimers } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { Progress } from './progress'
 import type { PartitionState } from './state'
 import { type FakeRun, fakeRun, records } from './testing/fake-run'
-
-withFakeTimers()
 
 /** Broker 1 leads `a`, whose handler has been silent for `ms`, and broker 2 leads `b`. A session lasts 30 s. */
 function start(ms: number, concurrency: number, changes: Change[]) {

@@ -1,11 +1,9 @@
 import { expect, test } from '@jest/globals'
 import { backoffMs, deniedMs, retriableError } from '../cluster/failures'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import type { PartitionState } from './state'
 import { type FakeRun, fakeRun, kafkaError } from './testing/fake-run'
-
-withFakeTimers()
 
 const error = new Error('no')
 

@@ -1,10 +1,8 @@
 import { expect, test } from '@jest/globals'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { listenerMs, ownOffsetMs, pollMs, Rewinds } from './rewinds'
 import { commit, durationOf, type FakeRun, fakeRun, type Options } from './testing/fake-run'
-
-withFakeTimers()
 
 /** A handler has returned from the first five records of `a`, which are not committed. */
 function start(options?: Options) {

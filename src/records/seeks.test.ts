@@ -1,9 +1,7 @@
 import { expect, test } from '@jest/globals'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import type { PartitionState } from './state'
 import { type FakeRun, fakeRun } from './testing/fake-run'
-
-withFakeTimers()
 
 test('a seek waits for the committed offset and the handler, then ends a back-off and is committed', async () => {
   const { run, seeks, a, b, occupy, passes, sentCommits } = fakeRun()

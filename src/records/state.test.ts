@@ -1,9 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { fakeRun } from './testing/fake-run'
-
-withFakeTimers()
 
 test('wake-ups share one pass, which looks only at the partitions named', async () => {
   const { run, a, b, passes } = fakeRun()

@@ -1,12 +1,10 @@
 import { expect, jest, test } from '@jest/globals'
 import type { EachBatchPayload, EachMessagePayload } from 'kafkajs'
-import { pass, withFakeTimers } from '../group/testing/fake-timers'
+import { after, pass } from '../group/testing/fake-timers'
 import { overdueMs } from './commits'
 import { graceMs, turnMs } from './handlers'
 import { fakeRun, type Options, records } from './testing/fake-run'
 import { Workers } from './workers'
-
-withFakeTimers()
 
 /** `a` and `b` have three records each, and no backlog. `update()` returns the ids of the partitions that are taken. */
 function start(options: Options = { eachBatch() {} }) {
@@ -20,7 +18,6 @@ function start(options: Options = { eachBatch() {} }) {
 
 type Setting = ReturnType<typeof start>
 const error = new Error('no')
-const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
 // `mayConsume` is false while the member is cut off from the brokers. A worker that took a partition then would return
 // at once without calling the handler, and wake the consume loop, which would start the worker again: a busy loop.
@@ -87,7 +84,7 @@ test.each<[string, number, (setting: Setting) => unknown, string[]]>([
   ['commits if the partition is paused', turnMs, ({ paused }) => paused.add(0), ['0@1']],
   ['commits if the brokers are silent', turnMs, ({ membership }) => (membership.mayConsume = false), ['0@1']],
 ])('a switch of partitions in mid-batch %s', async (_, ms, change, sent) => {
-  const setting = start({ eachMessage: () => sleep(ms) })
+  const setting = start({ eachMessage: () => after(ms) })
   setting.update(setting.a, setting.b)
   await pass()
   change(setting)
@@ -97,10 +94,10 @@ test.each<[string, number, (setting: Setting) => unknown, string[]]>([
 })
 
 test.each([
-  [{ eachBatch: () => sleep(10) }, true, [0, 1]],
-  [{ eachBatch: () => sleep(10) }, false, [1, 0]],
+  [{ eachBatch: () => after(10) }, true, [0, 1]],
+  [{ eachBatch: () => after(10) }, false, [1, 0]],
   [{ eachBatch() {} }, true, [0, 0]],
-  [{ eachMessage: () => sleep(10) }, true, [0, 0]],
+  [{ eachMessage: () => after(10) }, true, [0, 0]],
 ])('the next batch is decoded while eachBatch waits (%#)', async (handler, otherWaits, decoded) => {
   const { a, b, update } = start(handler)
   const spies = [a, b].map(({ buffer }) => jest.spyOn(buffer, 'decodeAhead'))
@@ -117,7 +114,7 @@ test('records that cannot be decoded are fetched again after a back-off', async 
 })
 
 test('a handler that rejects with nothing is reported with a TypeError, unless its partition is gone', async () => {
-  const { a, b, update, events } = start({ eachBatch: () => sleep(1).then(() => Promise.reject()), concurrency: 2 })
+  const { a, b, update, events } = start({ eachBatch: () => after(1).then(() => Promise.reject()), concurrency: 2 })
   update(a, b)
   await pass()
   b.partition.phase = 'gone'
@@ -164,7 +161,7 @@ test.each([
     resolveOffset('0')
     a.partition.phase = 'draining'
     await heartbeat()
-    await sleep(graceMs).then(heartbeat)
+    await after(graceMs).then(heartbeat)
   }
   const { a, update, events } = start({ eachBatch, autoCommit })
   update(a)
@@ -195,7 +192,7 @@ test('records that are resolved while they are being decoded are not delivered',
 })
 
 test('a running handler keeps its buffer, and a seek that it has made is committed instead of its batch', async () => {
-  const { a, update, seeks, sentCommits } = start({ eachBatch: () => sleep(10) })
+  const { a, update, seeks, sentCommits } = start({ eachBatch: () => after(10) })
   update(a)
   await pass()
   a.position = 1n

@@ -12,12 +12,8 @@ import { fakeGroup, fakeMember, kafkaError, pretend } from '../testing/fake-grou
 import { DeadMembers } from './dead-members'
 import { type DeadNote, StateDirectory } from './state-directory'
 
+// A member joins without waiting for slow files. With fake timers these tests wait, however busy the machine is.
 jest.setTimeout(120_000)
-// A member joins without waiting for slow files. These tests wait, however busy the machine is.
-jest.mock('../../timing', () => ({
-  ...jest.requireActual<object>('../../timing'),
-  within: (promise: unknown) => promise,
-}))
 
 let directory: string
 const started: DeadMembers[] = []

@@ -3,11 +3,9 @@ import type { AssignorOptions } from '../../options'
 import { type AssignmentExtension, noAssignmentExtension } from '../../protocol'
 import type { Round } from '../../report/reporter'
 import { noHandOver } from '../subscription'
-import { after, fakeMember, never, t } from '../testing/fake-group'
-import { timed, withFakeTimers } from '../testing/fake-timers'
+import { fakeMember, t } from '../testing/fake-group'
+import { after, never, pass, timed } from '../testing/fake-timers'
 import { HandOver, type HandOverResult } from './hand-over'
-
-withFakeTimers()
 
 /** The `HandOver` of a member of version 2 that holds t-0 and t-1, with a timeout of 1 s. */
 function running(options: AssignorOptions = {}) {
@@ -48,10 +46,10 @@ test('what a member tells its leader', () => {
 test('a new member that is told to wait again after its time is up asks for its share, and does not wait for ever', async () => {
   const { handOver, round, membership } = running({ onWarmUp: never })
   round({ waiting: true })
-  await jest.advanceTimersByTimeAsync(500)
+  await pass(500)
   round({ incoming })
   expect(handOver.announce()?.waiting).toBe(true)
-  await jest.advanceTimersByTimeAsync(500)
+  await pass(500)
   expect(membership.rejoinReason).toBeNull()
   round({ waiting: true })
   expect([membership.rejoinReason, handOver.announce()?.waiting]).toEqual([saying('handOverTimeoutMs'), false])
@@ -106,7 +104,7 @@ test('a leaving member announces itself, and reports what is left when its time 
   expect([handOver.leave(9000) === leaving, membership.handOver]).toEqual([true, 'leaving'])
   // This round began before the leader could know.
   round({})
-  await jest.advanceTimersByTimeAsync(0)
+  await pass(0)
   expect(membership.rejoinReason).toEqual(saying('about to stop'))
   expect(handOver.announce()).toMatchObject({ leaving: true, waitingSince: 1 })
   release()

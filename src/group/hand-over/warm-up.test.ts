@@ -1,10 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
 import type { MemberOptions, WarmUpEvent } from '../../options'
-import { after, fakeGroup, never, t } from '../testing/fake-group'
-import { withFakeTimers } from '../testing/fake-timers'
+import { fakeGroup, t } from '../testing/fake-group'
+import { after, never, pass } from '../testing/fake-timers'
 import { WarmUps } from './warm-up'
-
-withFakeTimers()
 
 /** Makes `WarmUps` with a timeout of 1 s. `announce([0, 1])` names partitions of `t`. */
 function start(onWarmUp: MemberOptions['onWarmUp']) {
@@ -21,15 +19,15 @@ function start(onWarmUp: MemberOptions['onWarmUp']) {
 test('a second onWarmUp for the same partitions does not prolong the hand-over', async () => {
   const { announce, calls, onReady, lines } = start(() => after(700))
   announce([0, 1])
-  await jest.advanceTimersByTimeAsync(600)
+  await pass(600)
   announce([0, 2])
-  await jest.advanceTimersByTimeAsync(399)
+  await pass(399)
   expect(calls.map(({ partitions, signal }) => [partitions.t, signal.aborted])).toEqual([
     [[0, 1], true],
     [[0, 2], false],
   ])
   expect(onReady).not.toHaveBeenCalled()
-  await jest.advanceTimersByTimeAsync(1)
+  await pass(1)
   expect(onReady).toHaveBeenCalledTimes(1)
   expect(lines).toMatchObject([timedOut])
   expect(calls[1]!.signal.aborted).toBe(true)
@@ -41,7 +39,7 @@ test.each([
 ])('a finished warm-up is aborted only if none of its partitions arrives: %j', async (gained, isAborted) => {
   const { warmUps, announce, calls } = start(() => after(700))
   announce([0, 1])
-  await jest.advanceTimersByTimeAsync(700)
+  await pass(700)
   announce([0, 1])
   warmUps.update([], gained)
   announce([])
@@ -68,7 +66,7 @@ test.each<[string, MemberOptions['onWarmUp'], object[]]>([
   const { warmUps, announce, onReady, lines } = start(onWarmUp)
   announce([0, 1])
   expect(warmUps.lists).toEqual({ incoming: t(0, 1), warming: onWarmUp ? t(0, 1) : [] })
-  await jest.advanceTimersByTimeAsync(2000)
+  await pass(2000)
   announce([0, 1])
   expect([warmUps.lists.warming, warmUps.isRunning, onReady.mock.calls.length, lines]).toMatchObject([
     [],
@@ -85,7 +83,7 @@ test('an arrival has its last owner, and the times of its announcement, readines
     [[0, 1], true],
     [[0, 1], true],
   ] as const) {
-    await jest.advanceTimersByTimeAsync(10)
+    await pass(10)
     announce([...partitions], isRevoked, isRevoked ? 'b' : 'a')
   }
   expect(warmUps.update([], [{ name: 't-0' }, { name: 't-1' }, { name: 't-2' }])).toMatchObject([
@@ -99,9 +97,9 @@ test('each partition is warmed up once, and a finished call stays valid while an
   const { warmUps, announce, calls } = start(() => after(700))
   announce([0, 1])
   announce([0, 1])
-  await jest.advanceTimersByTimeAsync(700)
+  await pass(700)
   announce([1, 2])
-  await jest.advanceTimersByTimeAsync(1)
+  await pass(1)
   const states = () => calls.map(({ partitions, signal }) => `${partitions.t} ${signal.aborted}`)
   expect([warmUps.isRunning, states()]).toEqual([true, ['0,1 false', '2 false']])
   // A call that still runs when its partition arrives is of no use.

@@ -16,6 +16,7 @@ import type { Coordinator } from '../coordinator'
 import { createGroup, Membership, type PartitionConsumer } from '../membership'
 import type { Partition } from '../partitions'
 import { toBuffer } from '../subscription'
+import { useFakeTimers } from './fake-timers'
 import { ReportedGroup } from './reported-group'
 
 const { errorCodes, createErrorFromCode } = require('kafkajs/src/protocol/error')
@@ -24,9 +25,6 @@ const { errorCodes, createErrorFromCode } = require('kafkajs/src/protocol/error'
 export const kafkaError = (type: string): Error =>
   createErrorFromCode(errorCodes.find((each: { type: string }) => each.type === type).code)
 
-export const never = () => new Promise<never>(() => {})
-export const after = <Value>(ms: number, value?: Value) =>
-  new Promise<Value>(resolve => setTimeout(() => resolve(value!), ms))
 export const t = (...partitions: number[]) => [{ topic: 't', partitions }]
 export const host = (nodeId: number): Address => ({ nodeId, host: `kafka${nodeId}`, port: 9092 })
 export const joined = {
@@ -62,8 +60,10 @@ export const metadata = (sizes: Record<string, number>) => ({
 /**
  * Test helper: the real objects of a cooperative consumer that has not joined yet, with a session of 30 s. It
  * subscribes to `t`, which has four partitions. Each request goes to a mock in `broker`, which by default accepts it.
+ * The test goes on with fake timers.
  */
 export function fakeGroup(options: AssignorOptions = {}) {
+  useFakeTimers()
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
   const broker = {
     metadata: jest.fn<Broker['metadata']>(async () => metadata({ t: 4 })),

@@ -1,20 +1,23 @@
-import { afterEach, beforeEach, jest } from '@jest/globals'
+import { afterEach, jest } from '@jest/globals'
 import { timers } from '../../timing'
 
-/** Runs each test of a file with jest's fake timers. The package ignores them unless it is given them, as here. */
-export function withFakeTimers(options?: { now: number }): void {
-  const real = { ...timers }
-  beforeEach(() => {
-    jest.useFakeTimers(options)
-    const now = () => performance.now()
-    Object.assign(timers, { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, now })
-  })
-  afterEach(() => {
-    jest.useRealTimers()
-    Object.assign(timers, real)
-  })
+const real = { ...timers }
+
+afterEach(() => {
+  jest.useRealTimers()
+  Object.assign(timers, real)
+})
+
+/** Runs the rest of this test with jest's fake timers. The package ignores them unless it is given them, as here. */
+export function useFakeTimers(): void {
+  jest.useFakeTimers()
+  const now = () => performance.now()
+  Object.assign(timers, { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, now })
 }
 
+export const never = () => new Promise<never>(() => {})
+export const after = <Value = void>(ms: number, value?: Value) =>
+  new Promise<Value>(resolve => setTimeout(resolve, ms, value!))
 export const pass = (ms = 0) => jest.advanceTimersByTimeAsync(ms)
 
 /** Runs the fake timers until `promise` has settled. Returns its value, and the ms that this took. */

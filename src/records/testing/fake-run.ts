@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals'
 import type { ByTopic, FetchedPartition, FetchSettings } from '../../cluster/requests'
 import { Partition } from '../../group/partitions'
-import { pass } from '../../group/testing/fake-timers'
+import { pass, useFakeTimers } from '../../group/testing/fake-timers'
 import { Condition } from '../../timing'
 import { Commits } from '../commits'
 import { Retries } from '../retries'
@@ -114,9 +114,10 @@ function fakeService({ maxWaitTime = 5000, minBytes = 1, maxBytes = 1000, isolat
 /**
  * Makes the shared parts of a running consume loop, with a fake service, membership and cluster. The member has the
  * partitions `a` and `b` of topic `t`, at the committed offset 0, and broker 1 leads them. Back-offs have no jitter.
- * The loop's passes start nothing, and are only noted in `passes`. Needs `withFakeTimers()`.
+ * The loop's passes start nothing, and are only noted in `passes`. The test goes on with fake timers.
  */
 export function fakeRun(options: Options = {}) {
+  useFakeTimers()
   jest.advanceTimersByTime(100_000)
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
   const { service, paused } = fakeService(options)
