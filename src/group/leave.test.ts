@@ -38,38 +38,24 @@ test('a fenced member neither leaves nor remains', async () => {
   expect([await stop(member), member.coordinator.memberId]).toEqual([{ remains: false, ms: 0, left: [] }, ''])
 })
 
-test.each<[string, number, string[], (member: FakeGroup) => unknown]>([
-  ['nothing', 0, [], () => {}],
-  ['its member id in vain', memberIdMs, [], ({ membership }) => membership.roundReached('joining')],
-  [
-    'its member id',
-    50,
-    ['a'],
-    ({ membership, coordinator }) => {
-      membership.roundReached('joining')
-      setTimeout(() => pretend(coordinator, { memberId: 'a' }), 40)
-    },
-  ],
-  [
-    'the response to its plan',
-    lastPlanMs,
-    ['a'],
-    ({ membership, coordinator }) => {
-      pretend(coordinator, { memberId: 'a' })
-      membership.roundReached('sending-plan')
-    },
-  ],
+type Step = (member: FakeGroup) => unknown
+const joining: Step = ({ membership }) => membership.roundReached('joining')
+const sendingPlan: Step = ({ membership }) => membership.roundReached('sending-plan')
+const getsId: Step = ({ coordinator }) => pretend(coordinator, { memberId: 'a' })
+
+test.each<[string, number, string[], Step[]]>([
+  ['nothing', 0, [], []],
+  ['its member id in vain', memberIdMs, [], [joining]],
+  ['its member id', 50, ['a'], [joining, member => setTimeout(getsId, 40, member)]],
+  ['the response to its plan', lastPlanMs, ['a'], [getsId, sendingPlan]],
   [
     'the response to LeaveGroup',
     timeoutMs,
     ['a'],
-    ({ coordinator, broker }) => {
-      pretend(coordinator, { memberId: 'a' })
-      broker.leaveGroup.mockImplementation(never)
-    },
+    [getsId, ({ broker }) => broker.leaveGroup.mockImplementation(never)],
   ],
-])('a member that waits for %s stops after %d ms', async (_, ms, left, prepare) => {
+])('a member that waits for %s stops after %d ms', async (_, ms, left, steps) => {
   const member = fakeGroup()
-  prepare(member)
+  for (const step of steps) step(member)
   expect(await stop(member)).toEqual({ remains: false, ms, left })
 })

@@ -1,6 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
 import { backoffMs } from '../cluster/failures'
 import type { AssignorOptions } from '../options'
+import type { PartitionList } from '../protocol'
 import { stockName } from '../report/rebalance-report'
 import { now } from '../timing'
 import { patienceMs } from './crash-recovery/dead-members'
@@ -27,36 +28,32 @@ async function started(options: AssignorOptions = {}) {
   return parts
 }
 
-test.each<[string, number, (parts: ReturnType<typeof create>) => unknown]>([
-  ['has partitions', 0, () => {}],
-  [
-    'has partitions, after onPartitionsAssigned',
-    70,
-    ({ callbacks }) => callbacks.configure({ onPartitionsAssigned: () => after(70) }),
-  ],
-  [
-    'may get partitions in a second round',
-    secondRoundMs,
-    ({ broker }) => broker.syncGroup.mockResolvedValue(synced([])),
-  ],
-  ['waits for a hand-over', 0, ({ broker }) => broker.syncGroup.mockResolvedValue(synced([], { waiting: true }))],
-  ['subscribes to nothing', 0, ({ subscription }) => (subscription.topics = [])],
-  ['fails', 0, ({ broker }) => broker.joinGroup.mockRejectedValue(kafkaError('INVALID_GROUP_ID'))],
-  ...[0, secondRoundMs].map((ms): [string, number, (parts: ReturnType<typeof create>) => unknown] => [
-    ms ? 'leads, and has withheld partitions' : 'leads, and knows that none will come',
-    ms,
-    ({ broker }) => {
-      const members = [
-        groupMember('a'),
-        groupMember('b', { generationId: 0, ownedPartitions: ms ? t(0, 1, 2, 3) : [] }),
-      ]
-      broker.joinGroup.mockResolvedValue({ ...joined, leaderId: 'a', members })
-      broker.syncGroup.mockResolvedValue(synced([]))
-    },
-  ]),
-])('a member that %s has started after %d ms', async (_, ms, prepare) => {
+type Step = (parts: ReturnType<typeof create>) => unknown
+
+function gets(...assignment: Parameters<typeof synced>): Step {
+  return ({ broker }) => broker.syncGroup.mockResolvedValue(synced(...assignment))
+}
+
+/** The member leads a group whose other member has `ownedPartitions`. */
+function leads(ownedPartitions: PartitionList[]): Step {
+  const members = [groupMember('a'), groupMember('b', { generationId: 0, ownedPartitions })]
+  return ({ broker }) => broker.joinGroup.mockResolvedValue({ ...joined, leaderId: 'a', members })
+}
+
+const slowCallback: Step = ({ callbacks }) => callbacks.configure({ onPartitionsAssigned: () => after(70) })
+
+test.each<[string, number, Step[]]>([
+  ['has partitions', 0, []],
+  ['has partitions, after onPartitionsAssigned', 70, [slowCallback]],
+  ['may get partitions in a second round', secondRoundMs, [gets([])]],
+  ['waits for a hand-over', 0, [gets([], { waiting: true })]],
+  ['subscribes to nothing', 0, [({ subscription }) => (subscription.topics = [])]],
+  ['fails', 0, [({ broker }) => broker.joinGroup.mockRejectedValue(kafkaError('INVALID_GROUP_ID'))]],
+  ['leads, and knows that none will come', 0, [leads([]), gets([])]],
+  ['leads, and has withheld partitions', secondRoundMs, [leads(t(0, 1, 2, 3)), gets([])]],
+])('a member that %s has started after %d ms', async (_, ms, steps) => {
   const parts = create()
-  prepare(parts)
+  for (const step of steps) step(parts)
   expect((await timed(parts.member.start()))[1]).toBeCloseTo(ms, -1)
 })
 
@@ -117,11 +114,8 @@ test.each([
   await pass(100)
   membership.rejoin('too late')
   await pass(5000)
-  expect([listener.failed.mock.calls, linesOf('partitions-lost'), reasons()]).toMatchObject([
-    [[{ type }]],
-    lost,
-    ['first join'],
-  ])
+  expect([listener.failed.mock.calls, linesOf('partitions-lost')]).toMatchObject([[[{ type }]], lost])
+  expect(reasons()).toEqual(['first join'])
   expect(await timed(member.stop())).toEqual([undefined, 0])
 })
 
@@ -133,10 +127,8 @@ test('a member with a stuck handler leaves once, and returns when that makes pro
   expect(linesOf('partitions-lost')).toMatchObject([{ fields: { reason: 'no progress within maxPollIntervalMs' } }])
   consumer.isStuck.mockReturnValue(false)
   await pass(1000)
-  expect([reasons(), broker.leaveGroup.mock.calls.length]).toEqual([
-    ['first join', 'the handlers make progress again'],
-    1,
-  ])
+  expect(reasons()).toEqual(['first join', 'the handlers make progress again'])
+  expect(broker.leaveGroup).toHaveBeenCalledTimes(1)
 })
 
 test.each([
@@ -172,12 +164,8 @@ test('a stop commits, leaves, logs that, and leaves no timer behind', async () =
   const { member, consumer, coordinator, membership, linesOf } = await started()
   expect([await timed(member.stop()), jest.getTimerCount()]).toEqual([[undefined, 0], 0])
   expect(consumer.flush.mock.calls[0]![0]).toHaveLength(2)
-  expect([coordinator.generation, membership.state, membership.failure, membership.joinError]).toEqual([
-    -1,
-    'out',
-    null,
-    null,
-  ])
+  expect(coordinator.generation).toBe(-1)
+  expect(membership).toMatchObject({ state: 'out', failure: null, joinError: null })
   expect(linesOf('left')).toMatchObject([{ message: 'Left the group and gave up 2 partitions' }])
 })
 
@@ -290,17 +278,13 @@ test('a member that is expelled while it waits for a JoinGroup response joins ag
   expect([membership.state, reasons().length]).toEqual(['consuming', 3])
 })
 
-test.each<[string, number, (parts: ReturnType<typeof create>) => unknown]>([
-  ['in a stable group', 0, () => {}],
-  ['during a round', 1, ({ broker }) => broker.syncGroup.mockImplementation(never)],
-  [
-    'with a revoked partition',
-    1,
-    ({ broker, busy }) => [busy.add(0), broker.syncGroup.mockResolvedValue(synced(t(1)))],
-  ],
-])('a static member that stops %s sends %d LeaveGroup requests', async (_, count, prepare) => {
+test.each<[string, number, Step[]]>([
+  ['in a stable group', 0, []],
+  ['during a round', 1, [({ broker }) => broker.syncGroup.mockImplementation(never)]],
+  ['with a revoked partition', 1, [({ busy }) => busy.add(0), gets(t(1))]],
+])('a static member that stops %s sends %d LeaveGroup requests', async (_, count, steps) => {
   const parts = await started({ groupInstanceId: 'pod' })
-  prepare(parts)
+  for (const step of steps) step(parts)
   parts.membership.rejoin('asked')
   await pass(100)
   parts.busy.clear()

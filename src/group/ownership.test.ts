@@ -105,10 +105,8 @@ test('a member waits for a commit without a limit, but not once it stops', async
   ownership.releaseIdle()
   await pass(60_000)
   membership.enter('leaving')
-  expect(await timed(membership.changed.until(() => partitions.held.length === 0))).toEqual([
-    undefined,
-    commitTimeoutMs + 10,
-  ])
+  const released = membership.changed.until(() => partitions.held.length === 0)
+  expect(await timed(released)).toEqual([undefined, commitTimeoutMs + 10])
   const fields = { event: 'commit-failed', timeoutMs: commitTimeoutMs }
   expect(lines).toMatchObject([{ level: 'warn', fields, message: expect.stringContaining('handled again') }])
 })

@@ -22,10 +22,8 @@ test("a member offers its assignors and then stock kafkajs', and speaks of hand-
 
 test('a new member sends no user data, except for the generation that Java expects of a cooperative one', () => {
   const { subscription } = fakeGroup()
-  expect(['sticky', 'cooperative-sticky'].map(name => sent(subscription, name).userData?.length)).toEqual([
-    undefined,
-    4,
-  ])
+  expect(sent(subscription, 'sticky').userData).toBeNull()
+  expect(sent(subscription, 'cooperative-sticky').userData).toHaveLength(4)
 })
 
 test('a member claims no partition that has vanished, but one that its metadata have never had', () => {

@@ -2,19 +2,19 @@ import { expect, test } from '@jest/globals'
 import type { MetadataResponse } from '../cluster/requests'
 import { fakeGroup } from './testing/fake-group'
 
-function start(brokers: { nodeId: number; rack: string | null }[], topicMetadata: object[]) {
+const topic = (topic: string, partitionMetadata: object[], topicErrorCode = 0) => ({
+  topic,
+  topicErrorCode,
+  partitionMetadata,
+})
+
+function start(topicMetadata: object[], brokers: { nodeId: number; rack: string | null }[] = []) {
   const { topics, broker } = fakeGroup()
   return { topics, metadata: broker.metadata.mockResolvedValue({ brokers, topicMetadata } as MetadataResponse) }
 }
 
 test('each topic without partitions has an error code, and an illegal name is never sent', async () => {
-  const { topics, metadata } = start(
-    [],
-    [
-      { topic: 'denied', topicErrorCode: 29, partitionMetadata: [] },
-      { topic: 'new', topicErrorCode: 0, partitionMetadata: [] },
-    ],
-  )
+  const { topics, metadata } = start([topic('denied', [], 29), topic('new', [])])
   await topics.read(['a b'])
   const { failed } = await topics.read(['a b', 'denied', 'new', 'omitted', 'new'])
   expect(Object.fromEntries(failed)).toEqual({ 'a b': 17, denied: 29, new: 5, omitted: 3 })
@@ -27,7 +27,7 @@ test('a replica keeps its rack while its broker is down', async () => {
     { partitionId: 1, replicas: [0, 1, 3] },
     { partitionId: 0, replicas: [2, 9] },
   ]
-  const { topics } = start(brokers, [{ topic: 't', topicErrorCode: 0, partitionMetadata }])
+  const { topics } = start([topic('t', partitionMetadata)], brokers)
   await topics.read(['t'])
   brokers.pop()
   const { found, failed } = await topics.read(['t'])
@@ -35,9 +35,6 @@ test('a replica keeps its rack while its broker is down', async () => {
 })
 
 test('a partition that the response leaves out has no racks', async () => {
-  const { topics } = start(
-    [],
-    [{ topic: 't', topicErrorCode: 0, partitionMetadata: [{ partitionId: 1, replicas: [0] }] }],
-  )
+  const { topics } = start([topic('t', [{ partitionId: 1, replicas: [0] }])])
   expect((await topics.read(['t'])).found.get('t')).toEqual([[], [null]])
 })

@@ -14,12 +14,10 @@ test.each<[string, (waits: Waits) => Promise<unknown>]>([
   waits.interrupt('first')
   waits.interrupt('second')
   setTimeout(() => waits.interrupt('third'), 10)
-  for (const expected of [
-    ['first', 0],
-    ['second', 0],
-    ['third', 10],
-  ])
-    expect(await timed(wait(waits).catch(reason => reason))).toEqual(expected)
+  const next = () => timed(wait(waits).catch(reason => reason))
+  expect(await next()).toEqual(['first', 0])
+  expect(await next()).toEqual(['second', 0])
+  expect(await next()).toEqual(['third', 10])
 })
 
 test('a request waits for the one before it, even if that was interrupted', async () => {

@@ -119,9 +119,6 @@ test('a commit is retried quickly in a short round, and less and less often in a
   void commit(fake, 1)
   const delays: number[] = []
   for (let i = 0; i < 12; i++) delays.push((await refuse(fake, 27))!)
-  expect([delays[0], delays[1], delays.at(-1)! > 2 * duringRebalanceMs]).toEqual([
-    duringRebalanceMs,
-    duringRebalanceMs,
-    true,
-  ])
+  expect(delays.slice(0, 2)).toEqual([duringRebalanceMs, duringRebalanceMs])
+  expect(delays.at(-1)).toBeGreaterThan(2 * duringRebalanceMs)
 })

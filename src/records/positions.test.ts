@@ -205,18 +205,18 @@ test.each([
   const { a, lookUp } = start('range')
   a.buffer.add(records(0, 5))
   await lookUp(logOf(first, 9))
-  expect([a.position, a.buffer.bytes, a.backoff.error]).toMatchObject([
-    0n,
-    bytes,
-    { message: 'Offset 5 is out of range' },
-  ])
+  expect([a.position, a.buffer.bytes]).toEqual([0n, bytes])
+  expect(a.backoff.error).toMatchObject({ message: 'Offset 5 is out of range' })
 })
 
-test('a commit beyond the end of the log is withdrawn to the first uncommitted record', async () => {
-  const { a, lookUp, sentCommits } = start('bounds', { autoCommit: false })
-  Object.assign(a, { committed: 30n, position: 9n }).delivering(4n, 9n)
+test.each<[string, PartitionState['lookup'], number, number, string]>([
+  ['beyond the end of the log is withdrawn to the first uncommitted record', 'bounds', 30, 9, '0@4'],
+  ['that is cut off together with the position is withdrawn to the new position', 'range', 20, 20, '0@9'],
+])('a commit %s', async (_, lookup, committed, position, sent) => {
+  const { a, lookUp, sentCommits } = start(lookup, { autoCommit: false })
+  Object.assign(a, { committed: BigInt(committed), position: BigInt(position) }).delivering(4n, BigInt(position))
   await lookUp(logOf(0, 9))
-  expect(sentCommits()).toEqual(['0@4'])
+  expect(sentCommits()).toEqual([sent])
 })
 
 test('a check waits for a leader that cannot be reached, and goes on without one that refuses OffsetForLeaderEpoch', async () => {
@@ -245,11 +245,4 @@ test('a rewind goes to a pending commit rather than to the stored one, and asks 
   void commit(setting, 2)
   await requestFor('committed')!.respond({ offset: '30' })
   expect([a.position, requests.length]).toEqual([2n, 2])
-})
-
-test('a commit that is cut off together with the position is withdrawn to the new position', async () => {
-  const { a, lookUp, sentCommits } = start('range', { autoCommit: false })
-  Object.assign(a, { committed: 20n, position: 20n }).delivering(4n, 20n)
-  await lookUp(logOf(0, 9))
-  expect(sentCommits()).toEqual(['0@9'])
 })

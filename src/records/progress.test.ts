@@ -20,22 +20,11 @@ const limited: Change = ({ membership }) => (membership.options.isMaxPollInterva
 const committing: Change = ({ run }) => run.turns.get('t-0')!.pendingCommits++
 const revoked: Change = ({ a }) => (a.partition.phase = 'draining')
 const otherHasRecords: Change = ({ b }) => b.buffer.add(records(0, 1))
-const otherSilentFor =
-  (ms: number): Change =>
-  ({ b, occupy }) =>
-    occupy(b, now() - ms)
-const stoppedFor =
-  (ms: number): Change =>
-  ({ run }) =>
-    (run.stoppedAt = now() - ms)
-const syncedBefore =
-  (ms: number): Change =>
-  ({ membership }) =>
-    (membership.syncedAt = now() - ms)
-const handledBefore =
-  (ms: number): Change =>
-  ({ run }) =>
-    (run.handledAt = now() - ms)
+const otherSilentFor = (ms: number) => (fake: FakeRun) => fake.occupy(fake.b, now() - ms)
+const stoppedFor = (ms: number) => (fake: FakeRun) => (fake.run.stoppedAt = now() - ms)
+const syncedBefore = (ms: number) => (fake: FakeRun) => (fake.membership.syncedAt = now() - ms)
+const handledBefore = (ms: number) => (fake: FakeRun) => (fake.run.handledAt = now() - ms)
+const returned: Change = ({ run }) => run.turns.clear()
 
 test.each<[number, number, Change[], boolean]>([
   [60_000, 1, [limited], false],
@@ -66,36 +55,12 @@ test.each<[number, number, Change[], boolean]>([
   [3000, 1, [otherHasRecords], false],
   [3001, 1, [], false],
   [3001, 1, [otherHasRecords, handledBefore(3000)], false],
-  [3001, 1, [otherHasRecords, ({ run }) => run.turns.clear()], false],
+  [3001, 1, [otherHasRecords, returned], false],
   [3001, 2, [otherHasRecords, otherSilentFor(0)], false],
   [30_000, 2, [otherHasRecords], false],
   [30_001, 2, [otherHasRecords], true],
 ])('HEARTBEAT events stop only if the records of all brokers are held up (%#)', (ms, workers, changes, hangs) => {
   expect(start(ms, workers, changes).hangsFor(3000)).toBe(hangs)
-})
-
-test.each<[Change, unknown]>([
-  [() => {}, { reason: 'its handler makes no progress', progress: 99_995 }],
-  [committing, { reason: 'its handler waits for a commit', progress: 99_995 }],
-  [({ run }) => run.partitions.clear(), null],
-  [
-    ({ run, leaders }) => [run.turns.clear(), leaders.fill(-1)],
-    { reason: expect.stringContaining('other partitions'), progress: 0n },
-  ],
-  [
-    ({ run, a }) => [run.turns.clear(), (a.backoff.error = 'no')],
-    { reason: expect.stringContaining('other partitions'), progress: 0n },
-  ],
-  [
-    ({ run, a }) => [run.turns.clear(), (a.lookup = 'bounds')],
-    { reason: 'it cannot be fetched from broker 1', progress: 0n },
-  ],
-  [
-    ({ run, a, leaders }) => [run.turns.clear(), leaders.fill(-1), (a.lookup = 'bounds')],
-    { reason: 'it has no leader', progress: 0n },
-  ],
-])('what holds up a partition that has records, and how its progress shows (%#)', (change, obstacle) => {
-  expect(start(5, 1, [change]).obstacleOf(new Partition('t', 0))).toEqual(obstacle)
 })
 
 const error = new Error('no')
@@ -105,6 +70,19 @@ const refused = ({ a }: FakeRun) => (a.backoff.error = error)
 const handling = ({ a, occupy }: FakeRun) => occupy(a)
 const withoutLease = ({ membership }: FakeRun) => Object.assign(membership, { hasLease: false, mayConsume: false })
 const lookingUp = (lookup: PartitionState['lookup']) => (each: FakeRun) => (each.a.lookup = lookup)
+const leaderless = ({ leaders }: FakeRun) => leaders.fill(-1)
+
+test.each<[Change[], unknown]>([
+  [[], { reason: 'its handler makes no progress', progress: 99_995 }],
+  [[committing], { reason: 'its handler waits for a commit', progress: 99_995 }],
+  [[({ run }) => run.partitions.clear()], null],
+  [[returned, leaderless], { reason: expect.stringContaining('other partitions'), progress: 0n }],
+  [[returned, refused], { reason: expect.stringContaining('other partitions'), progress: 0n }],
+  [[returned, lookingUp('bounds')], { reason: 'it cannot be fetched from broker 1', progress: 0n }],
+  [[returned, leaderless, lookingUp('bounds')], { reason: 'it has no leader', progress: 0n }],
+])('what holds up a partition that has records, and how its progress shows (%#)', (changes, obstacle) => {
+  expect(start(5, 1, changes).obstacleOf(new Partition('t', 0))).toEqual(obstacle)
+})
 
 test.each<[string | undefined, Change[]]>([
   [undefined, []],
@@ -121,7 +99,7 @@ test.each<[string | undefined, Change[]]>([
   ['its GROUP_JOIN event waits', [({ a }) => (a.awaitsEvents = true)]],
   ['its committed offset cannot be read: Error: no', [lookingUp('committed'), refused]],
   ['its committed offset cannot be read', [lookingUp('rewind')]],
-  ['it has no leader', [({ leaders }) => leaders.fill(-1)]],
+  ['it has no leader', [leaderless]],
   ['it cannot be fetched from broker 1: Error: no', [refused]],
   ['it cannot be fetched from broker 1', [lookingUp('latest')]],
   ['it waits for the handlers of other partitions', [withBacklog]],

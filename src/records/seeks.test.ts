@@ -34,6 +34,7 @@ test.each<[number, boolean, boolean, PartitionState['lookup'], string[]]>([
 })
 
 const applied = ({ seeks, a }: FakeRun) => seeks.update(a)
+const handled = ({ a }: FakeRun) => a.lastTurn++
 const dropped = ({ seeks, a }: FakeRun) => seeks.drop(a)
 const removed = ({ run }: FakeRun) => run.partitions.clear()
 const roundEnded = ({ seeks }: FakeRun) => seeks.roundEnded()
@@ -41,12 +42,8 @@ const roundEnded = ({ seeks }: FakeRun) => seeks.roundEnded()
 test.each<[string, ((fake: FakeRun) => unknown)[], number]>([
   ['is repeated if it was pending', [dropped], 3],
   ['is repeated if it went back and nothing was handled', [applied, dropped], 3],
-  [
-    'is repeated if it came too late',
-    [({ a }) => (a.partition.phase = 'gone'), applied, ({ a }) => a.lastTurn++, dropped],
-    3,
-  ],
-  ['is not repeated after a handler call', [applied, ({ a }) => a.lastTurn++, dropped], 0],
+  ['is repeated if it came too late', [({ a }) => (a.partition.phase = 'gone'), applied, handled, dropped], 3],
+  ['is not repeated after a handler call', [applied, handled, dropped], 0],
   ['is not repeated once committed', [applied, ({ a }) => (a.committed = 3n), dropped], 0],
   ['is not repeated after an eviction', [dropped, ({ membership }) => (membership.lastRound = { afterLoss: true })], 0],
   ['is not repeated in a later round', [dropped, removed, roundEnded], 0],

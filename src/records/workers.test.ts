@@ -134,53 +134,46 @@ const failingAfter = (offset: string) => ({
   },
 })
 
-test.each<[Options, number, boolean]>([
-  [failingAt('0'), 0, true],
-  [{ ...failingAt('2'), autoCommit: false }, 2, false],
-  [failingAfter('0'), 0, false],
-  [failingAfter('2'), 0, true],
-  [{ ...failingAfter('0'), autoCommit: false }, 0, true],
-])('progress before an error resets the retries only if it will be committed (%#)', async (options, offset, counts) => {
-  const { a, update, retries, events } = start(options)
-  retries.failed(a, error)
-  await pass(100)
-  update(a)
-  await pass()
-  expect([events.handlerFailed.mock.calls, retries.keepsFailing]).toEqual([
-    [[a.partition, BigInt(offset), error]],
-    counts,
-  ])
-})
+test.each<[Options, number, number, boolean]>([
+  [failingAt('0'), 0, 0, true],
+  [{ ...failingAt('2'), autoCommit: false }, 2, 2, false],
+  [failingAfter('0'), 0, 1, false],
+  [failingAfter('2'), 0, 3, true],
+  [{ ...failingAfter('0'), autoCommit: false }, 0, 1, true],
+])(
+  'progress before an error stays, and resets the retries if it will be committed (%#)',
+  async (options, at, next, counts) => {
+    const { a, update, retries, events } = start(options)
+    retries.failed(a, error)
+    await pass(100)
+    update(a)
+    await pass()
+    expect(events.handlerFailed.mock.calls).toEqual([[a.partition, BigInt(at), error]])
+    expect([a.position, a.buffer.fetchOffset, retries.keepsFailing]).toEqual([BigInt(next), BigInt(next), counts])
+  },
+)
 
-test.each([
-  [true, 1n],
-  [false, 0n],
-])('an interrupted handler has not failed, and its work is kept only with autoCommit: %p', async (autoCommit, at) => {
+const revoke = ({ a }: Setting) => (a.partition.phase = 'draining')
+const eventsDue = ({ a, run }: Setting) => [(a.awaitsEvents = true), (run.eventsDueAt = 0)]
+
+test.each<[string, (setting: Setting) => unknown, boolean, number]>([
+  ['a revocation keeps its work with autoCommit', revoke, true, 1],
+  ['a revocation loses its work without autoCommit', revoke, false, 0],
+  ['the events of a kept partition keeps its position for the listeners', eventsDue, false, 1],
+])('a handler that is interrupted for %s, and has not failed', async (_, interrupt, autoCommit, at) => {
   const eachBatch = async (given: object) => {
     const { resolveOffset, heartbeat } = given as EachBatchPayload
     resolveOffset('0')
-    a.partition.phase = 'draining'
+    interrupt(setting)
     await heartbeat()
     await after(graceMs).then(heartbeat)
   }
-  const { a, update, events } = start({ eachBatch, autoCommit })
+  const setting = start({ eachBatch, autoCommit })
+  const { a, run, update, events } = setting
   update(a)
   await pass(graceMs + 10)
-  expect([a.position, a.buffer.fetchOffset, events.handlerFailed.mock.calls]).toEqual([at, at, []])
-})
-
-test('a handler that is interrupted for the events of a kept partition keeps its position for the listeners', async () => {
-  const eachBatch = async (given: object) => {
-    const { resolveOffset, heartbeat } = given as EachBatchPayload
-    resolveOffset('0')
-    a.awaitsEvents = true
-    run.eventsDueAt = 0
-    await heartbeat()
-  }
-  const { a, run, update, events } = start({ eachBatch, autoCommit: false })
-  update(a)
-  await pass(10)
-  expect([a.position, run.turns.size, events.handlerFailed.mock.calls]).toEqual([1n, 0, []])
+  expect([a.position, a.buffer.fetchOffset]).toEqual([BigInt(at), BigInt(at)])
+  expect([run.turns.size, events.handlerFailed.mock.calls]).toEqual([0, []])
 })
 
 test('records that are resolved while they are being decoded are not delivered', async () => {
@@ -220,11 +213,4 @@ test('a batch of control records is skipped without a call of eachBatch', async 
   update(a)
   await pass(5)
   expect([a.position, eachBatch.mock.calls]).toEqual([1n, []])
-})
-
-test('without autoCommit, a handler that throws goes on after what it has resolved', async () => {
-  const { a, update } = start({ ...failingAfter('0'), autoCommit: false })
-  update(a)
-  await pass()
-  expect([a.position, a.buffer.fetchOffset]).toEqual([1n, 1n])
 })

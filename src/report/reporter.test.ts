@@ -24,6 +24,7 @@ function pair(): ReportedGroup {
 }
 
 const messagesOf = (group: ReportedGroup) => group.takeLines().map(({ message }) => message)
+const linesOf = ({ lines }: ReportedGroup, event: string) => lines.filter(({ fields }) => fields.event === event)
 const eventsOf = (group: ReportedGroup) => group.takeLines().map(({ fields }) => fields.event)
 
 test('the first assignment does not count as moves', () => {
@@ -196,23 +197,20 @@ test('a rolling deploy of 20 members triggers no storm warning', () => {
   expect(group.reports.length).toBeGreaterThan(50)
 })
 
-test('a member counts its timeouts for a predecessor and a warm-up, but only logs that for a successor', () => {
-  const counted: string[] = []
-  const required = { rebalanced() {}, ended() {}, callbackFailed() {}, stormed() {} }
-  const handOverTimedOut = (_labels: unknown, wait: string) => counted.push(wait)
-  const { reporter } = new ReportedGroup('sticky', { metrics: { ...required, handOverTimedOut } })
-  for (const wait of ['predecessor', 'successor', 'warm-up'] as const) reporter.handOverTimedOut(wait, 1000, '')
-  expect(counted).toEqual(['predecessor', 'warm-up'])
-})
-
 /** A group whose metrics are mocks. */
 function measured(options: AssignorOptions = {}) {
   const required = { rebalanced: jest.fn(), ended: jest.fn(), callbackFailed: jest.fn(), stormed: jest.fn() }
-  const metrics = { ...required, paused: jest.fn() }
+  const metrics = { ...required, paused: jest.fn(), handOverTimedOut: jest.fn() }
   return { metrics, required, group: new ReportedGroup('cooperative-sticky', { metrics, ...options }) }
 }
 
 const labels = { group_id: 'orders-service', client_id: 'orders-1' }
+
+test('a member counts its timeouts for a predecessor and a warm-up, but only logs that for a successor', () => {
+  const { group, metrics } = measured()
+  for (const wait of ['predecessor', 'successor', 'warm-up'] as const) group.reporter.handOverTimedOut(wait, 1000, '')
+  expect(metrics.handOverTimedOut.mock.calls).toEqual(['predecessor', 'warm-up'].map(wait => [labels, wait]))
+})
 
 test.each([
   [a, 'leader', 1, 'cooperative-sticky', 'cooperative'],
@@ -259,16 +257,11 @@ test('a round that is not the last is logged for debugging, and the change from 
   const group = new ReportedGroup('cooperative-sticky')
   for (const _ of [1, 2]) group.round([a], topics, { protocol: stockName })
   for (const _ of [1, 2, 3]) group.round([a, b], topics)
-  expect(group.lines.filter(({ fields }) => fields.event === 'round' || fields.event === 'changed-over')).toMatchObject(
-    [
-      { level: 'debug', fields: { withheld: 6 } },
-      {
-        level: 'info',
-        fields: { strategy: 'cooperative-sticky' },
-        message: expect.stringContaining('uses cooperative-sticky now'),
-      },
-    ],
-  )
+  expect(linesOf(group, 'round')).toMatchObject([{ level: 'debug', fields: { withheld: 6 } }])
+  const message = expect.stringContaining('uses cooperative-sticky now')
+  expect(linesOf(group, 'changed-over')).toMatchObject([
+    { level: 'info', fields: { strategy: 'cooperative-sticky' }, message },
+  ])
 })
 
 test('a follower that has seen the change from stock kafkajs does not log it when it leads', () => {
@@ -340,8 +333,6 @@ test.each([
 ])('with %j, a storm is logged and counted %d times', (options, count) => {
   const { group, metrics } = measured(options)
   for (let i = 0; i < 40; i++, now += 2000) group.round([a], topics, { afterLoss: true })
-  expect([group.lines.filter(({ level }) => level === 'warn').length, metrics.stormed.mock.calls.length]).toEqual([
-    count,
-    count,
-  ])
+  expect(group.lines.filter(({ level }) => level === 'warn')).toHaveLength(count)
+  expect(metrics.stormed).toHaveBeenCalledTimes(count)
 })

@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from '@jest/globals'
+import { expect, test } from '@jest/globals'
+import { temporaryDirectory } from '../../test/support/watchdog'
 import { connectionSettings } from './connection-flags'
 import { run } from './testing/run'
 
@@ -26,8 +26,7 @@ test.each([
   expect((await connectionSettings({ group: 'g', brokers: 'a' }, env)).client.ssl).toEqual(ssl)
 })
 
-const folder = mkdtempSync(join(tmpdir(), 'config-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = temporaryDirectory('config')
 let files = 0
 
 function moduleWith(source: string, extension = 'cjs'): string {

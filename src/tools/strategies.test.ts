@@ -1,13 +1,10 @@
 import { expect, test } from '@jest/globals'
 import { goldenRows } from '../planner/testing/golden'
 import type { Plan, PlanMember } from '../planner/types'
-import { partitionsByTopic } from '../report/topics'
+import { namesOf, partitionsByTopic } from '../report/topics'
 import { planAny, type ToolRequest } from './strategies'
 
-const sharesOf = (plan: Plan) =>
-  Object.fromEntries(
-    plan.memberIds.map(id => [id, plan.assignment(id).flatMap(list => list.partitions.map(p => `${list.topic}-${p}`))]),
-  )
+const sharesOf = (plan: Plan) => Object.fromEntries(plan.memberIds.map(id => [id, namesOf(plan.assignment(id))]))
 const sorted = (shares: Record<string, string[]>) =>
   Object.fromEntries(Object.entries(shares).map(([id, share]) => [id, share.toSorted()]))
 

@@ -77,9 +77,9 @@ const isOnRoot = [process.execPath, __dirname, '/tmp'].every(path => fs.statSync
 const testWithRoots = isOnRoot ? testWithMounts : test.skip
 
 describe('a process that is gone leaves the proof behind', () => {
-  test('after SIGKILL', async () => {
+  test('after SIGKILL, but not to another group', async () => {
     await killed()
-    expect(await dead()).toEqual(['wait'])
+    expect([await dead(), await dead('payments')]).toEqual([['wait'], []])
     expect(errors).toEqual([])
   })
 
@@ -103,11 +103,6 @@ describe('a process that is gone leaves the proof behind', () => {
       umount -R /mnt/container; overlay / takes-the-number; overlay / container
       chroot /mnt/container $keeper $0 search`)
     expect(said).toBe('kept1')
-  })
-
-  test('but not to another group', async () => {
-    await killed()
-    expect(await dead('payments')).toEqual([])
   })
 
   test('and of two that take its note, one gets it', async () => {

@@ -68,23 +68,15 @@ test.each<[string, MemberOptions['onWarmUp'], object[]]>([
   expect(warmUps.lists).toEqual({ incoming: t(0, 1), warming: onWarmUp ? t(0, 1) : [] })
   await pass(2000)
   announce([0, 1])
-  expect([warmUps.lists.warming, warmUps.isRunning, onReady.mock.calls.length, lines]).toMatchObject([
-    [],
-    false,
-    1,
-    logged,
-  ])
+  expect([warmUps.lists.warming, warmUps.isRunning, lines]).toMatchObject([[], false, logged])
+  expect(onReady).toHaveBeenCalledTimes(1)
 })
 
 test('an arrival has its last owner, and the times of its announcement, readiness and revocation', async () => {
   const { warmUps, announce, calls } = start(() => after(5))
-  for (const [partitions, isRevoked] of [
-    [[0], false],
-    [[0, 1], true],
-    [[0, 1], true],
-  ] as const) {
+  for (const isRevoked of [false, true, true]) {
     await pass(10)
-    announce([...partitions], isRevoked, isRevoked ? 'b' : 'a')
+    announce(isRevoked ? [0, 1] : [0], isRevoked, isRevoked ? 'b' : 'a')
   }
   expect(warmUps.update([], [{ name: 't-0' }, { name: 't-1' }, { name: 't-2' }])).toMatchObject([
     { from: 'b', announcedAt: 10, readyAt: 15, revokedAt: 20 },

@@ -1,13 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from '@jest/globals'
+import { expect, test } from '@jest/globals'
+import { temporaryDirectory } from '../../../test/support/watchdog'
 import { fakeCluster, groupOf, inspect } from '../testing/fake-broker'
 import { run } from '../testing/run'
 
-const folder = mkdtempSync(join(tmpdir(), 'replay-'))
-const file = join(folder, 'request.json')
-afterAll(() => rmSync(folder, { recursive: true }))
+const file = join(temporaryDirectory('replay'), 'request.json')
 
 const request = {
   strategy: 'sticky',
