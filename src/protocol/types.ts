@@ -1,8 +1,9 @@
 /** Decoded messages of Kafka's consumer protocol, as plain values. */
 
-import type { PartitionList } from '../planner/types'
-
-export type { PartitionList }
+export interface PartitionList {
+  readonly topic: string
+  readonly partitions: readonly number[]
+}
 
 /** The reasons why a field cannot be read, with their descriptions for log lines. */
 const descriptions = {
