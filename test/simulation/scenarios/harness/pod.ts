@@ -299,13 +299,13 @@ export class Pod extends Member {
   }
 
   private async end() {
-    const { clock, recorder, sessions } = this.sim
+    const { clock, sessions } = this.sim
     this.log('stops')
     this.stopAt = clock.now
     await this.consumer.disconnect().catch(error => this.log(`disconnect() failed: ${error.message}`))
     this.log('has stopped')
     this.stoppedAt = clock.now
-    if (sessions.couldNotCommit(this)) recorder.note('cannotCommit', this)
+    sessions.noteIfUnableToCommit(this)
     clock.at(clock.now + 10_000, null, this.process.id, () => this.checkForLeaks())
   }
 

@@ -35,6 +35,8 @@ class GroupSimulation extends World<Pod> {
     const { cluster, group, recorder, sessions, assignments } = this
     group.observer = {
       saved: () => {
+        // A member's partitions can have new owners before its disconnect() has resolved.
+        for (const member of this.members) if (member.stopping && !member.gone) sessions.noteIfUnableToCommit(member)
         assignments.stored()
         recorder.saved()
         this.deploys.assigned()

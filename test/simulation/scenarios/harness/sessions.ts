@@ -171,10 +171,12 @@ export class Sessions {
     else this.coordinatorOutages.add(now)
   }
 
-  /** Whether a fault has kept a stopping member from committing: an outage, or a round that waits for a dead leader. */
-  couldNotCommit(member: Member) {
-    if (this.of(member).isCommitRefused && this.sim.isAnyDisturbed()) return true
-    return this.outagesOf(member).some(({ from, until }) => from <= this.sim.clock.now && member.stopAt <= until)
+  /** Notes if a fault has kept a stopping member from committing: an outage, or a round that waits for a dead leader. */
+  noteIfUnableToCommit(member: Member) {
+    const { sim } = this
+    const isRefused = this.of(member).isCommitRefused && sim.isAnyDisturbed()
+    const isCutOff = this.outagesOf(member).some(({ from, until }) => from <= sim.clock.now && member.stopAt <= until)
+    if (isRefused || isCutOff) sim.recorder.note('cannotCommit', member)
   }
 
   /** The times at which faults have kept the member from the coordinator. */
