@@ -102,8 +102,9 @@ export class Callbacks {
     for (const other of this.views.values()) {
       if (other === view || !('revoked' in other.has)) continue
       const release = [...other.running].find(({ what, keys }) => what === 'revoked' && keys.includes(key))
-      const since = other.owned.get(key) ?? release?.since
-      if (since === undefined || (release && !other.owned.has(key) && this.hasTimedOut(since))) continue
+      if (!other.owned.has(key) && (!release || this.hasTimedOut(release.since))) continue
+      // A stock leader gives a partition away before its owner can begin to release it.
+      const since = other.owned.get(key) ?? other.usedAt.get(key) ?? release!.since
       if (this.mayHaveLost(other.member, since) || this.mayHaveLost(view.member, recorder.now())) continue
       this.sim.fail('callbacks', `${view.member.name} gets ${key} while it is ${other.member.name}'s`)
     }

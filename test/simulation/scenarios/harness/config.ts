@@ -39,6 +39,8 @@ export class Config {
   autoCommitThreshold: number | null = null
   autoResolve = true
   concurrency = 1
+  /** Without `autoCommit`, eachMessage commits only the offsets that are multiples of this. */
+  commitsEvery = 1
   /** Whether eachBatch commits all of uncommittedOffsets() instead of only its partition. */
   commitsUncommitted = false
   /** Whether eachBatch commits only by commitOffsetsIfNecessary() without an argument. */

@@ -162,6 +162,12 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   }
   for (const step of subscriptionsDiffer ? steps : [])
     if ((step.do === 'restart' || step.do === 'killAndRestart') && random.chance(0.5)) Object.assign(step, someTopics())
+  if (!config.autoCommit && config.each === 'message' && random.chance(0.2)) config.commitsEvery = 10
+  if (assigner === 'changeover' && faults === 'all' && random.chance(0.6)) rollBack(steps, random)
+  // One outage outlasts the handler's retries, so that its consumer crashes and restarts.
+  const outage = steps.find(step => step.do === 'outage')
+  if (outage && config.retries === 5 && config.maxWait < 5000 && random.chance(0.3))
+    outage.ms = random.int(15_000, 30_000)
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
   // The name is a command line: with these options and `--seed`, simulate.ts generates the same scenario again.
   const flags = Object.entries({ [`ms ${ms}`]: ms, statics, deploy, units, crashes }).flatMap(([flag, isSet]) =>
@@ -169,6 +175,18 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   )
   const name = `--assigner ${assigner} --faults ${faults}${flags.join('')}`
   return { name, seed, config, steps: inTime.sort((a, b) => a.at - b.at) }
+}
+
+/** Lets the first stock member join a cooperative group just as the oldest one, usually its leader, stops. */
+function rollBack(steps: Step[], random: Random) {
+  const at = random.int(5000, 7000)
+  for (const step of steps) if (step.do === 'start' && step.at < at) step.assigners = ['cooperative']
+  steps.push(
+    { at: 200, do: 'start', who: 100, assigners: ['cooperative'] },
+    { at: at - 100, do: 'longBatch', who: 1, part: 0, records: 1, ms: random.int(500, 4000) },
+    { at, do: 'start', who: 101, assigners: ['stock'] },
+    { at: 0, after: 'm101-\\S+ joins', do: 'stop', who: 0 },
+  )
 }
 
 /** By this time the first version's members have settled. */

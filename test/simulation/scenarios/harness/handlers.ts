@@ -23,6 +23,7 @@ export class Handlers {
     private readonly member: Member,
   ) {
     this.random = createRandom(mix(sim.seed, 100 + member.spec.who))
+    if (sim.config.commitsEvery > 1) sim.recorder.mayLeaveUncommitted.add(member.name)
   }
 
   get hasUsedUpRetries() {
@@ -72,8 +73,8 @@ export class Handlers {
   private async message({ topic, partition, message }: EachMessagePayload, consumer: Consumer) {
     const { config, recorder } = this.sim
     await this.work({ topic, partition }, message, recorder.now())
-    if (config.autoCommit) return
     const offset = after(message)
+    if (config.autoCommit || Number(offset) % config.commitsEvery > 0) return
     const offsets = { topics: [{ topic, partitions: [{ partition, offset }] }] }
     await this.commit(offsets, () => consumer.commitOffsets([{ topic, partition, offset }]))
   }

@@ -113,7 +113,10 @@ export class Pod extends Member {
       const isFenced = 'code' in error && error.code === 'STICKY_ERR_FENCED_INSTANCE_ID' && this.hasTwin && !restart
       const unless = { 'failing handler': this.handlers.hasUsedUpRetries, 'second process': isFenced }
       sim.fail('crash without a cause', `${name}: ${error.message}`, { member: this, unless })
-      sim.fault(this)
+      // kafkajs waits before it restarts a consumer. A static member stays in the group meanwhile, without heartbeats.
+      const waitMs = restart && 'retryTime' in error ? Number(error.retryTime) : 0
+      if (this.instance && restart) sim.outage(this, waitMs)
+      else sim.fault(this, waitMs)
       if (isFenced) this.stop()
     })
     consumer.on('consumer.end_batch_process', ({ payload: { batchSize, lastOffset, ...batch } }) => {
