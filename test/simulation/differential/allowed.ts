@@ -44,7 +44,7 @@ export type Phase = 'start' | 'backlog' | 'traffic' | 'rewind' | 'wait' | 'stop'
 /**
  * `idleMs` is the part of `ms` in which records waited although a worker was free.
  * `drainMs` is the part of `idleMs` in which a round of the group was open, and a handler was still running.
- * `calls` counts the handler's calls, `rounds` the group's rounds, and `seeks` the calls of `seek()`.
+ * `calls` counts the handler's successful calls, `rounds` the group's rounds, and `seeks` the calls of `seek()`.
  */
 export type Duration = { ms: number; idleMs: number; drainMs: number; calls: number; rounds: number; seeks: number }
 
@@ -131,8 +131,11 @@ export const delays: Allowance<Delay>[] = [
   },
 ]
 
-/** `offset` is a partition's committed offset. `toEnd` is 0 if no record follows it, else its distance from the end. */
-export interface OtherCommit extends Measured<{ offset: number; toEnd: number; moved: number }> {
+/**
+ * `offset` is a partition's committed offset. `toEnd` is 0 if no record follows it, else its distance from the end.
+ * `unread` is the same, but without a committed offset it counts from where a new group would have started.
+ */
+export interface OtherCommit extends Measured<{ offset: number; toEnd: number; unread: number; moved: number }> {
   partition: PartitionSpec
 }
 
@@ -156,6 +159,13 @@ export const otherCommits: Allowance<OtherCommit>[] = [
     reason: 'whether a commit of all records also covers a transaction marker depends on where a fetched batch ends',
     when: ({ stock }) => stock.toEnd === 0,
     ceiling: () => ({ toEnd: 0 }),
+  },
+  {
+    name: 'prefetch',
+    reason: "a position that has passed no record is committed only if another partition's handler commits afterwards",
+    when: ({ spec, stock }) => stock.unread === 0 && (spec.commits === 'uncommitted' || spec.run.autoCommit),
+    // With autoCommit that holds only for stock. The package commits such a position at once.
+    ceiling: ({ spec }) => (spec.run.autoCommit ? { toEnd: 0 } : { unread: 0 }),
   },
 ]
 

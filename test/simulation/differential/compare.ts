@@ -68,11 +68,15 @@ function* commits({ spec, stock, ours }: Runs): Iterable<Finding> {
   for (const [i, log] of ours.sim.cluster.partitions.entries()) {
     if (mistakes(stock).some(({ partition }) => partition === log.key)) continue
     const partition = spec.partitions[i]!
+    const toEnd = (offset: number) =>
+      offset >= 0 && offset <= log.end && log.nextRecord(offset, spec.consumer.readUncommitted) === undefined
+        ? 0
+        : Math.abs(log.end - offset)
+    const start = spec.consumer.fromBeginning ? log.start : sum(partition.backlog.map(({ count }) => count))
     const figures = (run: typeof ours, when: 'before' | 'after') => {
       const offset = run.commits?.[when][i] ?? -1
-      const isAtEnd =
-        offset >= 0 && offset <= log.end && log.nextRecord(offset, spec.consumer.readUncommitted) === undefined
-      return { offset, toEnd: isAtEnd ? 0 : Math.abs(log.end - offset), moved: Math.abs(offset - partition.committed) }
+      const unread = toEnd(offset < 0 ? start : offset)
+      return { offset, toEnd: toEnd(offset), unread, moved: Math.abs(offset - partition.committed) }
     }
     for (const when of ['before', 'after'] as const) {
       const difference = { spec, partition, stock: figures(stock, when), ours: figures(ours, when) }
@@ -132,8 +136,8 @@ function* payloads({ spec, stock, ours }: Runs): Iterable<Finding> {
   const mine = shapes(ours)
   // A service that stops within one heartbeat interval (plus a margin of 1.5 s) may never emit HEARTBEAT. So that event
   // is required from the package only if one of its services ran for longer before its stop began.
-  const ranLongEnough = ({ events }: Service) =>
-    (ours.stoppedAt ?? events.at(-1)!.at) - events[0]!.at > (spec.consumer.heartbeatInterval ?? 3000) + 1500
+  const ranLongEnough = ({ name, events }: Service) =>
+    ours.stoppedAt.get(name)! - events[0]!.at > (spec.consumer.heartbeatInterval ?? 3000) + 1500
   const hasSameWork = mistakes(stock).length === 0
   const isDue = (type: Event['type']) =>
     mine.has(type) ||

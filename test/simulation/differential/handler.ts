@@ -17,10 +17,10 @@ export function runOptions(service: Service, spec: Spec, workload: Workload): Ru
 
   async function call({ topic, partition }: TopicPartition, run: () => Promise<void>) {
     const key = partitionKey({ topic, partition })
-    workload.calls++
     workload.update(() => workload.working.add(key))
     try {
       await run()
+      workload.calls++
     } catch (error) {
       service.record('throw', { topic, partition })
       throw error

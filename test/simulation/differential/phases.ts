@@ -20,8 +20,8 @@ export interface Observed {
   violations: Violation[]
   /** What is wrong with the calls of the partition callbacks. */
   findings: Finding[]
-  /** When `disconnect()` was called. */
-  stoppedAt?: number
+  /** When `disconnect()` was first called, by the name of the service. */
+  stoppedAt: Map<string, number>
   /** The partitions of each service before the stop. */
   assignments?: (readonly string[])[]
   /** The committed offsets before and after `disconnect()`. Missing if the service got stuck in its backlog. */
@@ -52,6 +52,11 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
     }
     return service.start(runOptions(service, spec, workload))
   }
+  const stoppedAt = new Map<string, number>()
+  const stop = ({ name, consumer }: Service) => {
+    if (!stoppedAt.has(name)) stoppedAt.set(name, sim.now)
+    return consumer.disconnect()
+  }
   const time = async (action: () => Promise<unknown>) => {
     const read = workload.stopwatch()
     return lasting((await sim.time(action())) < Infinity ? read() : Infinity)
@@ -64,11 +69,12 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
     // Each of these services commits before its handler returns, so no hand-over may repeat a record.
     const history = sim.recorder.history(() => true, spec.consumer.readUncommitted)
     for (const [phase, { ms }] of phases) sim.figures[phase] = ms
-    return { sim, phases, findings, violations: sim.recorder.check({ ...history, mayLeaveUncommitted: () => false }) }
+    const violations = sim.recorder.check({ ...history, mayLeaveUncommitted: () => false })
+    return { sim, phases, findings, stoppedAt, violations }
   }
 
   phases.set('start', await time(start))
-  const rebalanced = spec.second && addMember(sim, spec.second, start)
+  const rebalanced = spec.second && addMember(sim, spec.second, start, stop)
   phases.set('backlog', await measure())
   if (workload.unread.length > 0) return observed()
   await rebalanced
@@ -110,10 +116,9 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   await sleep(500)
   const before = sim.committed
   const assignments = sim.services.map(partitionsAt)
-  const stoppedAt = sim.now
-  phases.set('stop', await time(() => Promise.all(sim.services.map(({ consumer }) => consumer.disconnect()))))
+  phases.set('stop', await time(() => Promise.all(sim.services.map(stop))))
   for (const { name } of sim.services) callbacks.ended(name)
-  return { ...observed(), stoppedAt, assignments, commits: { before, after: sim.committed } }
+  return { ...observed(), assignments, commits: { before, after: sim.committed } }
 }
 
 /** Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. */
@@ -158,7 +163,12 @@ function partitionsAt({ name, sim: { group } }: Service): readonly string[] {
 }
 
 /** Starts a second member and, if `second.replaces`, later stops the first. Resolves once all partitions are owned. */
-async function addMember(sim: Testbed, second: Exclude<Spec['second'], false>, start: () => Promise<Service>) {
+async function addMember(
+  sim: Testbed,
+  second: Exclude<Spec['second'], false>,
+  start: () => Promise<Service>,
+  stop: (service: Service) => Promise<void>,
+) {
   const first = sim.services[0]!
   const { partitions } = sim.cluster
   await sleep(second.afterMs)
@@ -166,6 +176,6 @@ async function addMember(sim: Testbed, second: Exclude<Spec['second'], false>, s
   await sim.until(() => partitionsAt(first).length + partitionsAt(added).length === partitions.length)
   if (!second.replaces) return
   await sleep(second.afterMs)
-  await first.consumer.disconnect()
+  await stop(first)
   await sim.until(() => partitionsAt(added).length === partitions.length)
 }
