@@ -39,7 +39,7 @@ export type LogEntry = { at: number } & (
   | { type: 'cannotCommit'; member: string }
   /** The coordinator has stored a commit. `offset` is the next record to read. */
   | ({ type: 'commit'; member?: string } & RecordAt)
-  /** Where a new reader starts has changed without a commit: it was set before the test, or a failover lost commits. */
+  /** Where a new reader starts was set before the test, or a failover has lost commits or let an abandoned one in. */
   | ({ type: 'reset' } & RecordAt)
   /** The service has called seek(). `offset` is a real offset, not -1 or -2. */
   | ({ type: 'seek'; member: string } & RecordAt)

@@ -136,7 +136,10 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
   OffsetCommit(request, { broker, cluster, link, log, respond }) {
     const { clock, group, random, refusals } = cluster
     const existing = request.topics.filter(t => cluster.topics.has(t.topic))
-    const error = coordinatorError(cluster, broker) || refusals.commit || group.commit({ ...request, topics: existing })
+    // No client can recall a commit that the network has held up while the coordinator moved away and came back.
+    const isStray = link.socket.closedAt < (cluster.movedAt ?? 0)
+    const error =
+      coordinatorError(cluster, broker) || refusals.commit || group.commit({ ...request, topics: existing }, isStray)
     const offsets = request.topics.flatMap(t => t.partitions.map(p => `${t.topic}-${p.partition}@${p.offset}`))
     log(`generation ${request.generation}: ${offsets.join(' ')}`, error)
     const topics = mapPartitions(request.topics, (topic, { partition }) => ({

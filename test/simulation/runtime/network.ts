@@ -158,6 +158,7 @@ export class Link {
 /** The part of net.Socket that kafkajs and the package use. */
 class Socket extends EventEmitter {
   destroyed = false
+  closedAt = Infinity
   connecting = true
   ended = false
   private readonly waiting: (() => void)[] = []
@@ -194,6 +195,7 @@ class Socket extends EventEmitter {
   close() {
     if (this.destroyed) return
     this.destroyed = true
+    this.closedAt = this.link.network.clock.now
     this.link.network.links.delete(this.link)
     setImmediate(() => this.emit('close', false))
   }
