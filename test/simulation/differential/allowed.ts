@@ -120,7 +120,9 @@ export const delays: Allowance<Delay>[] = [
     when: ({ spec, phase }) => spec.outage && (phase === 'backlog' || phase === 'traffic'),
     ceiling: delay => {
       const { outage, consumer } = delay.spec
-      return idleFor((outage ? outage.ms : 0) + consumer.retry.initialRetryTime, delay)
+      // The outage begins at another record than with stock, so it may leave less than minBytes of a partition.
+      const fetchMs = consumer.minBytes ? consumer.maxWaitTimeInMs : 0
+      return idleFor((outage ? outage.ms : 0) + consumer.retry.initialRetryTime + fetchMs, delay)
     },
   },
   {
@@ -186,12 +188,21 @@ export const otherBatchCounts: Allowance<Measured<{ batches: number; handlerMs: 
 
 const producedBatches = ({ partitions }: Spec) => sum(partitions.map(p => p.backlog.length + p.traffic.length))
 
-/** `events` counts the REBALANCING and GROUP_JOIN events of one service. */
-export const otherRebalanceEvents: Allowance<Measured<{ events: number }>>[] = [
+/** `events` counts the REBALANCING and GROUP_JOIN events of one service, and `rounds` the group's rounds. */
+export const otherRebalanceEvents: Allowance<Measured<{ events: number; rounds: number }>>[] = [
   {
     name: 'rebalance',
     reason: 'adding a member takes a second round',
     when: ({ spec }) => spec.second,
     ceiling: ({ stock }) => ({ events: stock.events + 2 }),
+  },
+  {
+    name: 'rebalance',
+    reason: 'moving partitions do not wait for a slow handler of another, so each may have a round of its own',
+    when: ({ spec }) => spec.second && spec.assigner === 'cooperative',
+    ceiling: ({ spec, stock, ours }) => ({
+      events: stock.events + 2 * (ours.rounds - stock.rounds),
+      rounds: stock.rounds + Math.floor(spec.partitions.length / 2),
+    }),
   },
 ]

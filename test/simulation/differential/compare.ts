@@ -98,7 +98,8 @@ function* lifecycle({ spec, stock, ours }: Runs): Iterable<Finding> {
     const all = order([...always, ...ofRebalance])
     if (same(...all)) continue
     const [theirs, mine] = order(ofRebalance)
-    const difference = { spec, stock: { events: theirs.length }, ours: { events: mine.length } }
+    const figures = ({ rounds }: Observed, events: string[]) => ({ events: events.length, rounds })
+    const difference = { spec, stock: figures(stock, theirs), ours: figures(ours, mine) }
     const allowances = same(...order(always)) ? allowed.otherRebalanceEvents : []
     yield { ...differs('order of events', name, difference, allowances), text: both(name, ...all) }
   }

@@ -22,6 +22,8 @@ export interface Observed {
   findings: Finding[]
   /** When `disconnect()` was first called, by the name of the service. */
   stoppedAt: Map<string, number>
+  /** The group's rounds before the stop. */
+  rounds: number
   /** The partitions of each service before the stop. */
   assignments?: (readonly string[])[]
   /** The committed offsets before and after `disconnect()`. Missing if the service got stuck in its backlog. */
@@ -70,7 +72,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
     const history = sim.recorder.history(() => true, spec.consumer.readUncommitted)
     for (const [phase, { ms }] of phases) sim.figures[phase] = ms
     const violations = sim.recorder.check({ ...history, mayLeaveUncommitted: () => false })
-    return { sim, phases, findings, stoppedAt, violations }
+    return { sim, phases, findings, stoppedAt, violations, rounds: sim.group.generation }
   }
 
   phases.set('start', await time(start))
@@ -93,8 +95,6 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   spec.incidents = []
   spec.outage = false
   await sim.until(() => workload.paused.size === 0)
-  // A resumed partition joins the next Fetch, which the package sends within 200 ms. That wait is part of the pause.
-  if (sim.services.some(service => service.emitted('resume', sim.now - 200).length > 0)) await sleep(200)
 
   if (spec.rewind) {
     const { key, end } = sim.cluster.partitions[spec.rewind.partition]!
@@ -104,6 +104,9 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
     if (phases.get('rewind')!.calls === 0) await sleep(spec.consumer.maxWaitTimeInMs)
   }
 
+  // Latency is measured in an idle consumer. A partition that was paused, or had no room in the buffers, joins the next
+  // Fetch, which the package sends within 200 ms.
+  await sleep(200)
   const waits: Duration[] = []
   for (const { partition, afterMs } of spec.probes) {
     // Let the previous record's handler return first: a handler that is still committing would delay the next record.
@@ -115,10 +118,11 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
 
   await sleep(500)
   const before = sim.committed
+  const rounds = sim.group.generation
   const assignments = sim.services.map(partitionsAt)
   phases.set('stop', await time(() => Promise.all(sim.services.map(stop))))
   for (const { name } of sim.services) callbacks.ended(name)
-  return { ...observed(), assignments, commits: { before, after: sim.committed } }
+  return { ...observed(), rounds, assignments, commits: { before, after: sim.committed } }
 }
 
 /** Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. */
