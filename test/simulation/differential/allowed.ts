@@ -43,10 +43,10 @@ export const withNoise = ({ cluster }: Spec, ms: number) => 1.1 * ms + 8 * clust
 export type Phase = 'start' | 'backlog' | 'traffic' | 'rewind' | 'wait' | 'stop'
 /**
  * `idleMs` is the part of `ms` in which records waited although a worker was free.
- * `drainMs` is the part of `idleMs` in which a round of the group was open, and a handler was still running.
- * `calls` counts the handler's successful calls, `rounds` the group's rounds, and `seeks` the calls of `seek()`.
+ * `drainMs` is the part of `idleMs` in which the group was rebalancing, and a handler was still running.
+ * `calls` counts the handler's successful calls, `rounds` the group's rounds, and `restarts` the seeks and resumes.
  */
-export type Duration = { ms: number; idleMs: number; drainMs: number; calls: number; rounds: number; seeks: number }
+export type Duration = { ms: number; idleMs: number; drainMs: number; calls: number; rounds: number; restarts: number }
 
 export interface Delay extends Measured<Duration> {
   phase: Phase
@@ -91,25 +91,27 @@ export const delays: Allowance<Delay>[] = [
     ceiling: delay => idleFor(delay.spec.consumer.maxWaitTimeInMs, delay),
   },
   {
-    name: 'seek',
-    reason: 'a seek waits for a pending short poll. Stock usually waits longer, but not at all between two fetches',
-    when: ({ ours }) => ours.seeks > 0,
-    ceiling: delay => idleFor(200 * delay.ours.seeks, delay),
+    name: 'prefetch',
+    reason: 'a seek or resume waits for a pending short poll. Stock usually waits longer, but not between two fetches',
+    when: ({ ours }) => ours.restarts > 0,
+    ceiling: delay => idleFor(200 * delay.ours.restarts, delay),
   },
   {
     name: 'rebalance',
     reason: 'a moving partition waits for a second round, and may have less than minBytes left for its new owner',
     when: ({ spec, phase }) => phase === 'backlog' && spec.second,
     ceiling: delay => {
-      const { assigner, consumer, cluster, callbacks } = delay.spec
+      const { assigner, consumer, cluster, callbacks, listeners } = delay.spec
       // Members learn of a round from a heartbeat, after a quarter of the time since the last one. Stock learns of it
       // seconds later, so it may finish the backlog first, and its time then lacks a round that the package's includes.
       const hasMoreRounds = assigner === 'cooperative' || delay.ours.rounds > delay.stock.rounds
       // The time between two rounds includes onPartitionsRevoked, which the measured durations leave out.
       const heartbeatMs = hasMoreRounds ? Math.min(1000, (delay.ours.ms + (callbacks.revoked ?? 0)) / 4) : 0
       const fetchMs = consumer.minBytes ? consumer.maxWaitTimeInMs : 0
-      // An eager round gives a running handler 3 s. Stock interrupts it at its next heartbeat, which may be due at once.
-      const graceMs = assigner === 'cooperative' ? 0 : Math.min(3000, delay.ours.drainMs)
+      // An eager round, or the event of a listener, gives all running handlers 3 s. Stock interrupts them at its next
+      // heartbeat, which may be due at once.
+      const awaitsHandlers = assigner !== 'cooperative' || Object.keys(listeners).length > 0
+      const graceMs = awaitsHandlers ? Math.min(3000, delay.ours.drainMs) : 0
       return idleFor(heartbeatMs + fetchMs + graceMs + 25 + 16 * cluster.latency, delay)
     },
   },

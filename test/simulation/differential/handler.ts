@@ -94,6 +94,7 @@ export function runOptions(service: Service, spec: Spec, workload: Workload): Ru
     await sleep(ms)
     service.record('resume', partition)
     workload.update(() => workload.paused.delete(key))
+    workload.restarts++
     resume()
   }
 

@@ -30,7 +30,7 @@ export interface Observed {
   commits?: Record<'before' | 'after', number[]>
 }
 
-const lasting = (ms: number): Duration => ({ ms, idleMs: ms, drainMs: 0, calls: 0, rounds: 0, seeks: 0 })
+const lasting = (ms: number): Duration => ({ ms, idleMs: ms, drainMs: 0, calls: 0, rounds: 0, restarts: 0 })
 
 /** Runs the service that `spec` describes in `sim`. Returns the observations that compare.ts compares. */
 export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
@@ -128,7 +128,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
 /** Calls `begin()`, and waits until all records are handled or the consumer makes no more progress. */
 async function measureReading(sim: Testbed, workload: Workload, begin?: () => unknown): Promise<Duration> {
   const read = workload.stopwatch()
-  const { idleMs, drainMs, calls, seeks } = workload
+  const { idleMs, drainMs, calls, restarts } = workload
   const { generation } = sim.group
   sim.log('a phase begins')
   await begin?.()
@@ -145,7 +145,7 @@ async function measureReading(sim: Testbed, workload: Workload, begin?: () => un
     drainMs: Math.round(workload.drainMs - drainMs),
     calls: workload.calls - calls,
     rounds: sim.group.generation - generation,
-    seeks: workload.seeks - seeks,
+    restarts: workload.restarts - restarts,
   }
 }
 

@@ -1,6 +1,7 @@
 // Tracks the work that a random service has left, and measures how long records waited although a worker was free.
 import type { Consumer } from 'kafkajs'
 import type { Partition } from '../kafka/cluster'
+import { partitionsOf } from '../kafka/protocol'
 import type { Spec } from './generate'
 import type { Testbed } from './testbed'
 
@@ -12,10 +13,11 @@ export class Workload {
   readonly paused = new Set<string>()
   /** The total ms in which an unpaused partition had records waiting although the consumer had a free worker. */
   idleMs = 0
-  /** The part of `idleMs` in which a round of the group was open, and a handler was still running. */
+  /** The part of `idleMs` in which the group was rebalancing, and a handler was still running. */
   drainMs = 0
   calls = 0
-  seeks = 0
+  /** The calls of `seek()` and `resume()`. */
+  restarts = 0
   /** The total ms in which a partition callback ran. Records may wait then, so it is no part of `idleMs`. */
   callbackMs = 0
   private callbacksEndAt = 0
@@ -38,6 +40,13 @@ export class Workload {
     return this.sim.cluster.partitions.filter(hasRecord).map(({ key }) => key)
   }
 
+  /** Between the two rounds of a cooperative rebalance the group is stable, but the moving partitions have no owner. */
+  private get isRebalancing(): boolean {
+    const { group, cluster } = this.sim
+    if (group.state !== 'stable') return true
+    return group.all.flatMap(({ assignment }) => partitionsOf(assignment)).length < cluster.partitions.length
+  }
+
   /**
    * Adds the time since the last update to `idleMs` if a worker was free while records waited, then calls `change()`.
    * To keep `idleMs` exact, wrap in `update()` all that can start or end a wait: new records, handler calls, pauses.
@@ -50,7 +59,7 @@ export class Workload {
     this.callbackMs += inCallbacksMs
     const idleMs = isWorkerFree && this.unread.some(isReady) ? sim.now - this.updatedAt - inCallbacksMs : 0
     this.idleMs += idleMs
-    if (working.size > 0 && sim.group.state === 'preparing') this.drainMs += idleMs
+    if (idleMs > 0 && working.size > 0 && this.isRebalancing) this.drainMs += idleMs
     this.updatedAt = sim.now
     change?.()
   }
@@ -79,7 +88,7 @@ export class Workload {
   /** Makes the consumer seek to `offset`, or to the start of the log if `offset` lies before that start. */
   seek(consumer: Consumer, key: string, offset: number): void {
     const { topic, id, start } = this.sim.cluster.partitions.find(log => log.key === key)!
-    this.seeks++
+    this.restarts++
     this.update(() => this.positions.set(key, Math.max(start, offset)))
     consumer.seek({ topic, partition: id, offset: String(this.positions.get(key)) })
   }
