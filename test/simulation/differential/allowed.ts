@@ -44,7 +44,8 @@ export type Phase = 'start' | 'backlog' | 'traffic' | 'rewind' | 'wait' | 'stop'
 /**
  * `idleMs` is the part of `ms` in which records waited although a worker was free.
  * `drainMs` is the part of `idleMs` in which the group was rebalancing, and a handler was still running.
- * `calls` counts the handler's successful calls, `rounds` the group's rounds, and `restarts` the seeks and resumes.
+ * `calls` counts the handler's successful calls, `rounds` the group's rounds, and `restarts` the seeks, resumes
+ * and retries, except for those of an outage.
  */
 export type Duration = { ms: number; idleMs: number; drainMs: number; calls: number; rounds: number; restarts: number }
 
@@ -92,9 +93,12 @@ export const delays: Allowance<Delay>[] = [
   },
   {
     name: 'prefetch',
-    reason: 'a seek or resume waits for a pending short poll. Stock usually waits longer, but not between two fetches',
+    reason: 'a partition that starts again waits for a pending short poll, or for minBytes. Stock does so by chance',
     when: ({ ours }) => ours.restarts > 0,
-    ceiling: delay => idleFor(200 * delay.ours.restarts, delay),
+    ceiling: delay => {
+      const { minBytes, maxWaitTimeInMs } = delay.spec.consumer
+      return idleFor((minBytes ? maxWaitTimeInMs : 200) * delay.ours.restarts, delay)
+    },
   },
   {
     name: 'rebalance',

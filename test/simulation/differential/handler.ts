@@ -81,6 +81,7 @@ export function runOptions(service: Service, spec: Spec, workload: Workload): Ru
     // Some real services overwrite `message.value` with its parsed form. This handler overwrites it too, to check that
     // a record which is delivered again after an error has its original value.
     message.value = null
+    if (action === 'throw') workload.restarts++
     if (action.includes('throw')) throw new Error('the handler failed')
     service.calls.finish({ topic, partition, offset })
     workload.positions.set(key, offset + 1)

@@ -16,7 +16,7 @@ export class Workload {
   /** The part of `idleMs` in which the group was rebalancing, and a handler was still running. */
   drainMs = 0
   calls = 0
-  /** The calls of `seek()` and `resume()`. */
+  /** How often an incident or a rewind has made a partition start again: by a seek, a resume, or a retry. */
   restarts = 0
   /** The total ms in which a partition callback ran. Records may wait then, so it is no part of `idleMs`. */
   callbackMs = 0
