@@ -50,6 +50,14 @@ test.each<[string, ...Event[]]>([
   ['a seek past a record', seek(2, 3), commit(2, 4)],
   ['a seek past a record that has failed', throws('a', 1, 3), seek(2, 4), commit(2, 5)],
   ['a call while its partition is revoked and comes back', handles('a', 1, 3, 6), revoked(4), assigned('a', 5)],
+  [
+    'the same call if it then outlasts the session',
+    ...[handles('a', 1, 3, 9), revoked(4), assigned('a', 5), ...sessionOfALost(6), handles('b', 1, 7)],
+  ],
+  [
+    'a repeat after a partition has come back and the session is lost',
+    ...[second, revoked(4), assigned('a', 5), ...sessionOfALost(6), handles('b', 1, 7)],
+  ],
   ['a batch that goes on after a seek', seek(0, 1.2), { ...second, calledAt: 1 }, handles('a', 0, 4)],
   ['a record of a deleted topic', { type: 'deleted', topic: 't', at: 3 }],
 ])('%s is correct', (_, ...later) => expect(broken(later)).toEqual([]))

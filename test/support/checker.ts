@@ -101,11 +101,14 @@ function* partitionsOf(history: History, log: LogEntry[], excuse: Partition['exc
       .map(handling => {
         const { member, start, end, calledAt = start } = handling
         const own = ofMembers.get(member) ?? []
-        // A call that a kill has cut off may have begun before its partition was revoked and came back.
-        const killed = end === undefined ? own.find(({ expelledAt = -Infinity }) => expelledAt > start) : undefined
         const atCall = own.findLast(({ from }) => from - toleranceMs <= calledAt)
+        // A call may have begun before its partition was revoked and came back, and then outlast the membership.
+        const cutOff =
+          end === undefined
+            ? own.find(({ expelledAt = -Infinity }) => expelledAt > start)
+            : removalAfter(atCall, ownerships, end)
         const ownership =
-          atCall && killed && atCall.expelledAt === undefined ? { ...killed, from: atCall.from } : atCall
+          atCall && cutOff && atCall.expelledAt === undefined ? { ...cutOff, from: atCall.from } : atCall
         return { calledAt, ownership, ...handling }
       })
     for (let from = -Infinity; from < Infinity; ) {
@@ -122,6 +125,14 @@ function* partitionsOf(history: History, log: LogEntry[], excuse: Partition['exc
       from = until
     }
   }
+}
+
+/** The ownership in which the member was expelled `before` that time, if nobody else has had the partition since `first`. */
+function removalAfter(first: Ownership | undefined, ownerships: Ownership[], before: number): Ownership | undefined {
+  if (!first || first.until >= before) return undefined
+  const later = ownerships.filter(({ from }) => from > first.from)
+  const next = later.find(({ member, expelledAt }) => member !== first.member || expelledAt !== undefined)
+  return next?.member === first.member && next.expelledAt! < before ? next : undefined
 }
 
 /** Gives each record, and each offset that a commit or a seek names, its place: see places.ts. */
@@ -161,13 +172,20 @@ function place(
       blindStarts.push({ member: entry.member, at, until, place: next?.place ?? all.at(offset) })
     }
   }
+  const firstCommit = ({ member, at }: BlindStart, until: number) =>
+    between(entries, at, until).find(entry => entry.type === 'commit' && entry.member === member)
   // A blind member may commit where it is going to start, and lose the partition first. The next reader starts there.
   for (const start of [...blindStarts]) {
-    const isOwnCommit = (entry: (typeof entries)[number]) => entry.type === 'commit' && entry.member === start.member
-    const commit = between(entries, start.at, start.until).find(isOwnCommit)
+    const commit = firstCommit(start, start.until)
     const next = commit && calls.find(({ calledAt }) => calledAt > commit.at)
     if (next && next.member !== start.member)
       blindStarts.push({ member: next.member, at: commit.at, until: next.start, place: next.place })
+  }
+  // Its commit of where it starts may also be stored only after it has begun to read.
+  for (const start of [...blindStarts]) {
+    const commit = firstCommit(start, Infinity)
+    if (commit && commit.at > start.until && commit.offset === Places.offsetOf(start.place))
+      blindStarts.push({ ...start, at: commit.at, until: commit.at })
   }
   const places = [...new Set([...acknowledged, ...calls].map(({ place }) => place))].sort((a, b) => a - b)
   return { acknowledged, calls, entries, blindStarts, places, lasting: places.filter(each => !all.removerOf(each)) }
@@ -349,7 +367,8 @@ function* checkOrder(
     if (isBeyond(furthest)) return differs(furthest)
     if (!latest || rank(call) >= latest.due || isZombie(call, partition)) return undefined
     const { last } = latest
-    const { expelledAt, cannotCommit } = last.ownership ?? {}
+    const { expelledAt, cannotCommit } =
+      removalAfter(last.ownership, partition.ownerships, calledAt) ?? last.ownership ?? {}
     const jumpsBack = between(jumps, last.calledAt, calledAt).some(jump => rank(jump) <= rank(call))
     if (
       excuse('jump', jumpsBack) ||
