@@ -104,7 +104,9 @@ export class Handlers {
     const offsets = commitsUncommitted
       ? payload.uncommittedOffsets()
       : { topics: [{ topic, partitions: [{ partition, offset: after(last) }] }] }
-    if (transactions) last.skipsCommit = !this.sendOffsets(offsets)
+    // Only the broker can fence a transaction with offsets from an earlier membership: the consumer has no part in it.
+    const isFenced = !commitsUncommitted && this.member.newAt > calledAt
+    if (transactions) last.skipsCommit = isFenced || !this.sendOffsets(offsets)
     else await this.commit(offsets, () => commitOffsetsIfNecessary(offsets))
   }
 
