@@ -45,7 +45,7 @@ export const excuses = {
 
   'moves with faults': 'the log and the metrics count exactly only in runs without faults and stock members',
   'unknown move':
-    'a member that has missed an assignment, or forgotten it in a restart, cannot count it or tell a new leader',
+    'a member that has missed a round, or forgotten one in a restart, cannot count its moves or tell a new leader',
 
   // ---- Progress: simulation/scenarios/harness/progress.ts, group-invariants.ts
   turn: 'a partition may wait for one call of each other partition of its owner, and for its callbacks',

@@ -11,6 +11,8 @@ interface Move {
   to: Member
   /** Whether the new owner has missed the assignment before, and so may think that it has had the partition all along. */
   isBehind: boolean
+  /** Whether a new leader has to guess what the new owner got in a round that it has not finished. */
+  isGuessed: boolean
   leader: Member
   nextLeader?: Member
 }
@@ -24,7 +26,9 @@ export class Moves {
   private readonly owners = new Map<string, string>()
   /** Each member's name with each generation whose assignment it has received. */
   private readonly received = new Set<string>()
-  /** For how many partitions a new leader could not learn the last owner. */
+  /** By instance id: its topics at the last assignment. */
+  private readonly topics = new Map<string | null, string[]>()
+  /** For how many partitions a member could not learn the last owner. */
   private forgotten = 0
   private generation = -1
   private leader: Member | undefined
@@ -51,18 +55,28 @@ export class Moves {
     // A static member that has restarted, and has had no assignment since, cannot tell a new leader what it has owned.
     const silent = all.filter(entry => !established.includes(entry)).map(({ instanceId }) => instanceId)
     this.forgotten += [...this.owners.values()].filter(owner => silent.includes(owner)).length
+    const isNewLeader = leader !== this.leader
     this.leader = leader
     const known = new Set(established.flatMap(({ id }) => sim.memberOf(id).topics))
     for (const key of this.owners.keys()) if (!known.has(topicOf(key))) this.owners.delete(key)
+    // Nor does a static member that has restarted with a further topic know whether anybody has read that before.
+    const added = established.flatMap(({ id, instanceId }) =>
+      sim.memberOf(id).topics.filter(topic => this.topics.get(instanceId)?.includes(topic) === false),
+    )
+    this.forgotten += sim.cluster.partitions.filter(
+      ({ topic, key }) => added.includes(topic) && !this.owners.has(key),
+    ).length
+    for (const { id, instanceId } of all) if (instanceId) this.topics.set(instanceId, sim.memberOf(id).topics)
     for (const move of this.moves) move.nextLeader ??= leader
     for (const entry of all) {
       const { id, instanceId, assignment } = entry
-      const isBehind = (subscriptionOf(entry, protocol!).generation ?? previous) < previous
+      const last = subscriptionOf(entry, protocol!).generation ?? Infinity
+      const [isBehind, isGuessed] = [last < previous, isNewLeader && last < generation - 1]
       const to = sim.memberOf(id)
       const owner = instanceId ?? to.name
       for (const key of partitionsOf(assignment)) {
         if ((this.owners.get(key) ?? owner) !== owner) {
-          this.moves.push({ generation, to, isBehind, leader })
+          this.moves.push({ generation, to, isBehind, isGuessed, leader })
           sim.quote(`${key} moves from ${this.owners.get(key)} to ${owner}`)
         }
         this.owners.set(key, owner)
@@ -104,7 +118,7 @@ export class Moves {
         },
       })
     }
-    compare('log', inLog, move => hasMissed(move.to, move) && move.nextLeader !== move.leader)
+    compare('log', inLog, move => move.isGuessed || (hasMissed(move.to, move) && move.nextLeader !== move.leader))
     compare('metrics', inMetrics, move => move.isBehind || hasMissed(move.to, move) || hasMissed(move.leader, move))
   }
 }
