@@ -105,7 +105,7 @@ export const delays: Allowance<Delay>[] = [
     reason: 'a moving partition waits for a second round, and may have less than minBytes left for its new owner',
     when: ({ spec, phase }) => phase === 'backlog' && spec.second,
     ceiling: delay => {
-      const { assigner, consumer, cluster, callbacks, listeners } = delay.spec
+      const { assigner, consumer, cluster, callbacks, listeners, run } = delay.spec
       // Members learn of a round from a heartbeat, after a quarter of the time since the last one. Stock learns of it
       // seconds later, so it may finish the backlog first, and its time then lacks a round that the package's includes.
       const hasMoreRounds = assigner === 'cooperative' || delay.ours.rounds > delay.stock.rounds
@@ -114,9 +114,11 @@ export const delays: Allowance<Delay>[] = [
       const fetchMs = consumer.minBytes ? consumer.maxWaitTimeInMs : 0
       // An eager round, or the event of a listener, gives all running handlers 3 s. Stock interrupts them at its next
       // heartbeat, which may be due at once.
-      const awaitsHandlers = assigner !== 'cooperative' || Object.keys(listeners).length > 0
-      const graceMs = awaitsHandlers ? Math.min(3000, delay.ours.drainMs) : 0
-      return idleFor(heartbeatMs + fetchMs + graceMs + 25 + 16 * cluster.latency, delay)
+      const hasListeners = Object.keys(listeners).length > 0
+      const graceMs = assigner !== 'cooperative' || hasListeners ? Math.min(3000, delay.ours.drainMs) : 0
+      // A listener has 300 ms to commit a position that no handler has committed, such as one after a marker.
+      const listenerMs = hasListeners && !run.autoCommit ? 300 : 0
+      return idleFor(heartbeatMs + fetchMs + graceMs + listenerMs + 25 + 16 * cluster.latency, delay)
     },
   },
   {
