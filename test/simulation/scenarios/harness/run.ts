@@ -142,6 +142,7 @@ class GroupSimulation extends World<Pod> {
     if (group.generation > generation)
       this.fail('endless rebalances', 'a round in the 2.5 s after converging', { unless })
     this.moves.check()
+    const lastOwners = new Map(cluster.partitions.map(({ key }) => [key, this.live().find(m => this.owns(m, key))]))
     for (const member of this.live()) member.stop()
     await clock.runUntil(clock.now + 60_000, () => members.every(({ gone }) => gone))
     await clock.runUntil(clock.now + 11_000)
@@ -153,8 +154,13 @@ class GroupSimulation extends World<Pod> {
     if (repeated > (config.maxRepeated ?? Infinity)) this.fail('too many repeats', `${repeated} records`)
     const { coPartitioned = [] } = config.options
     const history = { ...recorder.history(topic => topics.has(topic)), coPartitioned }
-    for (const { rule, at, detail, members: involved } of recorder.check(history))
-      this.fail(rule, `${detail}, at ${Math.round(at)}`, { at, member: this.named(involved[0]) })
+    for (const { rule, at, detail, partition, members: involved } of recorder.check(history)) {
+      // A record that nobody has read or committed past is still waiting for the partition's last owner.
+      const reached = Math.max(recorder.finishedBy(partition).length, group.offsets.get(partition))
+      const isWaiting = rule === 'lost' && Number(detail.split('@')[1]) >= reached
+      const member = isWaiting ? lastOwners.get(partition) : this.named(involved[0])
+      this.fail(rule, `${detail}, at ${Math.round(at)}`, { at, member })
+    }
   }
 }
 
