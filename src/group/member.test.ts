@@ -124,7 +124,7 @@ test('a member with a stuck handler leaves once, and returns when that makes pro
   consumer.isStuck.mockReturnValue(true)
   await pass(5000)
   expect(membership).toMatchObject({ state: 'stuck', joinError: null })
-  expect(linesOf('partitions-lost')).toMatchObject([{ fields: { reason: 'no progress within maxPollIntervalMs' } }])
+  expect(linesOf('partitions-lost')).toMatchObject([{ fields: { reason: expect.stringMatching(/^no progress/) } }])
   consumer.isStuck.mockReturnValue(false)
   await pass(1000)
   expect(reasons()).toEqual(['first join', 'the handlers make progress again'])

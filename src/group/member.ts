@@ -236,7 +236,7 @@ export class Member {
     if (problem !== stuck) membership.joinFailed(problem)
     if (problem === stuck) {
       membership.enter('stuck')
-      this.lose('no progress within maxPollIntervalMs')
+      this.lose('no progress within maxPollIntervalMs, or within sessionTimeout during a stop')
     } else if (isRebalancing(problem)) this.rejoinAfterRefusal(groupIsRebalancing)
     else if (isMembershipLost(problem)) {
       const reason = `the coordinator responded with ${typeOf(problem)}`
