@@ -43,7 +43,8 @@ export class Assignments {
     const before = this.parts.get(member)
     if (before?.generation === generation && before.memberId === memberId) return
     const { held, revoking } = subscriptionOf(group.members.get(memberId)!, cooperative)
-    const releasing = [...held].filter(key => revoking.includes(key) || !before?.keys.includes(key))
+    const staying = before?.protocol === cooperative ? before.keys : []
+    const releasing = [...held].filter(key => revoking.includes(key) || !staying.includes(key))
     const keys = partitionsOf(response.assignment as Buffer)
     this.parts.set(member, { at: clock.now, memberId, generation, protocol: group.protocol, keys, releasing })
   }

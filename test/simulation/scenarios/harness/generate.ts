@@ -168,6 +168,12 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   const outage = steps.find(step => step.do === 'outage')
   if (outage && config.retries === 5 && config.maxWait < 5000 && random.chance(0.3))
     outage.ms = random.int(15_000, 30_000)
+  // A single record takes longer than the lease, so its call cannot be interrupted. Meanwhile another member joins.
+  const batch = steps.findLast(step => step.do === 'longBatch' && step.ms > config.sessionTimeout)
+  if (batch && random.chance(0.3)) {
+    Object.assign(batch, { records: 1 })
+    start(batch.at + 500)
+  }
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')
   // The name is a command line: with these options and `--seed`, simulate.ts generates the same scenario again.
   const flags = Object.entries({ [`ms ${ms}`]: ms, statics, deploy, units, crashes }).flatMap(([flag, isSet]) =>

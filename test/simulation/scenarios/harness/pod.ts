@@ -302,9 +302,14 @@ export class Pod extends Member {
   }
 
   private async end() {
-    const { clock, sessions } = this.sim
+    const { clock, config, recorder, sessions } = this.sim
     this.log('stops')
     this.stopAt = clock.now
+    // A stopping member waits one session for a record, and then leaves the group.
+    const calls = [...recorder.running].filter(({ member }) => member === this.name)
+    clock.at(clock.now + config.sessionTimeout, null, 3, () => {
+      if (calls.some(call => recorder.running.has(call))) sessions.mayLose(this)
+    })
     await this.consumer.disconnect().catch(error => this.log(`disconnect() failed: ${error.message}`))
     this.log('has stopped')
     this.stoppedAt = clock.now
