@@ -161,7 +161,10 @@ function place(
     let place = all.at(offset, at)
     if (entry.type === 'commit') {
       const cause = own.findLast(call => call.offset === offset - 1 && call.start < at)
+      // A member that has noticed a truncation commits where the log was cut, and by then it may have been cut again.
+      const noticed = truncations.findLast(each => each.offset === offset && each.at < at)
       if (cause) place = cause.place + 1
+      else if (noticed) place = all.at(offset, noticed.at)
     } else if (entry.type !== 'seek') place = stored?.place ?? place
     else if (next?.offset === offset) place = next.place
     if (entry.type !== 'lookup') entries.push({ ...entry, place })

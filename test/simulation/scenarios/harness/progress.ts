@@ -61,8 +61,10 @@ export class Progress {
     wait.owner = owner
     for (const call of recorder.running) {
       if (call.member !== owner?.name) continue
-      if (!wait.turns.has(partitionKey(call))) wait.turns.set(partitionKey(call), call.calledAt)
-      if (wait.turns.get(partitionKey(call)) === call.calledAt) wait.queuedAt = now
+      // A call from before the partition's arrival does not use up a turn: the two have not competed for it.
+      const isOlder = call.calledAt < wait.movedAt
+      if (!isOlder && !wait.turns.has(partitionKey(call))) wait.turns.set(partitionKey(call), call.calledAt)
+      if (isOlder || wait.turns.get(partitionKey(call)) === call.calledAt) wait.queuedAt = now
     }
     // The partition may not be active before its callback has ended, so the turns of others count only from then.
     if (owner?.inCallback.overlaps(now, now)) {
