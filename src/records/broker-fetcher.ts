@@ -40,6 +40,8 @@ interface Demand {
   readonly wanted: readonly PartitionState[]
   /** The partitions in `wanted` for which there is room (`fetchBudget`). */
   readonly fetchable: readonly PartitionState[]
+  /** Whether the buffers have no room for prefetching. */
+  readonly isFull: boolean
   /** Whether the start offsets of further partitions are being looked up. */
   readonly isStarting: boolean
   readonly size: { minBytes: number; maxBytes: number }
@@ -127,7 +129,7 @@ export class BrokerFetcher {
     // may leave out the partition with the backlog, and the others would then wait longer than with stock kafkajs.
     const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
     const size = { maxBytes, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes }
-    return { wanted, fetchable, isStarting, size }
+    return { wanted, fetchable, isFull, isStarting, size }
   }
 
   /** Sends a Fetch on the main connection. It normally waits at the broker up to the consumer's `maxWaitTimeInMs`. */
@@ -149,7 +151,7 @@ export class BrokerFetcher {
   }
 
   /** Sends a Fetch with a short wait on the second connection, for partitions the main connection is not fetching. */
-  private shortPoll({ wanted, fetchable, size }: Demand): void {
+  private shortPoll({ wanted, fetchable, isFull, size }: Demand): void {
     const { maxWaitTime, minBytes } = this.run.service.fetch
     const lacking = fetchable.filter(state => !isInFlight(this.main, state))
     // A service that sets `minBytes` prefers large batches, and a Fetch with a short wait would return small ones. So
@@ -162,8 +164,9 @@ export class BrokerFetcher {
       !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
       wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
     if (wouldDelayBacklog && !this.run.isDueOrWake(this.respondedAt + shortWait.minMs)) return
-    // A partition that is resolved in part is not prefetched, so its handler would be idle until this Fetch returns.
-    const waitMs = wanted.some(({ resolvesInPart }) => resolvesInPart) ? shortWait.minMs : this.shortWaitMs
+    // The handler of a backlog that cannot be prefetched would be idle until this Fetch returns.
+    const isUrgent = wanted.some(({ buffer, resolvesInPart }) => resolvesInPart || (isFull && buffer.hasBacklog))
+    const waitMs = isUrgent ? shortWait.minMs : this.shortWaitMs
     if (this.isNeeded(due)) void this.fetch(this.second, due, size, Math.min(waitMs, maxWaitTime))
   }
 

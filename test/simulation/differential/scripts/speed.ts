@@ -209,6 +209,17 @@ export default {
     sim.check('ms', await sim.until(() => handled === 80), atMost(1.1))
   },
 
+  'a backlog that exceeds maxBytes is not slowed by a resumed, idle partition': async testbed => {
+    const sim = testbed({ partitions: 3 })
+    for (let batch = 0; batch < 20; batch++) sim.send(2, 4)
+    const service = sim.service({ maxBytes: 50 })
+    const idle = [{ topic, partitions: [1] }]
+    service.on('GROUP_JOIN', () => service.consumer.pause(idle))
+    await service.start({ eachMessage: () => sleep(42), partitionsConsumedConcurrently: 3 })
+    setTimeout(() => service.consumer.resume(idle), 100)
+    sim.check('ms', await sim.until(() => sim.handled.length === 80), atMost(1.1))
+  },
+
   'an idle consumer sends few requests': async testbed => {
     const sim = testbed({ partitions: 12 })
     const { requests } = await sim.start()
