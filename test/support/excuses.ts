@@ -48,7 +48,7 @@ export const excuses = {
     'a member that has missed a round, or forgotten one in a restart, cannot count its moves or tell a new leader',
 
   // ---- Progress: simulation/scenarios/harness/progress.ts, group-invariants.ts
-  turn: 'a partition may wait for one call of each other partition of its owner, and for its callbacks',
+  turn: 'a partition may wait for one turn of each other partition of its owner, and for its callbacks',
   'change of owner': 'a partition is not read between two owners, or in an eager round',
   'pause in an outage': 'a partition may stand still while a member is disturbed',
   recovery: 'after a change, the group may rebalance for as long as it takes to remove the members that are gone',

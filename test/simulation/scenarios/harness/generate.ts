@@ -169,8 +169,9 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   if (outage && config.retries === 5 && config.maxWait < 5000 && random.chance(0.3))
     outage.ms = random.int(15_000, 30_000)
   // A single record takes longer than the lease, so its call cannot be interrupted. Meanwhile another member joins.
+  // Stock kafkajs would lose its session at each attempt, and never get past that record.
   const batch = steps.findLast(step => step.do === 'longBatch' && step.ms > config.sessionTimeout)
-  if (batch && random.chance(0.3)) {
+  if (batch && !hasStock && random.chance(0.3)) {
     Object.assign(batch, { records: 1 })
     start(batch.at + 500)
   }

@@ -59,12 +59,14 @@ export class Progress {
       wait.turns.clear()
     }
     wait.owner = owner
+    // A turn is one call of eachBatch, or the calls of eachMessage that begin within 100 ms (docs/design.md).
+    const turnMs = config.each === 'message' ? 100 : 0
     for (const call of recorder.running) {
       if (call.member !== owner?.name) continue
       // A call from before the partition's arrival does not use up a turn: the two have not competed for it.
       const isOlder = call.calledAt < wait.movedAt
       if (!isOlder && !wait.turns.has(partitionKey(call))) wait.turns.set(partitionKey(call), call.calledAt)
-      if (isOlder || wait.turns.get(partitionKey(call)) === call.calledAt) wait.queuedAt = now
+      if (isOlder || call.calledAt - wait.turns.get(partitionKey(call))! <= turnMs) wait.queuedAt = now
     }
     // The partition may not be active before its callback has ended, so the turns of others count only from then.
     if (owner?.inCallback.overlaps(now, now)) {

@@ -126,8 +126,12 @@ class GroupSimulation extends World<Pod> {
     this.log('faults end; nothing is produced any more')
     this.changed()
     // Wait until the group has converged, which means that it is stable and has handled all records. Give up only when
-    // no new records are being handled and the deadline for recovery has passed.
-    for (let before = -1; !this.converged && (recorder.distinct > before || groupInvariants.isRecovering); ) {
+    // no new records are being handled and the deadline for recovery has passed. A slow record that is handled again
+    // and again extends that deadline each time, so there is a fixed limit too.
+    const limit = clock.now + 3_600_000
+    const mayConverge = (before: number) =>
+      clock.now < limit && (recorder.distinct > before || groupInvariants.isRecovering)
+    for (let before = -1; !this.converged && mayConverge(before); ) {
       before = recorder.distinct
       await clock.runUntil(clock.now + config.sessionTimeout + 10_000 + config.slowMs, () => this.converged)
     }
