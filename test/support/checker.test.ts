@@ -99,6 +99,15 @@ test('a member that need not commit may go back when it restarts, but no further
   expect(broken([second, handles('a', 1, 5)], lazy)).toEqual(['repeatedWithoutCause'])
 })
 
+test('a repeat by a member that is no longer the owner is its own fault', () => {
+  const log = [assigned('b', 0), assigned('a', 1)] as LogEntry[]
+  const violations = check({ acknowledged: [], handlings: [handles('a', 0, 2), handles('b', 0, 3)], log })
+  expect(violations).toMatchObject([
+    { rule: 'twoOwners', members: ['b'] },
+    { rule: 'repeatedWithoutCause', members: ['b'] },
+  ])
+})
+
 test('a recreated topic is read from its start', () => {
   const acknowledged = [0, 9].map(at => ({ ...record(0), at }))
   const deleted: Event = { type: 'deleted', topic: 't', at: 8 }

@@ -381,7 +381,9 @@ function* checkOrder(
       excuse('service without commits', mayLeaveUncommitted?.(last.member))
     )
       return undefined
-    return blame('repeatedWithoutCause', call, `, although ${last.member} had got to ${last.offset}`, last)
+    // The previous reader had to commit for the next owner, but not for a member that reads without being one.
+    const culprit = ownership && calledAt < ownership.until + toleranceMs ? last : undefined
+    return blame('repeatedWithoutCause', call, `, although ${last.member} had got to ${last.offset}`, culprit)
   }
 
   for (const call of calls) {
