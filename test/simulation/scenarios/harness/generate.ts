@@ -169,10 +169,10 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   if (outage && config.retries === 5 && config.maxWait < 5000 && random.chance(0.3))
     outage.ms = random.int(15_000, 30_000)
   // A single record takes longer than the lease, so its call cannot be interrupted. Meanwhile another member joins.
-  // Stock kafkajs would lose its session at each attempt, and never get past that record.
+  // The third attempt is quick: in an eager group, with stock too, each owner can be removed before it has committed.
   const batch = steps.findLast(step => step.do === 'longBatch' && step.ms > config.sessionTimeout)
-  if (batch && !hasStock && random.chance(0.3)) {
-    Object.assign(batch, { records: 1 })
+  if (batch && random.chance(0.3)) {
+    Object.assign(batch, { records: 1, attempts: 2 })
     start(batch.at + 500)
   }
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart')

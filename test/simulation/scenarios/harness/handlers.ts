@@ -53,7 +53,8 @@ export class Handlers {
     if (member.gone) member.wasActiveAfterStop = true
     const call = recorder.started(member, idOf(partition, message), calledAt)
     const usualMs = random.chance(config.slowProbability) ? config.slowMs : config.handlerMs * (0.5 + random.next())
-    const ms = sim.slowRecords.get(recordKey(call)) ?? usualMs
+    const slow = sim.slowRecords.get(recordKey(call))
+    const ms = slow && slow.attempts-- > 0 ? slow.ms : usualMs
     if (ms !== usualMs) sim.changed(ms)
     // A member whose handler exceeds this limit leaves the group.
     const limitMs = config.options.maxPollIntervalMs ?? Infinity

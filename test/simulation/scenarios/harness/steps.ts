@@ -114,8 +114,12 @@ const steps = {
   },
   describe: onMember((_, member) => member.describe()),
 
-  /** Produces one batch of `records` to a partition of the member. Its handler takes `ms` for them in all. */
-  longBatch: onMember((sim, member, { part, records, ms }: Numbers<'part' | 'records' | 'ms'>) => {
+  /**
+   * Produces one batch of `records` to a partition of the member. Its handler takes `ms` for them in all, each time or
+   * in the first `attempts`.
+   */
+  longBatch: onMember((sim, member, step: Numbers<'part' | 'records' | 'ms'> & { attempts?: number }) => {
+    const { part, records, ms, attempts = Infinity } = step
     const partition = at(
       sim.cluster.partitions.filter(({ key }) => sim.owns(member, key)),
       part,
@@ -124,7 +128,7 @@ const steps = {
     const { topic, id, key, end } = partition
     sim.log(`${key} gets a batch that takes ${Math.round(ms)} ms`)
     for (let i = 0; i < records; i++)
-      sim.slowRecords.set(recordKey({ topic, partition: id, offset: end + i }), ms / records)
+      sim.slowRecords.set(recordKey({ topic, partition: id, offset: end + i }), { ms: ms / records, attempts })
     sim.cluster.produce(topic, id, records)
   }),
 

@@ -27,8 +27,8 @@ export class World<Pod extends Member = Member> extends Simulation {
   changedAt = 0
   stepCount = 0
   producing = true
-  /** By partition and offset: the ms that a handler takes for a record, if not the usual ones. */
-  readonly slowRecords = new Map<string, number>()
+  /** By partition and offset: the ms that a handler takes for a record, in so many further attempts. */
+  readonly slowRecords = new Map<string, { ms: number; attempts: number }>()
   /** What to do at the first fact that matches a regular expression. */
   protected readonly triggers = new Set<{ pattern: string; run(): void }>()
   private readonly random: Random
