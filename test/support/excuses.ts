@@ -30,7 +30,8 @@ export const excuses = {
 
   // ---- Membership: simulation/scenarios/harness/sessions.ts
   'removal in an outage': 'faults kept the member from the coordinator for all the time that it was waited for',
-  'removal in a slow release': 'an eager or stopping member joins no round until its handlers and callbacks have ended',
+  'removal in a slow release':
+    'an eager or stopping member joins no round until its handlers, commits and callbacks have ended',
   'abandoned id': 'a member id expires if its JoinGroup response or its LeaveGroup was lost',
   'second process': 'of two processes with one instance id, the coordinator fences one, which then ends',
   'new socket': 'a disturbed member replaces its connections to the coordinator',

@@ -54,7 +54,8 @@ export class Progress {
       : readers.find(member => sim.owns(member, key) && this.assignments.wasSent(member, key))
     const isRound = group.state !== 'stable' || group.generation !== this.generation
     const isEagerRound = isRound && !(owner?.isCooperative && group.protocol === 'cooperative-sticky')
-    if (!owner || owner !== wait.owner || isEagerRound) {
+    // A coordinator that has lost the owner's generation lists it still, but refuses its commits until the next round.
+    if (!owner || owner.out.overlaps(now, now) || owner !== wait.owner || isEagerRound) {
       wait.movedAt = now
       wait.turns.clear()
     }

@@ -15,6 +15,8 @@ import type { World } from './world'
 const backoffMs = 1000
 /** How long members may take to find a new coordinator. */
 const lookupMs = 5000
+/** How long a connection may be silent while a commit waits on it (docs/operations.md). */
+const commitMs = 6000
 const membershipApis = ['JoinGroup', 'SyncGroup', 'Heartbeat']
 
 class Session {
@@ -28,6 +30,8 @@ class Session {
   readonly sockets = new Map<Link, Interval>()
   /** How long a JoinGroup or SyncGroup may be unanswered before it is repeated. */
   repeatAfterMs = Infinity
+  /** When a commit may have waited behind a lost heartbeat, on the same dead connection. */
+  readonly commitsHeld = new Intervals()
 }
 
 export class Sessions {
@@ -115,11 +119,13 @@ export class Sessions {
     const limits: Record<string, number> = {
       JoinGroup: this.leaseMs / 2,
       SyncGroup: this.leaseMs / 2,
-      OffsetCommit: 6000,
+      OffsetCommit: commitMs,
     }
     const ms = silently ? (limits[api] ?? Math.min(5000, this.sim.config.sessionTimeout / 3)) : 0
     if (api === 'Fetch' || api === 'ListOffsets') this.sim.fault(member, ms)
     else this.sim.outage(member, ms)
+    const { now } = this.sim.clock
+    if (silently && api === 'Heartbeat') this.of(member).commitsHeld.add(now, now + commitMs)
   }
 
   /** Called when the coordinator gives up on a member id, for which it has waited in vain `since` then. */
@@ -136,12 +142,13 @@ export class Sessions {
     const covers = (intervals: Interval[]) => uncoveredMs(gap, intervals) < Math.min(slackMs, gap.until - gap.from)
     const outages = this.outagesOf(member)
     const isEager = !member.isCooperative || sim.group.protocol !== 'cooperative-sticky' || member.stopping
+    const releasing = [member.inHandler, member.inCallback, this.of(member).commitsHeld].flatMap(({ all }) => all)
     sim.fail('removed without a cause', `${member.name}, awaited since ${Math.round(gap.from)}`, {
       member,
       unless: {
         'second process': since === undefined,
         'removal in an outage': covers(outages),
-        'removal in a slow release': isEager && covers([...outages, ...member.inHandler.all, ...member.inCallback.all]),
+        'removal in a slow release': isEager && covers([...outages, ...releasing]),
       },
     })
   }
