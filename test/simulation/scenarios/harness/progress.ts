@@ -60,6 +60,9 @@ export class Progress {
       wait.turns.clear()
     }
     wait.owner = owner
+    // A partition that backs off or cannot be fetched does not compete for a turn, so the turns of others count later.
+    const isInOutage = !config.maxKeptStallMs && sim.isAnyDisturbed()
+    if (isInOutage) wait.turns.clear()
     // A turn is one call of eachBatch, or the calls of eachMessage that begin within 100 ms (docs/design.md).
     const turnMs = config.each === 'message' ? 100 : 0
     for (const call of recorder.running) {
@@ -83,7 +86,7 @@ export class Progress {
       unless: {
         turn: wait.queuedAt >= dueSince,
         'change of owner': wait.movedAt >= dueSince && isRecovering,
-        'pause in an outage': !config.maxKeptStallMs && sim.isAnyDisturbed(),
+        'pause in an outage': isInOutage,
       },
     })
   }
