@@ -39,7 +39,7 @@ test('a member claims no partition that has vanished, but one that its metadata 
     userData: null,
   })
   partitions.giveUp(held)
-  expect(claims(subscription, 'range')).toMatchObject({ released: t(0), generation: 3 })
+  expect(claims(subscription, 'range')).toMatchObject({ released: t(0, 5), generation: 3 })
   cluster.update(metadata({ t: 0 }))
   expect(claims(subscription, 'range').released).toEqual(t(0, 4, 5))
 })

@@ -1,5 +1,5 @@
 import type { Cluster } from '../cluster/cluster'
-import type { GroupMember, GroupProtocol } from '../cluster/requests'
+import { type GroupMember, type GroupProtocol, nameOf } from '../cluster/requests'
 import type { Strategy } from '../planner/types'
 import {
   decodeSubscription,
@@ -11,7 +11,7 @@ import {
   type SubscriptionExtension,
 } from '../protocol'
 import { stockName } from '../report/rebalance-report'
-import { listOf, type Partitions } from './partitions'
+import { listOf, type Partition, type Partitions } from './partitions'
 
 export const cooperativeName = 'cooperative-sticky'
 
@@ -44,6 +44,8 @@ export class Subscription {
   /** The names of the consumer's `partitionAssigners`, in their order. */
   strategies: readonly string[] = []
   #last: LastAssignment | null = null
+  /** The partitions that this member has held of `last`. None if that is from a crashed process. */
+  #lastHeld: readonly Partition[] = []
   #revoked: readonly PartitionList[] = []
 
   constructor(
@@ -63,6 +65,7 @@ export class Subscription {
 
   wasAssigned(generation: number, partitions: readonly PartitionList[]): void {
     this.#last = { generation, partitions }
+    this.#lastHeld = this.partitions.assigned
   }
 
   wasRevoked(partitions: readonly PartitionList[]): void {
@@ -122,11 +125,12 @@ export class Subscription {
     return partitions.filter(({ topic }) => topics.has(topic))
   }
 
-  /** The last assignment, without partitions that no longer exist. */
+  /** The last assignment, without partitions that no longer exist. One that was never in the metadata stays. */
   private get past(): PartitionList[] {
+    const unlisted = new Set(this.#lastHeld.filter(({ wasInMetadata }) => !wasInMetadata).map(({ name }) => name))
     return (this.last?.partitions ?? []).map(({ topic, partitions }) => ({
       topic,
-      partitions: partitions.filter(id => this.exists(topic, id)),
+      partitions: partitions.filter(id => this.exists(topic, id) || unlisted.has(nameOf(topic, id))),
     }))
   }
 
