@@ -18,6 +18,8 @@ const lookupMs = 5000
 /** How long a connection may be silent while a commit waits on it (docs/operations.md). */
 const commitMs = 6000
 const membershipApis = ['JoinGroup', 'SyncGroup', 'Heartbeat']
+/** The other requests that use the connection for commits. */
+const besideCommits = ['Heartbeat', 'OffsetFetch', 'Metadata', 'FindCoordinator']
 
 class Session {
   /** The latest generation that the coordinator has told the member. */
@@ -30,7 +32,7 @@ class Session {
   readonly sockets = new Map<Link, Interval>()
   /** How long a JoinGroup or SyncGroup may be unanswered before it is repeated. */
   repeatAfterMs = Infinity
-  /** When a commit may have waited behind a lost heartbeat, on the same dead connection. */
+  /** When its connection for commits may have been dead. A commit behind the lost request delays its replacement. */
   readonly commitsHeld = new Intervals()
 }
 
@@ -60,7 +62,8 @@ export class Sessions {
     if (member.gone) member.wasActiveAfterStop = true
     if (member.joinedAt < 0) member.joinedAt = clock.now
     member.lastJoinAt = clock.now
-    if (exchange.request.memberId) return
+    // A request from a connection that the member has given up says nothing about what it knows now.
+    if (exchange.request.memberId || exchange.link.socket.destroyed) return
     member.newAt = recorder.now()
     recorder.note('noticed', member)
   }
@@ -125,7 +128,7 @@ export class Sessions {
     if (api === 'Fetch' || api === 'ListOffsets') this.sim.fault(member, ms)
     else this.sim.outage(member, ms)
     const { now } = this.sim.clock
-    if (silently && api === 'Heartbeat') this.of(member).commitsHeld.add(now, now + commitMs)
+    if (silently && besideCommits.includes(api)) this.of(member).commitsHeld.add(now, now + commitMs)
   }
 
   /** Called when the coordinator gives up on a member id, for which it has waited in vain `since` then. */
@@ -140,9 +143,12 @@ export class Sessions {
     const isInRound = this.of(member).toldToJoin.at >= gap.from
     const slackMs = heartbeatMs + (isInRound ? this.drainMs : 0) + sim.noiseMs / 2
     const covers = (intervals: Interval[]) => uncoveredMs(gap, intervals) < Math.min(slackMs, gap.until - gap.from)
-    const outages = this.outagesOf(member)
+    const { commitsHeld } = this.of(member)
+    // The leader needs that connection for the metadata of its plan.
+    const isPlanning = sim.group.state === 'completing' && sim.group.leader === id
+    const outages = [...this.outagesOf(member), ...(isPlanning ? commitsHeld.all : [])]
     const isEager = !member.isCooperative || sim.group.protocol !== 'cooperative-sticky' || member.stopping
-    const releasing = [member.inHandler, member.inCallback, this.of(member).commitsHeld].flatMap(({ all }) => all)
+    const releasing = [member.inHandler, member.inCallback, commitsHeld].flatMap(({ all }) => all)
     sim.fail('removed without a cause', `${member.name}, awaited since ${Math.round(gap.from)}`, {
       member,
       unless: {
