@@ -47,6 +47,12 @@ test.each<[string, ...Event[]]>([
     ...[seek(0, 2.5), assigned('b', 3), handles('b', 1, 4), commit(2, 5), assigned('a', 6)],
     { type: 'commit', member: 'a', ...record(0), at: 7 },
   ],
+  [
+    'the same seek if the next owner is the first to read from its commit',
+    ...[seek(0, 2.5), assigned('b', 3), handles('b', 1, 4), commit(2, 5), assigned('a', 6)],
+    { type: 'commit', member: 'a', ...record(0), at: 7 },
+    ...[assigned('b', 8), handles('b', 0, 9)],
+  ],
   ['a seek past a record', seek(2, 3), commit(2, 4)],
   ['a seek past a record that has failed', throws('a', 1, 3), seek(2, 4), commit(2, 5)],
   ['a call while its partition is revoked and comes back', handles('a', 1, 3, 6), revoked(4), assigned('a', 5)],

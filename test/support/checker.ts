@@ -323,6 +323,9 @@ function* checkOrder(
   const stored = entries.filter(({ type }) => type !== 'seek')
   const seeks = entries.filter(entry => entry.type === 'seek')
   const jumps = entries.filter(({ type }) => type !== 'commit')
+  // A seek may take effect much later, and shows then as a commit that goes back. `checkCommits` judges its cause.
+  const goesBack = (entry: (typeof stored)[number], i: number) => i > 0 && rank(entry) < rank(stored[i - 1]!)
+  const commitsBack = stored.filter(goesBack)
   /** By member: its latest call, and the rank of the record that is due after it. */
   const readers = new Map<string, { last: Call; due: number }>()
   /** The reader that has last handled a record as the owner. */
@@ -372,7 +375,9 @@ function* checkOrder(
     const { last } = latest
     const { expelledAt, cannotCommit } =
       removalAfter(last.ownership, partition.ownerships, calledAt) ?? last.ownership ?? {}
-    const jumpsBack = between(jumps, last.calledAt, calledAt).some(jump => rank(jump) <= rank(call))
+    const jumpsBack = [jumps, commitsBack]
+      .flatMap(each => between(each, last.calledAt, calledAt))
+      .some(jump => rank(jump) <= rank(call))
     if (
       excuse('jump', jumpsBack) ||
       excuse(last.ownership?.excuse ?? 'repeat after a removal', expelledAt !== undefined) ||
