@@ -28,6 +28,8 @@ const states = {
   'in a round': ({ membership }: FakeGroup) => membership.roundReached('joining'),
   'about to repeat a JoinGroup': ({ coordinator }: FakeGroup) => (coordinator.hasUnansweredJoin = true),
   'a generation further': ({ coordinator }: FakeGroup) => pretend(coordinator, { generation: 2 }),
+  'a round further, in a generation of the same number': ({ membership }: FakeGroup) =>
+    jest.spyOn(membership, 'syncedAt', 'get').mockReturnValue(now()),
 }
 
 test.each<[string, keyof typeof states, string[]]>([
@@ -37,6 +39,7 @@ test.each<[string, keyof typeof states, string[]]>([
   ['ILLEGAL_GENERATION', 'stable', ['lost']],
   ['ILLEGAL_GENERATION', 'in a round', []],
   ['ILLEGAL_GENERATION', 'about to repeat a JoinGroup', []],
+  ['ILLEGAL_GENERATION', 'a round further, in a generation of the same number', []],
   ['UNKNOWN_MEMBER_ID', 'in a round', ['lost']],
   ['UNKNOWN_MEMBER_ID', 'a generation further', []],
   ['FENCED_INSTANCE_ID', 'stable', ['lost']],

@@ -58,12 +58,15 @@ export class Heartbeats {
   private async send(): Promise<number | undefined> {
     const { membership, coordinator, listener, backoff } = this
     const { generation } = coordinator
+    const { syncedAt } = membership
     const sentAt = now()
     try {
       await coordinator.heartbeat()
     } catch (error) {
       if (isRebalancing(error)) listener.acknowledged()
       if (generation !== coordinator.generation) return undefined
+      // A new coordinator may use a generation's number again. An error from before the latest round is no loss.
+      if (syncedAt !== membership.syncedAt && isMembershipLost(error)) return undefined
       // A removed member must not wait for its round. The response to its JoinGroup or SyncGroup may have been lost.
       if (isUnknownMember(error)) throw error
       if (membership.isInRound) return undefined
