@@ -33,8 +33,9 @@ export class Restarts {
   }
 
   /** Called when `sender` has sent LeaveGroup with an id of `member`, and the coordinator has or has not `accepted`. */
-  leaveRequested(member: Member, sender: string, accepted: boolean) {
-    if (member.name === sender) return
+  leaveRequested(member: Member | undefined, sender: string, accepted: boolean) {
+    // A member that gets stuck during its first JoinGroup has no id to send.
+    if (!member || member.name === sender) return
     if (!member.killed) this.sim.fail('a living member is removed', `${member.name} by ${sender}`)
     if (!accepted) return
     this.removals++
