@@ -55,9 +55,18 @@ class GroupSimulation extends World<Pod> {
     cluster.onExchange = exchange => {
       const member = exchange.link.process.member as Pod
       if (this.revealsFault(exchange)) member.faults.add(this.clock.now, this.clock.now)
+      if (exchange.api === 'JoinGroup' && !exchange.response && member.gone) this.joinedTooLate(member)
       for (const checks of [sessions, assignments])
         if (exchange.response) checks.responded(member, exchange as Required<Exchange>)
         else checks.requested(member, exchange)
+    }
+  }
+
+  /** A static member's JoinGroup that the network has held up until after its end fences its successor. */
+  private joinedTooLate({ instance }: Pod) {
+    for (const successor of this.members.filter(each => instance && each.instance === instance && !each.gone)) {
+      this.fault(successor, this.config.sessionTimeout)
+      successor.hasTwin = true
     }
   }
 
