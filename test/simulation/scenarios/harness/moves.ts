@@ -52,8 +52,10 @@ export class Moves {
     const established = all.filter(
       entry => leader === this.leader || subscriptionOf(entry, protocol!).generation !== null,
     )
-    // A static member that has restarted, and has had no assignment since, cannot tell a new leader what it has owned.
-    const silent = all.filter(entry => !established.includes(entry)).map(({ instanceId }) => instanceId)
+    // A member that has received no assignment since it has started cannot tell a new leader what it has owned.
+    const silent = all
+      .filter(entry => !established.includes(entry))
+      .map(({ id, instanceId }) => instanceId ?? sim.memberOf(id).name)
     this.forgotten += [...this.owners.values()].filter(owner => silent.includes(owner)).length
     const isNewLeader = leader !== this.leader
     this.leader = leader
