@@ -4,7 +4,7 @@
 
 import { retriableError } from './failures'
 
-/** The Kafka requests that this package sends, with their responses. `src/kafkajs/socket.ts` implements them. */
+/** The Kafka requests that this package sends, with their responses. `src/kafkajs/sockets/socket.ts` implements them. */
 export interface Broker {
   /** Whether the broker answers a first JoinGroup with a member id (KIP-394), as Kafka does since 2.2. */
   issuesMemberIds: boolean

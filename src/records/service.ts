@@ -1,7 +1,7 @@
 import type { FetchedPartition, FetchSettings, MemberIdentity, Offsets } from '../cluster/requests'
 import type { Partition } from '../group/partitions'
 
-/** The options and handlers of the application ("the service"). `src/kafkajs/service.ts` reads them from kafkajs. */
+/** The options and handlers of the application ("the service"). `src/kafkajs/run/service.ts` reads them from kafkajs. */
 export interface Service {
   readonly topics: readonly string[]
   readonly fetch: FetchSettings

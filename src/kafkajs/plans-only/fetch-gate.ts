@@ -1,7 +1,7 @@
-import { connectionClosed } from '../cluster/failures'
-import { Condition } from '../timing'
-import { CallbackCrashes } from './callback-crashes'
-import type { KafkaJSCluster } from './internals'
+import { connectionClosed } from '../../cluster/failures'
+import { Condition } from '../../timing'
+import { CallbackCrashes } from '../callback-crashes'
+import type { KafkaJSCluster } from '../internals'
 
 /** How long a fetch waits at the gate. Only between two fetches does kafkajs send a heartbeat, or notice a stop. */
 const waitMs = 100

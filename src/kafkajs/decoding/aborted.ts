@@ -1,5 +1,5 @@
-import type { FetchedPartition } from '../cluster/requests'
-import type { DecodedMessage } from './internals'
+import type { FetchedPartition } from '../../cluster/requests'
+import type { DecodedMessage } from '../internals'
 
 /**
  * Returns a partition's fetched `messages` that belong to no aborted transaction. `transactions` lists the aborted ones

@@ -1,18 +1,11 @@
-import { connectionClosed, isMisdirected, isUnauthorized, kindOf } from '../cluster/failures'
-import {
-  type Address,
-  type Broker,
-  type ConnectionOptions,
-  errorCodes,
-  type PartitionResults,
-  type Request,
-  type RequestKind,
-} from '../cluster/requests'
-import { now, timers } from '../timing'
-import { failedAssumptions } from './assumptions'
-import { epochEndsOf } from './epoch-ends'
-import { readFetchResponse } from './fetch-response'
-import type { KafkaJSBroker, KafkaJSCluster, KafkaJSConnection, ProtocolRequest } from './internals'
+import { connectionClosed, isMisdirected, isUnauthorized, kindOf } from '../../cluster/failures'
+import type { Address, Broker, ConnectionOptions, PartitionResults, Request, RequestKind } from '../../cluster/requests'
+import { now, timers } from '../../timing'
+import { failedAssumptions } from '../assumptions'
+import { epochEndsOf } from '../decoding/epoch-ends'
+import type { KafkaJSBroker, KafkaJSCluster, KafkaJSConnection } from '../internals'
+import type { Misdirection } from './misdirection'
+import { adapt, keepMemberId, withOptions } from './request-adapters'
 
 /** A socket that is idle for this long has expired: a firewall or load balancer may silently drop it. */
 export const maxIdleMs = 60_000
@@ -20,30 +13,6 @@ export const maxIdleMs = 60_000
 const sharedMs = 5000
 /** JoinGroup's API key, and the version from which a broker issues member ids (KIP-394). */
 const joinGroup = { apiKey: 11, issuesIdsSince: 4 }
-/** For these requests, kafkajs throws if any partition has an error. `addPartitionErrors` keeps the rest usable. */
-const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
-
-/**
- * A series of responses which say that their requests belong to another broker. Each request was sent after a new
- * lookup. So if the series lasts, the broker's name may have led to the wrong host when the socket was opened.
- */
-export class Misdirection {
-  private series = { count: 0, since: 0, dueAt: 0, lastAt: Number.NEGATIVE_INFINITY }
-
-  /**
-   * Counts such a response, and returns whether to replace the socket: after four of them in over 2 s, and then ever
-   * more rarely, because a broker that is still creating its partitions responds in the same way.
-   */
-  isLasting(): boolean {
-    const at = now()
-    if (at - this.series.lastAt > 10_000) this.series = { count: 0, since: at, dueAt: at + 2000, lastAt: at }
-    const { series } = this
-    series.lastAt = at
-    if (++series.count < 4 || at < series.dueAt) return false
-    series.dueAt = at + Math.min(at - series.since, 30_000)
-    return true
-  }
-}
 
 /** The connection for which a socket sends a request. */
 export interface Sender {
@@ -252,66 +221,6 @@ export class Socket {
     broker.offsetForLeaderEpoch = epochEndsOf(broker, connectionPool)
     return broker
   }
-}
-
-/** Returns a view of one of kafkajs' own brokers, whose Metadata requests create no topic and fail for none. */
-export function metadataOn(broker: Broker): Pick<Broker, 'metadata'> | undefined {
-  const { connectionPool: pool } = broker as KafkaJSBroker
-  if (!pool) return undefined
-  const send = (request: ProtocolRequest) => pool.send(adapt(request))
-  const connectionPool = Object.assign(Object.create(pool), { send })
-  return Object.assign(Object.create(broker), { connectionPool, allowAutoTopicCreation: false })
-}
-
-/**
- * Returns a copy of a kafkajs request that uses this package's response parsers. It also turns off kafkajs' logging of
- * error responses, because errors such as REBALANCE_IN_PROGRESS are routine, and the callers handle them.
- */
-function adapt(protocol: ProtocolRequest): ProtocolRequest {
-  const { apiName, apiVersion } = protocol.request
-  const response = { ...protocol.response }
-  if (apiName === 'Fetch') response.decode = async bytes => readFetchResponse(bytes, apiVersion)
-  if (apiName === 'Metadata') response.parse = async data => data
-  if (withPartitionErrors.has(apiName)) response.parse = data => addPartitionErrors(data, protocol.response)
-  return { ...protocol, response, logResponseError: false }
-}
-
-/**
- * Sets `error` on each partition of the response that has an error code. To get the same error object as stock kafkajs,
- * it calls kafkajs' `parse` on a response with only that partition, and catches what that throws.
- */
-async function addPartitionErrors(data: unknown, { parse }: ProtocolRequest['response']): Promise<unknown> {
-  const response = data as PartitionResults<{ errorCode: number }>
-  await parse({ ...response, responses: [] })
-  for (const { topic, partitions } of response.responses)
-    for (const partition of partitions)
-      if (partition.errorCode !== errorCodes.NONE)
-        partition.error = await parse({
-          ...response,
-          responses: [{ topic, topicName: topic, partitions: [partition] }],
-        }).catch(error => error)
-  return response
-}
-
-/**
- * A first JoinGroup fails with MEMBER_ID_REQUIRED, which carries the new member id. kafkajs would catch the error by
- * name and retry without revealing the id. Renaming the error lets it reach `Coordinator.joinGroup`, which needs it.
- */
-function keepMemberId(error: Error): never {
-  if (error?.name === 'KafkaJSMemberIdRequired') error.name = 'MemberIdRequired'
-  throw error
-}
-
-/** Returns a view of a broker whose requests follow the options of one connection. */
-function withOptions(broker: KafkaJSBroker, { instanceId, allowAutoTopicCreation }: ConnectionOptions): Broker {
-  const view: KafkaJSBroker = Object.create(broker)
-  // kafkajs can encode `group.instance.id` (KIP-345), but its `Broker` never sets it.
-  if (instanceId)
-    view.lookupRequest = (apiKey, formats) => {
-      const encode = broker.lookupRequest(apiKey, formats)
-      return content => encode({ ...content, groupInstanceId: instanceId })
-    }
-  return Object.assign(view, allowAutoTopicCreation === false && { allowAutoTopicCreation })
 }
 
 export const closed = (): Error => connectionClosed('The connection was closed')

@@ -1,6 +1,6 @@
-import { type Broker, errorCodes, type OffsetsResponse, type PartitionResults } from '../cluster/requests'
-import { Writer } from '../protocol/writer'
-import type { ConnectionPool, KafkaJSBroker } from './internals'
+import { type Broker, errorCodes, type OffsetsResponse, type PartitionResults } from '../../cluster/requests'
+import { Writer } from '../../protocol/writer'
+import type { ConnectionPool, KafkaJSBroker } from '../internals'
 import { fieldsOf } from './response-fields'
 
 /** Version 3 came with Kafka 2.3. It is the first that needs no more than a consumer's permissions. */

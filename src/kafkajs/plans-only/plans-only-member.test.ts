@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
-import type { Broker, JoinGroupRequest, SyncGroupRequest } from '../cluster/requests'
-import { fakeGroup, groupMember, joined, kafkaError, synced, t } from '../group/testing/fake-group'
-import type { RebalanceReport } from '../report/rebalance-report'
+import type { Broker, JoinGroupRequest, SyncGroupRequest } from '../../cluster/requests'
+import { fakeGroup, groupMember, joined, kafkaError, synced, t } from '../../group/testing/fake-group'
+import type { RebalanceReport } from '../../report/rebalance-report'
 import { PlansOnlyMember } from './plans-only-member'
 
 /** The member `a` under kafkajs' own loop. `roundLedBy()` sends the requests of a round, and returns its report. */

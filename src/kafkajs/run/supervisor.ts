@@ -1,5 +1,5 @@
-import type { KafkaJSLogger } from './assigner-types'
-import type { KafkaJSCluster, Runner } from './internals'
+import type { KafkaJSLogger } from '../assigner-types'
+import type { KafkaJSCluster, Runner } from '../internals'
 import type { Run } from './run'
 
 /** kafkajs schedules its restart just after it has emitted CRASH. Throwing this from `emit` keeps it from doing so. */

@@ -1,4 +1,4 @@
-import type { FetchedPartition } from '../cluster/requests'
+import type { FetchedPartition } from '../../cluster/requests'
 import { fieldsOf } from './response-fields'
 
 // Byte positions in a record batch. `magic` is the format version. Formats before Kafka 0.11 lack epoch and delta.

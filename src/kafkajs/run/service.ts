@@ -1,9 +1,9 @@
-import { errorCodes, nameOf } from '../cluster/requests'
-import type { RecordEvents, Service } from '../records/service'
-import { withoutAborted } from './aborted'
-import type { KafkaJSBatch, Modules, Runner } from './internals'
-import { decodeRecords } from './record-batches'
-import type { Settings } from './settings'
+import { errorCodes, nameOf } from '../../cluster/requests'
+import type { RecordEvents, Service } from '../../records/service'
+import { withoutAborted } from '../decoding/aborted'
+import { decodeRecords } from '../decoding/record-batches'
+import type { KafkaJSBatch, Modules, Runner } from '../internals'
+import type { Settings } from '../settings'
 
 /** Reads the user's handlers from kafkajs' `Runner`, the internal object that `consumer.run()` creates. */
 export function serviceOf(runner: Runner, settings: Settings, modules: Modules, events: RecordEvents): Service {

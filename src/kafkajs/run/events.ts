@@ -1,10 +1,10 @@
-import type { MemberIdentity, Offsets } from '../cluster/requests'
-import { describeError } from '../errors'
-import type { Group } from '../group/membership'
-import { listOf, type Partition } from '../group/partitions'
-import type { BatchSummary, RecordEvents } from '../records/service'
-import type { Round } from '../report/reporter'
-import type { Runner } from './internals'
+import type { MemberIdentity, Offsets } from '../../cluster/requests'
+import { describeError } from '../../errors'
+import type { Group } from '../../group/membership'
+import { listOf, type Partition } from '../../group/partitions'
+import type { BatchSummary, RecordEvents } from '../../records/service'
+import type { Round } from '../../report/reporter'
+import type { Runner } from '../internals'
 
 /** The names of kafkajs' consumer events, without the prefix `consumer.`. */
 type EventName =

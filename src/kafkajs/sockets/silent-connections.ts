@@ -1,5 +1,5 @@
-import { maxDelayMs, now, timers } from '../timing'
-import type { KafkaJSConnection, ProtocolRequest } from './internals'
+import { maxDelayMs, now, timers } from '../../timing'
+import type { KafkaJSConnection, ProtocolRequest } from '../internals'
 
 /** How long a response may take to begin before its connection is closed. Capped at a third of the session timeout. */
 const silenceMs = 5000

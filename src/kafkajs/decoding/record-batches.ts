@@ -1,4 +1,4 @@
-import type { DecodedMessage, Modules } from './internals'
+import type { DecodedMessage, Modules } from '../internals'
 
 /** The bits of a record batch's attributes. */
 const flags = { logAppendTime: 0x08, transactional: 0x10, control: 0x20 }

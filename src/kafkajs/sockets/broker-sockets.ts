@@ -1,7 +1,7 @@
-import { backoffMs, kindOf } from '../cluster/failures'
-import { describeError } from '../errors'
-import type { Reporter } from '../report/reporter'
-import { Condition, now } from '../timing'
+import { backoffMs, kindOf } from '../../cluster/failures'
+import { describeError } from '../../errors'
+import type { Reporter } from '../../report/reporter'
+import { Condition, now } from '../../timing'
 import { type Endpoint, type Sender, Socket } from './socket'
 
 /** While borrowing serves the requests, the reconnect back-off grows to a quarter of the time so far, up to this. */

@@ -1,11 +1,12 @@
-import { keyOf } from '../cluster/cluster'
-import type { Connect, Connection, ConnectionOptions, Request, RequestKind } from '../cluster/requests'
-import type { Reporter } from '../report/reporter'
-import { now } from '../timing'
+import { keyOf } from '../../cluster/cluster'
+import type { Connect, Connection, ConnectionOptions, Request, RequestKind } from '../../cluster/requests'
+import type { Reporter } from '../../report/reporter'
+import { now } from '../../timing'
+import type { KafkaJSCluster } from '../internals'
 import { BrokerSockets } from './broker-sockets'
-import type { KafkaJSCluster } from './internals'
+import { Misdirection } from './misdirection'
 import { closeSilentConnections } from './silent-connections'
-import { closed, Misdirection, type Socket } from './socket'
+import { closed, type Socket } from './socket'
 
 /** How long a request waits for its socket to open before it borrows one. Equals kafkajs' `connectionTimeout`. */
 const borrowAfterMs = 1000

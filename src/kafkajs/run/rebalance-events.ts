@@ -1,9 +1,9 @@
-import { isUnknownMember } from '../cluster/failures'
-import type { Membership } from '../group/membership'
-import type { Partition, Partitions } from '../group/partitions'
-import type { Rewinds } from '../records/rewinds'
-import type { RunState } from '../records/state'
-import { timers, within } from '../timing'
+import { isUnknownMember } from '../../cluster/failures'
+import type { Membership } from '../../group/membership'
+import type { Partition, Partitions } from '../../group/partitions'
+import type { Rewinds } from '../../records/rewinds'
+import type { RunState } from '../../records/state'
+import { timers, within } from '../../timing'
 import type { Events } from './events'
 
 /**
