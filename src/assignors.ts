@@ -4,9 +4,9 @@ import { type ConsumerStatus, notStarted } from './health'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { invalidOption, validateAgainst } from './option-checks'
 import { type AssignorOptions, milliseconds, validateOptions } from './options'
+import { partitionsByTopic } from './partition-lists'
 import { listsOf } from './planner/claims'
 import type { Strategy } from './planner/types'
-import { partitionsByTopic } from './report/topics'
 
 /** The argument of `handOver()`. */
 export interface HandOverOptions {

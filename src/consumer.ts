@@ -19,11 +19,11 @@ import { metadataMaxAgeOf, settingsOf } from './kafkajs/settings'
 import { clientIdOf, connectionsOf } from './kafkajs/sockets/connection'
 import { invalidOption } from './option-checks'
 import { type AssignorOptions, memberOptions, mergeOptions } from './options'
+import { namesOf, partitionsByTopic } from './partition-lists'
 import { environment } from './permissions'
 import type { Strategy } from './planner/types'
-import { stockName } from './report/rebalance-report'
+import { stockName } from './protocol'
 import { Reporter } from './report/reporter'
-import { namesOf, partitionsByTopic } from './report/topics'
 import { hasMockTimers } from './timing'
 
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */

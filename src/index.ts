@@ -18,6 +18,7 @@ export type {
   WarmUpCallback,
   WarmUpEvent,
 } from './options'
+export type { PartitionsByTopic } from './partition-lists'
 export type { FieldsFirstLogger, LogFields } from './report/log-lines'
 export type {
   ConsumerLabels,
@@ -32,4 +33,3 @@ export type {
   UnreadableMember,
 } from './report/rebalance-report'
 export type { StormLimits } from './report/storm-watch'
-export type { PartitionsByTopic } from './report/topics'

@@ -1,12 +1,11 @@
-import { hostname } from 'node:os'
+import { hostname, platform, tmpdir } from 'node:os'
 import { legalName } from './cluster/requests'
-import { defaultStateDirectory } from './group/crash-recovery/note-folder'
 import { type Check, describeValue, hasMethods, invalidOption, validateAgainst } from './option-checks'
+import type { PartitionsByTopic } from './partition-lists'
 import { environment, isGranted } from './permissions'
 import type { FieldsFirstLogger } from './report/log-lines'
 import type { RebalanceMetrics, RebalanceReport } from './report/rebalance-report'
 import type { StormLimits } from './report/storm-watch'
-import type { PartitionsByTopic } from './report/topics'
 
 /** The argument of `onPartitionsAssigned`, `onPartitionsRevoked` and `onPartitionsLost`. */
 export interface PartitionsEvent {
@@ -170,6 +169,16 @@ export const memberOptions = (
   onWarmUp: options.onWarmUp,
   stateDirectory: options.stateDirectory ?? defaultStateDirectory(),
 })
+
+/**
+ * A directory that outlives a restart. Kubernetes replaces the container, and keeps only its pod's /dev/shm. Docker
+ * keeps the container's files, and empties /dev/shm. Windows has no socket files, so there is none.
+ */
+export function defaultStateDirectory(): string | false {
+  if (platform() === 'win32') return false
+  if (environment('KUBERNETES_SERVICE_HOST')) return '/dev/shm'
+  return isGranted({ name: 'env' }) ? tmpdir() : '/tmp'
+}
 
 /**
  * Kubernetes names a Deployment's pods NAME-HASH-SUFFIX. The hash of the pod template is a 32-bit number whose digits

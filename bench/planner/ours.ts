@@ -5,9 +5,9 @@ import { readFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Leader } from '../../src/group/leader/leader'
+import { partitionsByTopic } from '../../src/partition-lists'
 import { plan } from '../../src/planner'
 import { encodeSubscription } from '../../src/protocol'
-import { partitionsByTopic } from '../../src/report/topics'
 import type { Group } from './cases'
 
 const [file, mode] = process.argv.slice(2)

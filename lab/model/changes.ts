@@ -1,6 +1,7 @@
 /** Tells what has happened to a live group between two of the server's snapshots. */
 
-import { counted, namesOf } from '../../src/report/topics'
+import { namesOf } from '../../src/partition-lists'
+import { counted } from '../../src/report/wording'
 import type { Snapshot } from '../../src/tools/lab/poller'
 import { enumerate } from './scenario'
 import type { Owners } from './simulate'

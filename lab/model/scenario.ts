@@ -1,6 +1,6 @@
 /** A scenario is an imaginary consumer group as plain data: its topics and consumers, and steps that change them. */
 
-import { counted } from '../../src/report/topics'
+import { counted } from '../../src/report/wording'
 
 export interface Topic {
   readonly topic: string

@@ -1,10 +1,10 @@
 import { type GroupConfig, leaseOf } from '../cluster/requests'
 import { describeError } from '../errors'
 import type { AssignorOptions, PartitionsEvent } from '../options'
+import { namesOf, partitionsByTopic } from '../partition-lists'
 import type { PartitionList } from '../protocol'
 import type { RebalanceReport } from '../report/rebalance-report'
 import type { Reporter } from '../report/reporter'
-import { namesOf, partitionsByTopic } from '../report/topics'
 import { now, timers, within } from '../timing'
 
 /** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import type { PartitionMetadata } from '../cluster/requests'
-import { stockName } from '../report/rebalance-report'
+import { stockName } from '../protocol'
 import { Gains } from './gains'
 import { t } from './testing/fake-group'
 

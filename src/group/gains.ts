@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster'
+import { partitionsWhere, sizeOf, subtract } from '../partition-lists'
 import type { PartitionList } from '../protocol'
-import { stockName } from '../report/rebalance-report'
-import { partitionsWhere, sizeOf, subtract } from '../report/topics'
+import { stockName } from '../protocol'
 import type { Subscription } from './subscription'
 
 /**

@@ -8,7 +8,7 @@ import {
   maxBackoffMs,
   typeOf,
 } from '../cluster/failures'
-import { stockName } from '../report/rebalance-report'
+import { stockName } from '../protocol'
 import { now } from '../timing'
 import { callbackTimeoutOf } from './callbacks'
 import { DeadMembers } from './crash-recovery/dead-members'

@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { claimsOf, decodeSubscription } from '../protocol'
-import { stockName } from '../report/rebalance-report'
+import { claimsOf, decodeSubscription, stockName } from '../protocol'
 import { noHandOver, type Subscription, strategyOf } from './subscription'
 import { fakeGroup, fakeMember, metadata, t } from './testing/fake-group'
 

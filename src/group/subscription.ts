@@ -2,6 +2,7 @@ import type { Cluster } from '../cluster/cluster'
 import { type GroupMember, type GroupProtocol, nameOf } from '../cluster/requests'
 import type { Strategy } from '../planner/types'
 import {
+  cooperativeName,
   decodeSubscription,
   encodeCooperativeUserData,
   encodeStickyUserData,
@@ -9,11 +10,9 @@ import {
   extendUserData,
   type PartitionList,
   type SubscriptionExtension,
+  stockName,
 } from '../protocol'
-import { stockName } from '../report/rebalance-report'
 import { listOf, type Partition, type Partitions } from './partitions'
-
-export const cooperativeName = 'cooperative-sticky'
 
 export type HandOverFields = Omit<SubscriptionExtension, 'coPartitioned' | 'revoked'>
 

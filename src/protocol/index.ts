@@ -8,6 +8,7 @@ export {
   type SubscriptionExtension,
 } from './extension'
 export { NameTable } from './names'
+export { cooperativeName, stockName } from './protocol-names'
 export { decodeSubscription, encodeSubscription, type SubscriptionFields } from './subscription'
 export { describeProblem, type PartitionList, type Problem, type Subscription } from './types'
 export { encodeCooperativeUserData, encodeStickyUserData } from './user-data'

@@ -1,7 +1,9 @@
+import { sizeOf } from '../partition-lists'
 import type { PartitionList } from '../planner/types'
+import { stockName } from '../protocol'
 import { now } from '../timing'
-import { type FinishedRebalance, type GroupPlanReport, type RebalanceReport, stockName } from './rebalance-report'
-import { counted, describePartitions, sizeOf } from './topics'
+import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './rebalance-report'
+import { counted, describePartitions } from './wording'
 
 /** The fields of a log line. Only strings and numbers, because some loggers, such as NestJS', throw on a BigInt. */
 export type LogFields = Record<string, string | number>

@@ -1,6 +1,6 @@
 import { type Check, hasMethods, validateAgainst } from '../option-checks'
+import { type PartitionsByTopic, sizeOf } from '../partition-lists'
 import type { HandOverWait, RebalanceMetrics } from './rebalance-report'
-import { type PartitionsByTopic, sizeOf } from './topics'
 
 type Labels = object
 

@@ -1,8 +1,5 @@
+import type { PartitionsByTopic } from '../partition-lists'
 import type { PlanReport, RejectedClaims } from '../planner/types'
-import type { PartitionsByTopic } from './topics'
-
-/** The protocol name of kafkajs' own assigner. A group uses it as long as one member runs stock kafkajs. */
-export const stockName = 'RoundRobinAssigner'
 
 /** This member's role in a round: the assignment came from it (`leader`), another member (`follower`) or the broker. */
 export type Role =

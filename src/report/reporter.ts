@@ -2,15 +2,15 @@ import { channel } from 'node:diagnostics_channel'
 import { kindOf } from '../cluster/failures'
 import { describeError } from '../errors'
 import type { AssignorOptions } from '../options'
+import { partitionsByTopic, subtract } from '../partition-lists'
 import type { PartitionList } from '../protocol'
+import { stockName } from '../protocol'
 import { now } from '../timing'
 import { type PlannedRound, RebalanceCauses } from './finished-rebalance'
 import type { Arrival, LogFields, LogLine } from './log-lines'
 import { assignmentLine, handOverLine, leftLine, rebalanceLine, roundLine } from './log-lines'
-import type { ConsumerLabels, HandOverWait, RebalanceMetrics } from './rebalance-report'
-import { type RebalanceReport, stockName } from './rebalance-report'
+import type { ConsumerLabels, HandOverWait, RebalanceMetrics, RebalanceReport } from './rebalance-report'
 import { StormWatch } from './storm-watch'
-import { partitionsByTopic, subtract } from './topics'
 
 const stateChannel = channel('kafkajs-sticky-assignor:state')
 const rebalanceChannel = channel('kafkajs-sticky-assignor:rebalance')

@@ -1,6 +1,6 @@
+import { namesOf } from '../partition-lists'
 import type { LogLine } from './log-lines'
 import type { RebalanceReport } from './rebalance-report'
-import { namesOf } from './topics'
 
 /** The thresholds for the warning `rebalance-storm`: the group rebalances, or a partition moves, too often. */
 export interface StormLimits {

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
+import { namesOf, partitionsByTopic } from '../partition-lists'
 import { goldenRows } from '../planner/testing/golden'
 import type { Plan, PlanMember } from '../planner/types'
-import { namesOf, partitionsByTopic } from '../report/topics'
 import { planAny, type ToolRequest } from './strategies'
 
 const sharesOf = (plan: Plan) => Object.fromEntries(plan.memberIds.map(id => [id, namesOf(plan.assignment(id))]))

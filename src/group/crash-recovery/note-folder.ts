@@ -1,9 +1,9 @@
 // The folder for this user's notes inside `stateDirectory`, and what makes the files in it trustworthy.
 
 import * as fs from 'node:fs/promises'
-import { hostname, platform, tmpdir } from 'node:os'
+import { hostname, platform } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
-import { environment, isAllGranted, isGranted } from '../../permissions'
+import { isAllGranted } from '../../permissions'
 
 /** A problem that another `stateDirectory` would not solve. */
 class NotPermitted extends Error {
@@ -20,16 +20,6 @@ export function remedyFor(error: unknown): string {
   if (error instanceof NotPermitted) return error.remedy
   if (codeOf(error) === 'ERR_ACCESS_DENIED') return 'Allow the process to read and write there, and to read / and /proc'
   return 'Choose another directory'
-}
-
-/**
- * A directory that outlives a restart. Kubernetes replaces the container, and keeps only its pod's /dev/shm. Docker
- * keeps the container's files, and empties /dev/shm. Windows has no socket files, so there is none.
- */
-export function defaultStateDirectory(): string | false {
-  if (platform() === 'win32') return false
-  if (environment('KUBERNETES_SERVICE_HOST')) return '/dev/shm'
-  return isGranted({ name: 'env' }) ? tmpdir() : '/tmp'
 }
 
 /**

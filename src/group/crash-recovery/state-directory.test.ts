@@ -11,8 +11,9 @@ import os from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals'
 import { compile } from '../../../test/support/compile'
+import { defaultStateDirectory } from '../../options'
 import { timers } from '../../timing'
-import { defaultStateDirectory, remedyFor } from './note-folder'
+import { remedyFor } from './note-folder'
 import { StateDirectory } from './state-directory'
 
 jest.setTimeout(120_000)

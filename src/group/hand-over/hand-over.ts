@@ -1,6 +1,7 @@
+import { type PartitionsByTopic, partitionsByTopic } from '../../partition-lists'
 import type { AssignmentExtension } from '../../protocol'
 import type { Reporter, Round } from '../../report/reporter'
-import { counted, type PartitionsByTopic, partitionsByTopic } from '../../report/topics'
+import { counted } from '../../report/wording'
 import { timers, within } from '../../timing'
 import type { Group, Membership } from '../membership'
 import { listOf, type Partition } from '../partitions'

@@ -1,10 +1,11 @@
 import { nameOf } from '../../cluster/requests'
 import { describeError } from '../../errors'
 import type { MemberOptions } from '../../options'
+import { partitionsByTopic } from '../../partition-lists'
 import type { AssignmentExtension, PartitionList } from '../../protocol'
 import type { Arrival } from '../../report/log-lines'
 import type { Reporter } from '../../report/reporter'
-import { counted, partitionsByTopic } from '../../report/topics'
+import { counted } from '../../report/wording'
 import { now, timers } from '../../timing'
 import { listOf } from '../partitions'
 

@@ -1,8 +1,8 @@
+import { subtract } from '../../partition-lists'
 import { listsOf } from '../../planner/claims'
 import type { ClaimedPartitions, Plan, PlanMember } from '../../planner/types'
 import type { Work } from '../../planner/work'
 import type { OwnerChanges } from '../../report/rebalance-report'
-import { subtract } from '../../report/topics'
 
 /** A member, with what its subscription says about the past. */
 export interface MemberHistory extends PlanMember {

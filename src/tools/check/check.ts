@@ -1,5 +1,5 @@
 import { coordinatorTypes, topicErrors } from '../../cluster/requests'
-import { counted } from '../../report/topics'
+import { counted } from '../../report/wording'
 import { now, within } from '../../timing'
 import { GroupConnection } from '../cluster/connection'
 import { clusterError } from '../cluster/failure'

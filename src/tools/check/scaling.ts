@@ -1,4 +1,4 @@
-import { counted } from '../../report/topics'
+import { counted } from '../../report/wording'
 import { type Finding, fails, fullSize, tooFewPartitions, twoOwners, works } from './findings'
 import type { CheckGroup } from './group'
 import type { TimeLimit } from './time-limit'

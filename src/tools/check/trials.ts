@@ -1,6 +1,6 @@
 /** The trials that follow scaling.ts. Each trial begins with the members that the one before has left running. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { counted } from '../../report/topics'
+import { counted } from '../../report/wording'
 import type { GroupConnection } from '../cluster/connection'
 import { type Finding, fails, tooFewPartitions, works } from './findings'
 import type { CheckGroup } from './group'

@@ -1,4 +1,5 @@
-import { counted, describePartitions, type PartitionsByTopic, sizeOf } from '../../report/topics'
+import { type PartitionsByTopic, sizeOf } from '../../partition-lists'
+import { counted, describePartitions } from '../../report/wording'
 import { printable } from '../printable'
 import type { GroupReport, MemberReport, Report, Verdict } from './report'
 import type { WhatIf } from './what-if'

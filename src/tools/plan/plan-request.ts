@@ -1,6 +1,6 @@
+import { partitionsByTopic, sizeOf } from '../../partition-lists'
 import type { PartitionList } from '../../planner/types'
 import { canonicalPartitions } from '../../protocol'
-import { partitionsByTopic, sizeOf } from '../../report/topics'
 import { parseJson } from '../fields'
 import { fewestMoves, planAny } from '../strategies'
 import { type DryRunRequest, readRequest } from './read-request'

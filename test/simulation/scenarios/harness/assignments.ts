@@ -3,7 +3,7 @@
 // - A sticky plan moves no more partitions than even totals and even topics require.
 // - In the end each partition has one owner, and the plan is as balanced as the subscriptions allow. With equal
 //   subscriptions each topic is even too.
-import { stockName } from '../../../../src/report/rebalance-report'
+import { stockName } from '../../../../src/protocol'
 import { groupBy } from '../../../support/history'
 import type { Exchange } from '../../kafka/cluster'
 import { partitionsOf } from '../../kafka/protocol'
