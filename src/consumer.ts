@@ -14,7 +14,7 @@ import { PlansOnlyMember } from './kafkajs/plans-only/plans-only-member'
 import { repair } from './kafkajs/repairs'
 import { ServiceFunctions } from './kafkajs/repairs/service-functions'
 import { Run } from './kafkajs/run/run'
-import { Runs } from './kafkajs/run/supervisor'
+import { RunSupervisor } from './kafkajs/run/supervisor'
 import { metadataMaxAgeOf, settingsOf } from './kafkajs/settings'
 import { clientIdOf, connectionsOf } from './kafkajs/sockets/connection'
 import { invalidOption } from './option-checks'
@@ -34,7 +34,7 @@ export class Consumer {
   private readonly group: Group
   private readonly health: Health
   private readonly plansOnlyMember: PlansOnlyMember
-  private readonly runs: Runs
+  private readonly supervisor: RunSupervisor
   private readonly callbackCrashes = new CallbackCrashes()
   /**
    * Set as soon as it is known that kafkajs runs its own consume loop. `missing` says why, usually with the name of a
@@ -48,11 +48,11 @@ export class Consumer {
     private options: AssignorOptions,
   ) {
     const reporter = new Reporter(groupId, logger.namespace?.('StickyAssignor') ?? logger)
-    const sessionMs = () => this.runs.latest?.membership.sessionMs ?? 0
+    const sessionMs = () => this.supervisor.latest?.membership.sessionMs ?? 0
     const cluster = new Cluster(connectionsOf(kafkajs, sessionMs, reporter), metadataMaxAgeOf(kafkajs))
     this.group = createGroup(cluster, reporter)
     this.health = new Health(this.group.partitions, reporter)
-    this.runs = new Runs(logger, (error, willRestart) => this.health.crashed(error, willRestart))
+    this.supervisor = new RunSupervisor(logger, (error, willRestart) => this.health.crashed(error, willRestart))
     this.plansOnlyMember = new PlansOnlyMember(this.group, () => this.warnOfFallback())
     void clientIdOf(kafkajs).then(clientId => {
       reporter.clientId = clientId
@@ -74,7 +74,7 @@ export class Consumer {
   }
 
   async handOver(timeoutMs: number): Promise<HandOverResult> {
-    if (this.runs.latest) return this.runs.latest.handOver(timeoutMs)
+    if (this.supervisor.latest) return this.supervisor.latest.handOver(timeoutMs)
     const { assigned } = this.plansOnlyMember
     return {
       outcome: this.fallback ? 'eager' : 'complete',
@@ -102,7 +102,7 @@ export class Consumer {
       version: 3,
       protocol: ({ topics }) => {
         subscription.topics = topics
-        return subscription.under(name)
+        return subscription.encodeFor(name)
       },
       assign: ({ members }) => this.plansOnlyMember.assign(members),
     }
@@ -111,7 +111,7 @@ export class Consumer {
   private takeOver(cluster: KafkaJSCluster): void {
     try {
       assume({ cluster })
-      repair(cluster, new ServiceFunctions(() => this.runs.live !== null, this.group.reporter))
+      repair(cluster, new ServiceFunctions(() => this.supervisor.live !== null, this.group.reporter))
       hookRunner(cluster, (runner, modules) => this.start(runner, modules))
     } catch (error) {
       this.fallBack((error as Error).message)
@@ -126,7 +126,7 @@ export class Consumer {
       const { strategies } = this.group.subscription
       const isOurs = ({ name }: { name: string }) => name === stockName || strategies.includes(name)
       if (!runner.consumerGroup.assigners.every(isOurs)) return this.fallBack(null)
-      return this.runs.start(runner, () => this.createRun(runner, modules))
+      return this.supervisor.start(runner, () => this.createRun(runner, modules))
     } catch (error) {
       if (error instanceof StickyAssignorError) throw error
       return this.fallBack((error as Error).message)
@@ -144,7 +144,7 @@ export class Consumer {
     const options = memberOptions(this.options, { ...settings.group, heartbeatInterval: settings.heartbeatInterval })
     const run = new Run(runner, settings, modules, this.group, options, this.callbackCrashes, {
       started: () => this.health.started(),
-      crashed: error => this.runs.crashed(runner, error),
+      crashed: error => this.supervisor.crashed(runner, error),
     })
     const { progress, commits } = run.loop
     this.health.watch({ membership: run.membership, records: run.records, progress, commits })
@@ -156,7 +156,7 @@ export class Consumer {
    * its own broker list after the takeover. Returns null if this package is not running the consumer.
    */
   private ownCoordinator(): Pick<Broker, 'describeGroups'> | null {
-    if (!this.runs.live?.membership.isAlive) return null
+    if (!this.supervisor.live?.membership.isAlive) return null
     return { describeGroups: request => this.group.coordinator.send(broker => broker.describeGroups(request)) }
   }
 

@@ -170,12 +170,12 @@ export class CoordinatorConnections {
     // Whatever has broken `main` has probably broken `join` too, where a JoinGroup would keep waiting. The reverse would
     // abandon a commit in flight, which could later overwrite a newer one.
     if (role === 'main') void this.repeat(channels)
-    if (isHangUp(error)) this.wasCut(role)
+    if (isHangUp(error)) this.noteHangUp(role)
     this.findAgain()
   }
 
   /** A restart closes every socket. So the loss of one means nothing, as long as the other one works. */
-  private wasCut(role: Role): void {
+  private noteHangUp(role: Role): void {
     const areBothCut = this.cut !== null && this.cut !== role
     this.mayHaveReloaded ||= areBothCut
     this.cut = areBothCut ? null : role
@@ -229,7 +229,7 @@ export class CoordinatorConnections {
       instanceId: this.instanceId,
       // The group leader requests metadata of other members' topics on this connection, and must not create them.
       allowAutoTopicCreation: false,
-      onClosedByBroker: () => this.wasCut(role),
+      onClosedByBroker: () => this.noteHangUp(role),
     })
   }
 

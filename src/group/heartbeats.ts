@@ -76,7 +76,7 @@ export class Heartbeats {
       return backoff.failed(error)
     }
     // A heartbeat also succeeds while the coordinator waits for the member's SyncGroup, and does not extend that wait.
-    if (generation === membership.lastRound?.generation) membership.wasStable(sentAt)
+    if (generation === membership.lastRound?.generation) membership.noteStable(sentAt)
     backoff.succeeded()
     listener.acknowledged()
     return undefined

@@ -3,7 +3,7 @@ import { claimsOf, decodeSubscription, stockName } from '../protocol'
 import { noHandOver, type Subscription, strategyOf } from './subscription'
 import { fakeGroup, fakeMember, metadata, t } from './testing/fake-group'
 
-const sent = (subscription: Subscription, name: string) => decodeSubscription(subscription.under(name).metadata)
+const sent = (subscription: Subscription, name: string) => decodeSubscription(subscription.encodeFor(name).metadata)
 const claims = (subscription: Subscription, name: string) => claimsOf(sent(subscription, name), name)
 
 test("a member offers its assignors and then stock kafkajs', and speaks of hand-overs only in the cooperative one", () => {
@@ -28,7 +28,7 @@ test('a new member sends no user data, except for the generation that Java expec
 test('a member claims no partition that has vanished, but one that its metadata have never had', () => {
   const { subscription, partitions, cluster } = fakeGroup()
   const held = partitions.assign([...t(0, 4, 5), { topic: 'other', partitions: [0] }], 3)
-  subscription.wasAssigned(3, t(0, 4, 5))
+  subscription.rememberAssignment(3, t(0, 4, 5))
   subscription.rackId = 'east'
   for (const partition of held.slice(0, 2)) partition.wasInMetadata = true
   expect(sent(subscription, 'range')).toMatchObject({
@@ -46,7 +46,7 @@ test('a member claims no partition that has vanished, but one that its metadata 
 test('a member names its revoked partitions and the co-partitioned lists that it subscribes to in full', () => {
   const { subscription, partitions } = fakeMember()
   subscription.topics = ['t', 'u']
-  subscription.wasRevoked(t(2))
+  subscription.rememberRevoked(t(2))
   expect(['cooperative-sticky', 'sticky'].map(name => claims(subscription, name).revoked)).toEqual([t(2), undefined])
   subscription.coPartitioned = [
     ['t', 'u'],

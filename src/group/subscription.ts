@@ -62,12 +62,12 @@ export class Subscription {
     return this.#revoked
   }
 
-  wasAssigned(generation: number, partitions: readonly PartitionList[]): void {
+  rememberAssignment(generation: number, partitions: readonly PartitionList[]): void {
     this.#last = { generation, partitions }
     this.#lastHeld = this.partitions.assigned
   }
 
-  wasRevoked(partitions: readonly PartitionList[]): void {
+  rememberRevoked(partitions: readonly PartitionList[]): void {
     this.#revoked = partitions
   }
 
@@ -80,7 +80,7 @@ export class Subscription {
    */
   protocols(handOver: HandOverFields | null = null, isStaticStart = false): GroupProtocol[] {
     const names = [...new Set([...this.strategies, stockName])]
-    return names.map(name => this.under(name, name === cooperativeName ? handOver : null, isStaticStart))
+    return names.map(name => this.encodeFor(name, name === cooperativeName ? handOver : null, isStaticStart))
   }
 
   /** Whether this member may keep partitions in a rebalance. As in Java's client, it must list no eager assignor. */
@@ -89,7 +89,7 @@ export class Subscription {
   }
 
   /** Encodes this member's subscription for the protocol `name`, in version 3 of the format, as Java's assignors do. */
-  under(name: string, handOver: HandOverFields | null = null, isStaticStart = false): GroupProtocol {
+  encodeFor(name: string, handOver: HandOverFields | null = null, isStaticStart = false): GroupProtocol {
     const { topics, last } = this
     const { held } = this.partitions
     const generationId = last?.generation ?? null

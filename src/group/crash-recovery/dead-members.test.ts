@@ -169,7 +169,7 @@ test.each([
   ['loses the race for the note', null, true, 1],
 ])('a member that %s removes the dead one, but inherits nothing', async (_, last, isTaken, takes) => {
   const { deadMembers, subscription, take, lines } = finding([{ memberId: 'a', last: claims(7, [0], 't') }], isTaken)
-  if (last) subscription.wasAssigned(last.generation, last.partitions)
+  if (last) subscription.rememberAssignment(last.generation, last.partitions)
   await deadMembers.replace(Promise.resolve())
   expect([subscription.last, take.mock.calls.length]).toEqual([last, takes])
   expect(lines).toMatchObject([{ fields: { deadMember: 'a', removed: 1, partitions: 0 } }])

@@ -122,7 +122,7 @@ export class DeadMembers {
     const newestFirst = (await this.findDead()).filter(fits).sort((a, b) => b.last!.generation - a.last!.generation)
     for (const dead of newestFirst) {
       if (subscription.last || !(await dead.file.take())) continue
-      if (!subscription.last) subscription.wasAssigned(dead.last!.generation, dead.last!.partitions)
+      if (!subscription.last) subscription.rememberAssignment(dead.last!.generation, dead.last!.partitions)
       this.leaveNote()
       return dead
     }

@@ -35,7 +35,7 @@ test('what a member tells its leader', () => {
   expect(membership.rejoinReason).toEqual(saying('is ready'))
   round({})
   expect(handOver.announce()).toEqual(noHandOver)
-  group.subscription.wasAssigned(1, t(0))
+  group.subscription.rememberAssignment(1, t(0))
   expect(new HandOver(membership, group, () => false).announce()?.waiting).toBe(false)
   expect(running({ groupInstanceId: 'pod', onWarmUp() {} }).handOver.announce()).toMatchObject({
     waiting: false,

@@ -121,7 +121,9 @@ export class PlansOnlyMember {
     await this.release('joining')
     // Also offer the protocol of stock kafkajs' default assigner, `stockName`. The other members may run stock kafkajs,
     // and the coordinator admits a member only if it has a protocol in common with them.
-    const added = request.groupProtocols.some(({ name }) => name === stockName) ? [] : [subscription.under(stockName)]
+    const added = request.groupProtocols.some(({ name }) => name === stockName)
+      ? []
+      : [subscription.encodeFor(stockName)]
     const startedAt = now()
     const response = await coordinator.joinGroup({ ...request, groupProtocols: [...request.groupProtocols, ...added] })
     const callbackMs = callbackTimeoutOf(groupConfigOf(request))
@@ -164,7 +166,7 @@ export class PlansOnlyMember {
     callbacks.rebalanced(report)
     if (plan) plan.accepted()
     else leader.follow()
-    subscription.wasAssigned(request.generationId, partitions)
+    subscription.rememberAssignment(request.generationId, partitions)
     this.splitUnit = reportSplitUnit(subscription.coPartitioned, partitions, this.group)
     this.wasLost = false
     this.hasJoined = true

@@ -10,7 +10,7 @@ const noRestart = new Error('The restart is cancelled')
  * looking at what the service has done since; here that restart is dropped if the service has called `run()`,
  * `stop()` or `disconnect()`. A `connect()` takes the last two back.
  */
-export class Runs {
+export class RunSupervisor {
   /** The newest run, which may have ended; null before the first. */
   latest: Run | null = null
   /** The crash of the newest run, and the numbers of calls since. kafkajs itself makes the first of each kind. */
