@@ -5,7 +5,7 @@ import { type FakeGroup, fakeGroup, fakeMember, kafkaError, pretend } from './te
 import { never, timed } from './testing/fake-timers'
 
 async function stop({ membership, group, broker }: FakeGroup, wasRebalancing = false) {
-  const [remains, ms] = await timed(leaveGroup(membership, group, wasRebalancing))
+  const [{ remains }, ms] = await timed(leaveGroup(membership, group, wasRebalancing))
   return { remains, ms, left: broker.leaveGroup.mock.calls.map(([{ memberId }]) => memberId) }
 }
 

@@ -302,8 +302,8 @@ export class Member {
     while (partitions.held.length > 0) await this.waits.forChange().catch(problem => this.recover(problem))
     membership.enter('out')
     membership.heartbeatDue.notify()
-    const remains = await leaveGroup(membership, this.group, wasRebalancing)
-    if (membership.lastRound) reporter.left(held, remains)
+    const { remains, error } = await leaveGroup(membership, this.group, wasRebalancing)
+    if (membership.lastRound) reporter.left(held, { remains, error })
     // Only the stop waits for a callback that still runs. It concerns no partition that this member holds.
     await callbacks.finished()
   }

@@ -154,6 +154,12 @@ export function leftLine(gaveUp: number, remains: boolean): LogLine {
   return { event: 'away', partitions: gaveUp, message }
 }
 
+/** Builds the log line of a consumer that has stopped, and that the coordinator may still take for a member. */
+export function leaveFailedLine(partitions: number, error: string): LogLine {
+  const message = `Stopped, but LeaveGroup has failed (${error}). The group may wait for this member and its ${counted(partitions, 'partition')} until its session times out`
+  return { event: 'leave-failed', partitions, error, message }
+}
+
 /** Joins names for a log line. Two or more names beyond the first `limit` are only counted, as in `a, b and 7 more`. */
 export function list(names: readonly string[], limit = 10): string {
   return names.length > limit + 1

@@ -159,12 +159,22 @@ test('a stopped member logs whether it left the group', () => {
   const group = pair()
   group.reporter.left(6)
   group.reporter.left(0)
-  group.reporter.left(1, true)
+  group.reporter.left(1, { remains: true })
   expect(messagesOf(group)).toEqual([
     'Left the group and gave up 6 partitions',
     'Left the group',
     'Stopped, but stays a member until its session times out, and keeps 1 partition',
   ])
+})
+
+test.each([
+  ['NOT_COORDINATOR', 'warn', 'leave-failed'],
+  ['UNKNOWN_MEMBER_ID', 'info', 'left'],
+  ['FENCED_INSTANCE_ID', 'info', 'left'],
+])('a LeaveGroup that gets %s is logged at the level %s as %s', (type, level, event) => {
+  const group = pair()
+  group.reporter.left(6, { error: Object.assign(new Error(type), { type }) })
+  expect(group.lines).toMatchObject([{ level, fields: { event } }])
 })
 
 test('a logger that throws, rejects or has no debug method is ignored', async () => {

@@ -1,5 +1,5 @@
 import { channel } from 'node:diagnostics_channel'
-import { kindOf } from '../cluster/failures'
+import { isFenced, isUnknownMember, kindOf } from '../cluster/failures'
 import { describeError } from '../errors'
 import type { AssignorOptions } from '../options'
 import { partitionsByTopic, subtract } from '../partition-lists'
@@ -8,7 +8,7 @@ import { stockName } from '../protocol'
 import { now } from '../timing'
 import { type PlannedRound, RebalanceCauses } from './finished-rebalance'
 import type { Arrival, LogFields, LogLine } from './log-lines'
-import { assignmentLine, handOverLine, leftLine, rebalanceLine, roundLine } from './log-lines'
+import { assignmentLine, handOverLine, leaveFailedLine, leftLine, rebalanceLine, roundLine } from './log-lines'
 import type { ConsumerLabels, HandOverWait, RebalanceMetrics, RebalanceReport } from './rebalance-report'
 import { StormWatch } from './storm-watch'
 
@@ -222,10 +222,15 @@ export class Reporter {
     this.measure(metrics => metrics.ended(this, this.labels))
   }
 
-  /** Reports that the consumer has stopped. `remains` is true if it did not leave the group (static membership). */
-  left(gaveUp: number, remains = false): void {
+  /**
+   * Reports that the consumer has stopped. `remains` is true if it did not leave the group (static membership), and
+   * `error` is set if its LeaveGroup has failed.
+   */
+  left(gaveUp: number, { remains = false, error }: { remains?: boolean; error?: unknown } = {}): void {
     this.causes = new RebalanceCauses()
-    this.log('info', leftLine(gaveUp, remains))
+    const wasOutAlready = isUnknownMember(error) || isFenced(error)
+    if (error && !wasOutAlready) this.log('warn', leaveFailedLine(gaveUp, describeError(error)))
+    else this.log('info', leftLine(gaveUp, remains))
     this.measure(metrics => metrics.ended(this, this.labels))
   }
 

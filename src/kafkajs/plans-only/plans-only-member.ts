@@ -105,8 +105,11 @@ export class PlansOnlyMember {
       leaveGroup: async request => {
         const gaveUp = sizeOf(this.assigned)
         await this.end()
+        await coordinator.leaveGroup(request).catch(error => {
+          this.group.reporter.left(gaveUp, { error })
+          throw error
+        })
         this.group.reporter.left(gaveUp)
-        return coordinator.leaveGroup(request)
       },
     }
     return Object.assign(Object.create(coordinator), observed)

@@ -1,8 +1,9 @@
 // Tests of stop() and disconnect(): how long they take, what they commit, and what they leave behind.
-import type { EachBatch, EachMessage } from '../../driver/service'
+import type { EachBatch, EachMessage, Service } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { asStock, at, atMost, below, outcome, quick, range, sasl, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
+import type { Testbed } from '../testbed'
 
 /** A member stops while its handler waits for 40 s on the last partition. Another one starts `joinMs` after the job. */
 const stopInAJob =
@@ -23,7 +24,53 @@ const stopInAJob =
     sim.expect({ unhandled: 0 })
   }
 
+/** From `ms` on, the pod has no network: its connections are reset, and new ones are refused. */
+function sidecarEnds(sim: Testbed, pod: Service, ms: number) {
+  setTimeout(() => {
+    sim.network.refusals.set(pod.name, Number.POSITIVE_INFINITY)
+    for (const link of sim.network.links) if (link.process === pod.process) link.reset(true)
+  }, ms)
+}
+
+/** The group shrinks. Istio's sidecar ends 5 s after SIGTERM by default, so the pod has to hand over before that. */
+const scaleIn =
+  (pods: number, handOver?: { timeoutMs: number }): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 6 })
+    const options = { assignor: { version: '1' }, heartbeatInterval: 500, maxWaitTimeInMs: 500 }
+    const [pod] = await Promise.all(range(pods).map(() => sim.start({}, options)))
+    await sleep(10_000)
+    const end = sim.stream(100)
+    await sleep(10_000)
+    sidecarEnds(sim, pod!, 5000)
+    const stop = async () => {
+      await pod!.assignor?.handOver(handOver)
+      await pod!.consumer.disconnect()
+    }
+    sim.check('stopMs', await sim.time(stop()), below(6000))
+    await sleep(40_000).then(end)
+    await sleep(2000)
+    sim.check('longestWait', Math.round(sim.longestWait()), atMost(1, 2000))
+    sim.expect({ duplicates: 0, unhandled: 0 })
+  }
+
+const leaveGroupIsLost = (plansOnly: boolean) =>
+  withoutStock(async testbed => {
+    const sim = testbed()
+    const pod = await sim.start({}, { plansOnly })
+    sidecarEnds(sim, pod, 0)
+    await sleep(100)
+    await pod.consumer.disconnect()
+    sim.check('members', sim.members, 1)
+    sim.check('claimsToHaveLeft', pod.hasLogged(/Left the group/), false)
+    sim.check('warns', pod.hasLogged(/leave-failed/), true)
+  })
+
 export default {
+  'a sidecar ends after a handOver() of 3 s': scaleIn(2, { timeoutMs: 3000 }),
+  'the log does not claim a LeaveGroup that was lost': leaveGroupIsLost(false),
+  'the log does not claim a LeaveGroup that was lost under plansOnly': leaveGroupIsLost(true),
+
   'a stop lets a job that calls heartbeat() finish while the group is stable': stopInAJob(null),
   'a stop ends a job at its heartbeat() when another member joins': stopInAJob(7000),
   'a stop ends a job at its heartbeat() when a new member already waits for its partition': stopInAJob(1000),
