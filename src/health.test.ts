@@ -40,6 +40,13 @@ test('a stalled partition is logged even if it is revoked, because its next owne
   expect(messages()).toHaveLength(1)
 })
 
+test('the reasons of old stalls, which can name brokers that are gone, do not pile up', () => {
+  let broker = 0
+  const { health } = start(() => ({ reason: `it cannot be fetched from broker ${broker}`, progress: 1 }))
+  for (; broker < 3; broker++) jest.advanceTimersByTime(3_600_000)
+  expect(Reflect.get(health, 'warnedAt').size).toBe(1)
+})
+
 test('a partition that makes progress is not logged', () => {
   const { messages } = start(() => ({ reason: 'its handler makes no progress', progress: Date.now() }))
   jest.advanceTimersByTime(60_000)

@@ -173,6 +173,7 @@ export class Health {
 
   private mayWarn(reason: string): boolean {
     if (now() - (this.warnedAt.get(reason) ?? -warnEveryMs) < warnEveryMs) return false
+    for (const [other, at] of this.warnedAt) if (now() - at >= warnEveryMs) this.warnedAt.delete(other)
     this.warnedAt.set(reason, now())
     return true
   }

@@ -23,6 +23,8 @@ const sameFailureMs = 3000
  * That must end, or an application that never commits would read it from the start whenever it moves to another member.
  */
 const newForMs = 300_000
+/** How long after its last request a connection is kept, if the metadata do not list its address. */
+const unlistedMs = 60_000
 
 export const keyOf = ({ host, port }: Address): string => `${host}:${port}`
 
@@ -52,7 +54,7 @@ export class Cluster {
   /** The topics for which `refresh` requests metadata. Null before `open()` and after `close()`. */
   private subscribed: readonly string[] | null = null
   private listener: MetadataListener | undefined
-  private readonly connections = new Map<string, Connection>()
+  private readonly connections = new Map<string, Connection & { usedAt: number }>()
   private readonly closing = new Condition()
   /** `sendToAny` rotates the brokers by this counter, so a broker with stale metadata does not get every request. */
   private nextBroker = Math.floor(Math.random() * 1000)
@@ -134,8 +136,10 @@ export class Cluster {
   async send<Response>(address: Address | null, request: Request<Response>, kind?: RequestKind): Promise<Response> {
     if (!this.subscribed) throw connectionClosed('The consumer has stopped')
     const key = address ? keyOf(address) : 'bootstrap'
-    if (!this.connections.has(key)) this.connections.set(key, this.connect(address))
-    return this.connections.get(key)!.send(request, kind)
+    const connection = this.connections.get(key) ?? { ...this.connect(address), usedAt: 0 }
+    this.connections.set(key, connection)
+    connection.usedAt = now()
+    return connection.send(request, kind)
   }
 
   /**
@@ -251,6 +255,7 @@ export class Cluster {
     if (hasAllTopics) this.updatedAt = now()
     // A broker that has just started may respond with an empty broker list. The known brokers are kept in that case.
     if (brokers.length > 0) this.brokers = new Map(brokers.map(broker => [broker.nodeId, broker]))
+    this.closeUnlisted()
     for (const { topic, topicErrorCode, partitionMetadata } of topicMetadata) {
       // If the client is not authorized for a topic, the response lists no partitions. The cached leaders are kept, so
       // that the next Fetch is still sent and fails with the authorization error, which the user then sees.
@@ -260,9 +265,20 @@ export class Cluster {
       const byId = new Array<PartitionMetadata>(size)
       for (const partition of partitionMetadata) byId[partition.partitionId] = partition
       this.topics.set(topic, byId)
+      // A topic that has shrunk was deleted and created again, so its former size says nothing about what is new.
+      if (size > 0 && size < (this.oldSize(topic) ?? 0)) this.growth.delete(topic)
       if (size > (this.growth.get(topic)?.size ?? 0))
         this.growth.set(topic, { size, before: this.oldSize(topic) ?? size, at: now() })
     }
     this.listener?.refreshed()
+  }
+
+  private closeUnlisted(): void {
+    const listed = new Set([...this.brokers.values()].map(keyOf))
+    for (const [key, connection] of this.connections) {
+      if (listed.has(key) || now() - connection.usedAt < unlistedMs) continue
+      connection.close()
+      this.connections.delete(key)
+    }
   }
 }

@@ -1,6 +1,8 @@
 import { expect, test } from '@jest/globals'
 import type { MetadataResponse } from '../cluster/requests'
-import { fakeGroup } from './testing/fake-group'
+import { fakeGroup, metadata } from './testing/fake-group'
+import { pass } from './testing/fake-timers'
+import { rackKeptMs } from './topics'
 
 const topic = (topic: string, partitionMetadata: object[], topicErrorCode = 0) => ({
   topic,
@@ -37,4 +39,22 @@ test('a replica keeps its rack while its broker is down', async () => {
 test('a partition that the response leaves out has no racks', async () => {
   const { topics } = start([topic('t', [{ partitionId: 1, replicas: [0] }])])
   expect((await topics.read(['t'])).found.get('t')).toEqual([[], [null]])
+})
+
+test('the rack of a broker that has long been gone is forgotten, unless it still has a replica', async () => {
+  const brokers = ['a', 'b', 'c'].map((rack, nodeId) => ({ nodeId, rack }))
+  const replicas = [0, 1]
+  const { topics } = start([topic('t', [{ partitionId: 0, replicas }])], brokers)
+  await topics.read(['t'])
+  brokers.splice(1)
+  await pass(2 * rackKeptMs)
+  await topics.read(['t'])
+  replicas.push(2)
+  expect((await topics.read(['t'])).found.get('t')).toEqual([['a', 'b', null]])
+})
+
+test('a partition is new if it is added to a topic that was created again with fewer partitions', () => {
+  const { cluster } = fakeGroup()
+  for (const size of [0, 2, 3]) cluster.update(metadata({ t: size }))
+  expect([1, 2].map(id => cluster.wasAdded('t', id))).toEqual([false, true])
 })

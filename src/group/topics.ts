@@ -1,6 +1,10 @@
 import { isTransient } from '../cluster/failures'
 import { type Broker, legalName, type MetadataResponse, type PartitionMetadata, topicErrors } from '../cluster/requests'
+import { now } from '../timing'
 import type { Coordinator } from './coordinator'
+
+/** For how long a broker's rack is kept after the metadata have last named it, as a broker or as a replica. */
+export const rackKeptMs = 3_600_000
 
 /** For each partition of a topic, the distinct racks of its replicas. Null stands for an unknown rack. */
 export type TopicRacks = readonly (readonly (string | null)[])[]
@@ -17,10 +21,10 @@ export interface TopicStates {
 /** Reads topic metadata for the whole group, including other members' topics. Never auto-creates a topic. */
 export class Topics {
   /**
-   * The rack of every broker seen so far, by broker id. A Metadata response omits a broker that is down. Without this
+   * The rack of each broker, by broker id. A Metadata response omits a broker that is down. Without this
    * cache the racks of its replicas would seem to change, and partitions could move for that reason alone.
    */
-  private readonly racks = new Map<number, string | null>()
+  private readonly racks = new Map<number, { readonly rack: string | null; namedAt: number }>()
   /** Under `plansOnly`: kafkajs' own connection to the coordinator. Another one is opened only if that breaks. */
   shared: Pick<Broker, 'metadata'> | undefined
 
@@ -40,7 +44,7 @@ export class Topics {
     // Without a legal topic name nothing is sent, as a Metadata request with an empty list would return all topics.
     if (legal.length === 0) return { found, failed }
     const response = await this.request(legal)
-    for (const { nodeId, rack } of response.brokers) this.racks.set(nodeId, rack || null)
+    this.updateRacks(response)
     for (const { topic, topicErrorCode, partitionMetadata } of response.topicMetadata)
       if (partitionMetadata.length > 0) found.set(topic, this.racksOf(partitionMetadata))
       else failed.set(topic, topicErrorCode || topicErrors.leaderNotAvailable)
@@ -53,10 +57,21 @@ export class Topics {
     return this.shared?.metadata(topics).catch(error => (isTransient(error) ? send() : Promise.reject(error))) ?? send()
   }
 
+  private updateRacks({ brokers, topicMetadata }: MetadataResponse): void {
+    const namedAt = now()
+    for (const { nodeId, rack } of brokers) this.racks.set(nodeId, { rack: rack || null, namedAt })
+    const hasReplica = (nodeId: number) =>
+      topicMetadata.some(({ partitionMetadata }) => partitionMetadata.some(({ replicas }) => replicas.includes(nodeId)))
+    for (const [nodeId, broker] of this.racks) {
+      if (broker.namedAt < namedAt && hasReplica(nodeId)) broker.namedAt = namedAt
+      if (namedAt - broker.namedAt > rackKeptMs) this.racks.delete(nodeId)
+    }
+  }
+
   private racksOf(partitions: readonly PartitionMetadata[]): TopicRacks {
     const racks: (string | null)[][] = partitions.map(() => [])
     for (const { partitionId, replicas } of partitions)
-      racks[partitionId] = [...new Set(replicas.map(node => this.racks.get(node) ?? null))]
+      racks[partitionId] = [...new Set(replicas.map(node => this.racks.get(node)?.rack ?? null))]
     return Array.from(racks, entry => entry ?? [])
   }
 }

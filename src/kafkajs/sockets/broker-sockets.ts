@@ -24,6 +24,7 @@ export class BrokerSockets {
   /** True from a Fetch or a round here until `disconnect()`. Other brokers have only served lookups, as all can. */
   isNeeded = false
   private readonly sockets = new Set<Socket>()
+  private readonly senders = new Set<Sender>()
 
   constructor(
     private readonly endpoint: Endpoint,
@@ -32,6 +33,17 @@ export class BrokerSockets {
 
   get open(): Socket[] {
     return [...this.sockets].filter(({ isOpen }) => isOpen)
+  }
+
+  /** Whether no connection, socket or back-off is left, as at an address that its broker has given up. */
+  get isUnused(): boolean {
+    const hasFailedLately = this.failures && now() - this.failures.backoffFrom < maxUnhurriedMs
+    return this.senders.size + this.sockets.size === 0 && !hasFailedLately
+  }
+
+  /** Counts a connection as a user of these sockets, until `abandon()`. */
+  register(sender: Sender): void {
+    this.senders.add(sender)
   }
 
   /** The open socket on which a request of `sender` should get its response soonest, if any is not blocked. */
@@ -83,6 +95,7 @@ export class BrokerSockets {
 
   /** Rejects the requests of a connection, on whichever socket they are. */
   abandon(sender: Sender): void {
+    this.senders.delete(sender)
     for (const socket of this.sockets) socket.abandon(sender)
     this.closeSpare()
   }

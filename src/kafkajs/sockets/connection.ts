@@ -28,6 +28,7 @@ export function connectionsOf(cluster: KafkaJSCluster, sessionMs: () => number, 
     return disconnect()
   }
   return (address, options = {}) => {
+    for (const [key, sockets] of brokers) if (sockets.isUnused) brokers.delete(key)
     const key = address ? keyOf(address) : 'bootstrap'
     if (!brokers.has(key)) brokers.set(key, new BrokerSockets({ cluster, address, closeIfSilent }, reporter))
     return new BrokerConnection(brokers.get(key)!, options)
@@ -56,7 +57,9 @@ class BrokerConnection implements Connection {
   constructor(
     private readonly sockets: BrokerSockets,
     readonly options: ConnectionOptions,
-  ) {}
+  ) {
+    sockets.register(this)
+  }
 
   send<Response>(request: Request<Response>, kind?: RequestKind): Promise<Response> {
     if (this.isClosed) return Promise.reject(closed())

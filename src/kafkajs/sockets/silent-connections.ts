@@ -47,8 +47,14 @@ class LearnedTimeouts {
 export function closeSilentConnections(sessionMs: () => number): (connection: KafkaJSConnection) => void {
   const byBroker = new Map<string, LearnedTimeouts>()
   const usualMs = () => Math.min(silenceMs, sessionMs() / 3 || silenceMs)
+  const learnedOf = (broker: string) => {
+    if (!byBroker.has(broker)) byBroker.set(broker, new LearnedTimeouts())
+    return byBroker.get(broker)!
+  }
 
   return connection => {
+    // A timeout that has just expired still applies to the requests that were sent before.
+    for (const [broker, timeouts] of byBroker) if (timeouts.longestAt(now() - rememberMs) === 0) byBroker.delete(broker)
     const send = connection.send.bind(connection)
     /** Oldest first. A broker responds in the order of the requests, so only the oldest request is timed. */
     const inFlight: ProtocolRequest[] = []
@@ -57,8 +63,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
     /** From when `timer` is very late, and when it last was. The time of a response then says nothing of the broker. */
     let lateAt = Number.POSITIVE_INFINITY
     let blockedAt = Number.NEGATIVE_INFINITY
-    const learned = byBroker.get(connection.broker) ?? new LearnedTimeouts()
-    byBroker.set(connection.broker, learned)
+    const learned = () => learnedOf(connection.broker)
     const hasCommit = () => inFlight.some(({ request }) => request.apiName === 'OffsetCommit')
 
     const watchOldest = (silentSince = now()) => {
@@ -68,7 +73,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       if (!oldest) return
       const { socket } = connection
       const bytesRead = socket?.bytesRead
-      const limitMs = Math.max(hasCommit() ? commitMs : usualMs(), learned.longestAt(oldestSince))
+      const limitMs = Math.max(hasCommit() ? commitMs : usualMs(), learned().longestAt(oldestSince))
       const dueAt = silentSince + limitMs + mayWaitMs(oldest)
       lateAt = dueAt + limitMs / 4
       const check = () => {
@@ -81,7 +86,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
         if (socket?.bytesRead !== bytesRead || wasThrottled || isLate) return watchOldest()
         // An OffsetCommit was sent after this timer started. The timer is set again with the longer timeout `commitMs`.
         if (limitMs < commitMs && hasCommit()) return watchOldest(silentSince)
-        learned.timedOut(oldest.request.apiName, limitMs)
+        learned().timedOut(oldest.request.apiName, limitMs)
         // Destroying the socket with an error makes kafkajs log a connection error, and reject the requests in flight.
         socket?.destroy(
           Object.assign(new Error(`no response for ${Math.round(limitMs / 1000)} s`), { code: 'ETIMEDOUT' }),
@@ -102,7 +107,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       try {
         const response = await send(request)
         if (now() <= lateAt && blockedAt <= oldestSince)
-          learned.responded(request.request.apiName, now() - oldestSince - mayWaitMs(request), usualMs())
+          learned().responded(request.request.apiName, now() - oldestSince - mayWaitMs(request), usualMs())
         return response
       } finally {
         inFlight.splice(inFlight.indexOf(request), 1)

@@ -104,7 +104,38 @@ function countsSockets(brokers: number, limit: number): Script {
   }
 }
 
+/** Runs `action`, and returns the keys with `prefix` that it has put into any Map, and that are still there. */
+async function keysLeftBy(prefix: string, action: () => Promise<void>): Promise<string[]> {
+  const { set } = Map.prototype
+  const matches = (key: unknown) => typeof key === 'string' && key.startsWith(prefix)
+  const maps = new Set<Map<string, unknown>>()
+  Map.prototype.set = function (key, value) {
+    if (matches(key)) maps.add(this)
+    return set.call(this, key, value)
+  }
+  await action().finally(() => (Map.prototype.set = set))
+  return [...maps].flatMap(map => [...map.keys()].filter(matches))
+}
+
 export default {
+  'the former addresses of a broker do not stay in memory': withoutStock(async testbed => {
+    const sim = testbed({ brokers: 2, partitions: 2 })
+    const broker = sim.cluster.broker(2)
+    await sim.start({}, { metadataMaxAge: 10_000 })
+    const left = await keysLeftBy('early', async () => {
+      for (const host of ['early-1', 'early-2', 'late-1', 'late-2', 'late-3']) {
+        sim.cluster.kill(broker)
+        sim.network.servers.delete(`${broker.host}:${broker.port}`)
+        sim.network.servers.set(`${host}:${broker.port}`, Object.assign(broker, { host }))
+        sim.cluster.start(broker.id)
+        sim.fill(1)
+        await sleep(120_000)
+      }
+    })
+    sim.check('formerAddresses', left, [])
+    sim.expect({ unhandled: 0 })
+  }),
+
   'the sockets of a member, with one broker': countsSockets(1, 7),
   'the sockets of a member, with three brokers': countsSockets(3, 15),
 
