@@ -2,6 +2,7 @@ import { expect, jest, test } from '@jest/globals'
 import type { AssignorOptions } from '../../options'
 import { type AssignmentExtension, noAssignmentExtension } from '../../protocol'
 import type { Round } from '../../report/reporter'
+import { blockCountsMs } from '../membership'
 import { noHandOver } from '../subscription'
 import { fakeMember, t } from '../testing/fake-group'
 import { after, never, pass, timed } from '../testing/fake-timers'
@@ -181,4 +182,15 @@ test.each([
   expect(handOver.sessionMs).toBe(30_000)
   void handOver.leave(500)
   expect(handOver.sessionMs).toBe(sessionMs)
+})
+
+test('once a long block is forgotten, a shorter one since then still lengthens the session', async () => {
+  const { handOver, membership } = running()
+  for (const blockMs of [20_000, 4000]) {
+    membership.eventLoopWasBlocked(blockMs)
+    await pass(0.6 * blockCountsMs)
+  }
+  membership.eventLoopWasBlocked(0)
+  void handOver.leave(500)
+  expect(handOver.sessionMs).toBe(8000)
 })

@@ -4,8 +4,9 @@ import { topicErrors } from '../../cluster/requests'
 import { decodeAssignment } from '../../protocol'
 import { timers } from '../../timing'
 import { fakeGroup, groupMember, t } from '../testing/fake-group'
+import { pass, useFakeTimers } from '../testing/fake-timers'
 import { ReportedGroup } from '../testing/reported-group'
-import { Leader } from './leader'
+import { Leader, maxAbsenceMs } from './leader'
 
 // `jest.mock()` must be hoisted above the imports. That works only with the global `jest`, not with an imported one.
 declare const jest: typeof import('@jest/globals').jest
@@ -155,4 +156,23 @@ test.each([
   for (const other of [member('old', {}, 'pod'), member('new', {}, 'other')])
     (await leader.plan('cooperative-sticky', [other]))!.accepted()
   expect((await leader.plan('cooperative-sticky', [member('a', claims, 'pod')]))!.report!.kept).toBe(kept)
+})
+
+test.each([
+  [0.5, 4],
+  [1.5, 0],
+])('a static member that is back after %d times the longest absence keeps %d partitions', async (times, kept) => {
+  useFakeTimers()
+  const { leader } = createLeader()
+  const planFor = async (instanceId: string) => {
+    const [plan] = await Promise.all([leader.plan('cooperative-sticky', [member('a', {}, instanceId)]), pass(1000)])
+    plan!.accepted()
+    return plan!.report!
+  }
+  await planFor('pod')
+  await pass(2 * maxAbsenceMs)
+  await planFor('other')
+  await pass(times * maxAbsenceMs)
+  await planFor('other')
+  expect((await planFor('pod')).kept).toBe(kept)
 })

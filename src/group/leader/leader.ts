@@ -12,7 +12,7 @@ import { claimsOf, decodeSubscription, describeProblem, encodeAssignment, NameTa
 import { list } from '../../report/log-lines'
 import type { GroupPlanReport, UnreadableMember } from '../../report/rebalance-report'
 import type { Reporter } from '../../report/reporter'
-import { timers, yieldToEventLoop } from '../../timing'
+import { now, timers, yieldToEventLoop } from '../../timing'
 import type { Coordinator } from '../coordinator'
 import type { Gains } from '../gains'
 import { toBuffer } from '../subscription'
@@ -23,6 +23,9 @@ import { type MemberHistory, Owners } from './owners'
 
 /** Publishes the start and end of each plan, from which a tracer can build a span. */
 const planChannel = tracingChannel('kafkajs-sticky-assignor:plan')
+
+/** For how long the leader remembers the assignment of a static member that has left the group. */
+export const maxAbsenceMs = 3_600_000
 
 const topicProblems: Readonly<Record<number, string>> = {
   [topicErrors.unknown]: 'does not exist',
@@ -48,6 +51,12 @@ export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
   accepted() {},
 })
 
+interface Remembered {
+  readonly claims: Pick<PlanMember, 'released' | 'generation'>
+  /** When the first plan without this member took effect, by `now()`. */
+  absentSince?: number
+}
+
 /** Plans for the whole group while this consumer is its leader. */
 export class Leader {
   /** This member's option `evenTopics`. */
@@ -67,7 +76,7 @@ export class Leader {
    * The last assignment of members that may rejoin without saying what they owned: static members (they forget it in a
    * restart), and all members under `range` and `roundrobin`. The key is the instance id, or else the member id.
    */
-  private readonly remembered = new Map<string, Pick<PlanMember, 'released' | 'generation'>>()
+  private readonly remembered = new Map<string, Remembered>()
 
   constructor(
     private readonly topics: { read(topics: Iterable<string>): Promise<TopicStates> },
@@ -135,14 +144,7 @@ export class Leader {
         accepted: () => {
           this.last = current
           this.owners = owners
-          // Under `range` and `roundrobin`, other Kafka clients do not say which partitions they owned. So the leader
-          // remembers every member's assignment, to count the moves of the next plan.
-          const remembersAll = strategy === 'range' || strategy === 'roundrobin'
-          if (remembersAll) this.remembered.clear()
-          for (const { instanceId, memberId } of group.members)
-            if (remembersAll || instanceId)
-              this.remembered.set(instanceId ?? memberId, { released: plan.assignment(memberId), generation })
-            else this.remembered.delete(memberId)
+          this.remember(strategy, plan, generation, group.members)
         },
       }
     } catch (error) {
@@ -150,6 +152,22 @@ export class Leader {
       logFailure(error, 'the leader starts another round')
       return null
     }
+  }
+
+  private remember(strategy: Strategy, plan: Plan, generation: number, members: readonly PlanMember[]): void {
+    // Under `range` and `roundrobin`, other Kafka clients do not say which partitions they owned. So the leader
+    // remembers every member's assignment, to count the moves of the next plan.
+    const remembersAll = strategy === 'range' || strategy === 'roundrobin'
+    if (remembersAll) this.remembered.clear()
+    // The members that are present get a new entry below.
+    for (const [id, entry] of this.remembered) {
+      entry.absentSince ??= now()
+      if (now() - entry.absentSince > maxAbsenceMs) this.remembered.delete(id)
+    }
+    for (const { instanceId, memberId } of members)
+      if (remembersAll || instanceId)
+        this.remembered.set(instanceId ?? memberId, { claims: { released: plan.assignment(memberId), generation } })
+      else this.remembered.delete(memberId)
   }
 
   /** Called when another member is the leader. Forgets this member's last plan, which is outdated from then on. */
@@ -173,7 +191,7 @@ export class Leader {
       if (topics !== members.at(-1)?.topics) for (const topic of topics) allTopics.add(topic)
       if (problem) unreadable.push({ memberId, reason: describeProblem(problem), topicsKnown: topics.length > 0 })
       // A member that sent no generation has not said what it owned, so the planner gets its `remembered` assignment.
-      const remembered = (claims.generation ?? -1) < 0 && this.remembered.get(instanceId ?? memberId)
+      const remembered = (claims.generation ?? -1) < 0 && this.remembered.get(instanceId ?? memberId)?.claims
       const lastGeneration = subscription.generationId ?? claims.generation
       members.push({ memberId, topics, ...claims, instanceId, rackId, lastGeneration, ...remembered })
       yield

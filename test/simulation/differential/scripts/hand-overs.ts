@@ -2,8 +2,8 @@
 import type { Service } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { joinError } from '../../kafka/roster'
-import { range, sleep } from '../helpers'
-import { type Scripts, withoutStock } from '../script'
+import { below, range, sleep } from '../helpers'
+import { type Script, type Scripts, withoutStock } from '../script'
 
 const warningsOf = ({ lines }: Service) => lines.filter(({ label }) => label === 'WARN').map(({ event }) => event)
 
@@ -42,7 +42,28 @@ const refusesShortSession = (error: number) =>
     sim.check('warnings', warningsOf(old), ['feature-unavailable'])
   })
 
+/** The process has once stood still for `blockMs`. 70 minutes later it is killed in handOver(). */
+const killedLongAfterABlock =
+  (blockMs: number): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const options = { assignor: { version: '1' }, maxWaitTimeInMs: 20_000 }
+    const old = sim.service(options)
+    old.process.run(() => void old.start())
+    await sleep(5000)
+    old.process.freeze(blockMs)
+    await sleep(70 * 60_000)
+    const other = await sim.start({}, options)
+    await sleep(30_000)
+    old.process.run(() => void old.assignor!.handOver())
+    await sleep(2000)
+    old.process.kill()
+    sim.check('pauseMs', await sim.until(() => other.assigned.length === 2), below(10_000))
+  }
+
 export default {
+  'killed in handOver(), an hour after one long block': withoutStock(killedLongAfterABlock(14_000)),
+
   'a hand-over is complete although its short session is denied': refusesShortSession(errors.groupAuthorizationFailed),
   'a hand-over is complete although its short session gets the error UNKNOWN': refusesShortSession(-1),
 
