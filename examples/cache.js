@@ -53,10 +53,13 @@ const assignor = cooperativeStickyAssignor({
     }
   },
   // The owner has added rows since the warm-up, so read those. After a crash there was no warm-up, and this reads all.
+  // A repeated call goes on where the failed one ended. `owned` changes before the first await, so that a call that
+  // returns late cannot overwrite it.
   async onPartitionsAssigned({ partitions }) {
-    for (const partition of partitions.orders ?? [])
-      owned.set(partition, await (warmed.get(partition) ?? new Orders()).catchUp(partition))
+    const gained = (partitions.orders ?? []).map(id => [id, owned.get(id) ?? warmed.get(id) ?? new Orders()])
+    for (const [partition, orders] of gained) owned.set(partition, orders)
     drop(warmed, partitions)
+    for (const [partition, orders] of gained) await orders.catchUp(partition)
   },
   onPartitionsRevoked: ({ partitions }) => drop(owned, partitions),
   onPartitionsLost: ({ partitions }) => drop(owned, partitions),

@@ -16,7 +16,7 @@ import { ServiceFunctions } from './kafkajs/repairs/service-functions'
 import { Run } from './kafkajs/run/run'
 import { RunSupervisor } from './kafkajs/run/supervisor'
 import { metadataMaxAgeOf, settingsOf } from './kafkajs/settings'
-import { clientIdOf, connectionsOf } from './kafkajs/sockets/connection'
+import { clientIdOf, connectionsOf, onCrashEvent } from './kafkajs/sockets/connection'
 import { invalidOption } from './option-checks'
 import { type AssignorOptions, memberOptions, mergeOptions } from './options'
 import { namesOf, partitionsByTopic } from './partition-lists'
@@ -35,7 +35,7 @@ export class Consumer {
   private readonly health: Health
   private readonly plansOnlyMember: PlansOnlyMember
   private readonly supervisor: RunSupervisor
-  private readonly callbackCrashes = new CallbackCrashes()
+  private readonly callbackCrashes: CallbackCrashes
   /**
    * Set as soon as it is known that kafkajs runs its own consume loop. `missing` says why, usually with the name of a
    * missing kafkajs internal; it is null if no warning is due.
@@ -51,8 +51,13 @@ export class Consumer {
     const sessionMs = () => this.supervisor.latest?.membership.sessionMs ?? 0
     const cluster = new Cluster(connectionsOf(kafkajs, sessionMs, reporter), metadataMaxAgeOf(kafkajs))
     this.group = createGroup(cluster, reporter)
+    this.callbackCrashes = new CallbackCrashes(this.group.assignedCalls)
     this.health = new Health(this.group.partitions, reporter)
-    this.supervisor = new RunSupervisor(logger, (error, willRestart) => this.health.crashed(error, willRestart))
+    this.supervisor = new RunSupervisor(logger, (error, willRestart) => {
+      this.health.crashed(error, willRestart)
+      this.callbackCrashes.delayRestart(error)
+    })
+    void onCrashEvent(kafkajs, error => this.fallback && this.callbackCrashes.delayRestart(error))
     this.plansOnlyMember = new PlansOnlyMember(this.group, () => this.warnOfFallback())
     void clientIdOf(kafkajs).then(clientId => {
       reporter.clientId = clientId
@@ -64,12 +69,12 @@ export class Consumer {
   }
 
   status(): ConsumerStatus {
-    const { partitions, callbacks } = this.group
+    const { partitions, assignedCalls } = this.group
     const status = { ...this.health.status(), ...this.plansOnlyMember.status() }
     const assigned = this.fallback
       ? namesOf(this.plansOnlyMember.assigned)
       : partitions.assigned.map(({ name }) => name)
-    const overdue = status.healthy && callbacks.describeOverdue(assigned)
+    const overdue = status.healthy && assignedCalls.describeOverdue(assigned)
     return overdue ? { ...status, reason: overdue } : status
   }
 
@@ -142,7 +147,7 @@ export class Consumer {
     const settings = settingsOf(runner)
     checkSubscription(this.group.subscription.coPartitioned, runner.consumerGroup.topicsSubscribed)
     const options = memberOptions(this.options, { ...settings.group, heartbeatInterval: settings.heartbeatInterval })
-    const run = new Run(runner, settings, modules, this.group, options, this.callbackCrashes, {
+    const run = new Run(runner, settings, modules, this.group, options, {
       started: () => this.health.started(),
       crashed: error => this.supervisor.crashed(runner, error),
     })

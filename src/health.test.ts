@@ -11,7 +11,7 @@ function start(obstacleOf: () => Obstacle | null) {
   partitions.assign([{ topic: 'orders', partitions: [3] }], 1)
   membership.enter('consuming')
   const health = new Health(partitions, reporter)
-  const progress = { obstacleOf, longestSilenceMs: 0 }
+  const progress = { obstacleOf, longestSilence: { of: 'a handler', ms: 0 } }
   health.watch({ membership, records: { handledAt: 0 }, progress, commits: { failure: undefined } })
   health.started()
   return { health, membership, partitions, messages: () => lines.map(({ message }) => message) }

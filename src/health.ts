@@ -56,7 +56,7 @@ interface Watched {
   readonly membership: Membership
   readonly records: Pick<RunState, 'handledAt'>
   readonly commits: Pick<Commits, 'failure'>
-  readonly progress: Pick<Progress, 'obstacleOf' | 'longestSilenceMs'>
+  readonly progress: Pick<Progress, 'obstacleOf' | 'longestSilence'>
 }
 
 interface Standstill extends Obstacle {
@@ -119,11 +119,11 @@ export class Health {
   }
 
   /** Why the consumer is unhealthy; null if it is healthy. */
-  private problemOf({ membership, progress: { longestSilenceMs } }: Watched): string | null {
+  private problemOf({ membership, progress: { longestSilence: silence } }: Watched): string | null {
     const { maxPollIntervalMs } = membership.options
     if (this.failure) return describeError(this.failure)
     if (membership.state === 'stuck') return `no progress for ${maxPollIntervalMs} ms: the consumer has left the group`
-    if (longestSilenceMs > maxPollIntervalMs) return `a handler has made no progress for ${seconds(longestSilenceMs)}`
+    if (silence.ms > maxPollIntervalMs) return `${silence.of} has made no progress for ${seconds(silence.ms)}`
     return (membership.isActive && membership.lastRound?.splitUnit) || null
   }
 

@@ -55,7 +55,8 @@ export interface AssignorOptions {
   readonly onPartitionsRevoked?: PartitionsCallback | undefined
   /**
    * Called with newly assigned partitions. None of their records is handled until it has succeeded, however long that
-   * takes. If it throws, the consumer emits CRASH with that error as the `cause`, and restarts as after a handler's.
+   * takes. It fails as a handler does: if it throws, it is called again for each partition by itself, under the
+   * consumer's `retry`, and only then is there a CRASH. While it runs, it counts as a handler without progress.
    */
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
   /**

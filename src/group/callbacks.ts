@@ -5,7 +5,9 @@ import { namesOf, partitionsByTopic } from '../partition-lists'
 import type { PartitionList } from '../protocol'
 import type { RebalanceReport } from '../report/rebalance-report'
 import type { Reporter } from '../report/reporter'
-import { now, timers, within } from '../timing'
+import { timers, within } from '../timing'
+import type { AssignedCalls } from './assigned-calls'
+import type { Partition } from './partitions'
 
 /** If the user's `onRebalance` callback has not finished after this time, a `callback-failed` error is logged. */
 export const onRebalanceMs = 30_000
@@ -23,24 +25,17 @@ export interface PartitionsChange extends Pick<PartitionsEvent, 'memberId' | 'ge
   readonly partitions: readonly PartitionList[]
 }
 
-/** A call of `onPartitionsAssigned` that has not returned yet. Times are values of `now()`. */
-interface RunningCall {
-  readonly startedAt: number
-  readonly dueAt: number
-  /** Never rejects. */
-  readonly ended: Promise<void>
-}
-
 /** Calls the service's callbacks. One that throws or takes too long is logged, and the next one may start. */
 export class Callbacks {
   private options: AssignorOptions = {}
   /** Each partition callback is chained to this, so it starts only after the one before has ended or timed out. */
   private queue: Promise<void> = Promise.resolve()
   private spentMs = { revoke: 0, assign: 0 }
-  /** By partition name. A call can outlast the ownership of its partitions, and the `run()` in which it began. */
-  private readonly assigning = new Map<string, RunningCall>()
 
-  constructor(private readonly reporter: Pick<Reporter, 'groupId' | 'callbackFailed' | 'callbackSlow'>) {}
+  constructor(
+    private readonly reporter: Pick<Reporter, 'groupId' | 'callbackFailed' | 'callbackSlow'>,
+    private readonly assignedCalls: Pick<AssignedCalls, 'add' | 'trace' | 'failed'>,
+  ) {}
 
   configure(options: AssignorOptions): void {
     this.options = options
@@ -62,41 +57,21 @@ export class Callbacks {
 
   /**
    * Queues `onPartitionsAssigned` in the same way, but settles as the callback does, however long that takes: it may
-   * have yet to seek, or to load state. Wait for `earlierCall()` of each partition first.
+   * have yet to seek, or to load state. Wait for `AssignedCalls.earlierCall()` of each partition first.
+   *
+   * @param traced the partitions of the call, if the consume loop has to recognise its seeks
    */
-  async assigned(timeoutMs: number, prepare: () => PartitionsChange): Promise<void> {
+  async assigned(timeoutMs: number, prepare: () => PartitionsChange, traced?: readonly Partition[]): Promise<void> {
     const callback = this.options.onPartitionsAssigned
     if (!callback) return void prepare()
     let result: Promise<unknown> | undefined
     await this.enqueue('onPartitionsAssigned', timeoutMs, prepare, (event, change) => {
-      const names = namesOf(change.partitions)
-      const forget = () => {
-        for (const name of names) this.assigning.delete(name)
-      }
-      result = (async () => callback(event))()
-      const call = { startedAt: now(), dueAt: now() + timeoutMs, ended: result.then(forget, forget) }
-      for (const name of names) this.assigning.set(name, call)
+      const call = async () => callback(event)
+      result = traced ? this.assignedCalls.trace(traced, call) : call()
+      this.assignedCalls.add(namesOf(change.partitions), timeoutMs, result)
       return result
     })
-    await result
-  }
-
-  /**
-   * The end of the `onPartitionsAssigned` that still runs for this partition, if there is one. A partition that has come
-   * back waits for it, so that no seek or state from its earlier assignment can overwrite the new one.
-   */
-  earlierCall(name: string): Promise<void> | undefined {
-    return this.assigning.get(name)?.ended
-  }
-
-  /** For `status()`: describes an overdue `onPartitionsAssigned` for which one of these partitions waits, if any. */
-  describeOverdue(names: readonly string[]): string | null {
-    for (const name of names) {
-      const call = this.assigning.get(name)
-      if (call && now() >= call.dueAt)
-        return `${name} is not read: onPartitionsAssigned has not returned for ${Math.round((now() - call.startedAt) / 1000)} s`
-    }
-    return null
+    await result?.catch(thrown => Promise.reject(this.assignedCalls.failed(thrown)))
   }
 
   private enqueue(

@@ -95,7 +95,8 @@ export class Member {
     await changed.until(() => !membership.isActive || !this.expectsPartitions, now() + secondRoundMs)
     const { assigned } = this.group.partitions
     const deadline = now() + callbackTimeoutOf(membership.config)
-    await changed.until(() => !membership.isActive || assigned.every(({ phase }) => phase !== 'waiting'), deadline)
+    const awaitsCall = () => assigned.some(partition => this.ownership.awaitsFirstCall(partition))
+    await changed.until(() => !membership.isActive || !awaitsCall(), deadline)
   }
 
   /** Commits, releases the partitions and leaves the group. Call it only once, after all handlers have returned. */
@@ -126,6 +127,7 @@ export class Member {
       }
     }
     await this.leave()
+    this.group.assignedCalls.runEnded(membership.options.maxPollIntervalMs)
     await Promise.all([heartbeats, this.deadMembers.deleteNote()])
     coordinator.forgetGeneration()
   }

@@ -15,7 +15,7 @@ export const secondRound = 'revoked partitions were released'
  * Carries out the three changes of ownership that `Member` orders: accept, release and lose. Each returns at once, and
  * queues its partition callback before it does. So the service sees the changes in the order in which they were made,
  * and only the partitions concerned wait for a callback. Only a partition that comes back while its last
- * `onPartitionsAssigned` still runs is queued later.
+ * `onPartitionsAssigned` still runs is queued later, and so is a retry.
  */
 export class Ownership {
   /** When the latest release began, by `now()`. */
@@ -24,12 +24,19 @@ export class Ownership {
   private afterLoss: Promise<unknown> = Promise.resolve()
   /** The revoked partitions that are committed. The next call of `onPartitionsRevoked` is about all of them. */
   private readonly awaitingCallback: Partition[] = []
+  /** The partitions for which `onPartitionsAssigned` has thrown. */
+  private readonly retried = new WeakSet<Partition>()
+  /** Retries enter the queue of callbacks one by one, so that a revocation or a stop waits for one at most. */
+  private lastRetry: Promise<void> = Promise.resolve()
 
   constructor(
     private readonly membership: Membership,
-    private readonly group: Pick<Group, 'partitions' | 'callbacks' | 'subscription' | 'coordinator' | 'reporter'>,
+    private readonly group: Pick<
+      Group,
+      'partitions' | 'callbacks' | 'assignedCalls' | 'subscription' | 'coordinator' | 'reporter'
+    >,
     private readonly consumer: PartitionConsumer,
-    private readonly listener: Pick<MemberListener, 'releasing' | 'assignmentFailed'>,
+    private readonly listener: Pick<MemberListener, 'releasing'>,
   ) {}
 
   /** Whether a revoked partition still has a running handler. */
@@ -42,15 +49,20 @@ export class Ownership {
     return this.group.partitions.draining.some(({ isReleasing }) => isReleasing)
   }
 
+  /** Whether the partition's first `onPartitionsAssigned` has yet to return or throw. */
+  awaitsFirstCall(partition: Partition): boolean {
+    return partition.phase === 'waiting' && !this.retried.has(partition)
+  }
+
   /** Calls `onPartitionsAssigned` for newly assigned partitions, and lets them be consumed once it has succeeded. */
   async accept(gained: readonly Partition[]): Promise<void> {
-    const byEarlierCall = groupBy(gained, ({ name }) => this.group.callbacks.earlierCall(name))
+    const byEarlierCall = groupBy(gained, ({ name }) => this.group.assignedCalls.earlierCall(name))
     await Promise.all([...byEarlierCall].map(([earlierCall, partitions]) => this.acceptAfter(earlierCall, partitions)))
   }
 
   private async acceptAfter(earlierCall: Promise<void> | undefined, gained: readonly Partition[]): Promise<void> {
     if (earlierCall) await earlierCall
-    const { partitions, callbacks } = this.group
+    const { partitions, callbacks, subscription } = this.group
     const change = this.changeOf(gained)
     const isKept = ({ phase, isReleasing }: Partition) => phase !== 'gone' && !isReleasing
     // The service does not hear of a partition that has been taken away again by the time of the call.
@@ -62,13 +74,23 @@ export class Ownership {
     // `onPartitionsLost` may discard all that the service has buffered. So no record is handled until it has finished,
     // even if there is no `onPartitionsAssigned` to queue behind it.
     try {
-      await Promise.all([callbacks.assigned(this.callbackMs, announce), this.afterLoss])
+      await Promise.all([callbacks.assigned(this.callbackMs, announce, gained), this.afterLoss])
+      for (const partition of gained) partitions.activate(partition)
     } catch (error) {
-      if (gained.some(isKept)) this.listener.assignmentFailed(error)
-      return
+      // Nothing says which partition is at fault, so each unit is retried by itself.
+      const units = groupBy(gained.filter(isKept), partition => unitOf(subscription.coPartitioned, partition))
+      for (const unit of units.values()) void this.retry(unit, error)
     }
-    for (const partition of gained) partitions.activate(partition)
     this.changed()
+  }
+
+  private async retry(unit: readonly Partition[], error: unknown): Promise<void> {
+    for (const partition of unit) this.retried.add(partition)
+    await Promise.all(unit.map(partition => this.consumer.backOff(partition, error)))
+    this.lastRetry = this.lastRetry.then(() => {
+      void this.accept(unit)
+      return this.group.callbacks.finished()
+    })
   }
 
   /** Starts to release the revoked partitions without a running handler. Co-partitioned ones wait for each other. */

@@ -1,27 +1,28 @@
-import { describeError } from '../errors'
+import type { AssignedCalls } from '../group/assigned-calls'
 import { now } from '../timing'
 
-/** The delay of the first restart, which doubles up to kafkajs' default `maxRetryTime`. Each costs two rebalances. */
-const restartMs = { first: 4000, max: 30_000 }
-/** After this time without a crash the delay starts afresh. A success says little: one partition may be the cause. */
+/** The least time between two restarts, which doubles up to kafkajs' default `maxRetryTime`. */
+const apartMs = { first: 1000, max: 30_000 }
+/** After this time without a crash it starts afresh. A success says little: one partition may be the cause. */
 const forgetMs = 300_000
-/** The errors of a handler that kafkajs takes for bugs, and does not retry. */
-const bugs = ['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError']
 
-/** Makes the errors with which one consumer crashes when its `onPartitionsAssigned` has thrown. */
+/**
+ * Keeps the restarts apart while one consumer's `onPartitionsAssigned` crashes it. Each costs two rebalances, and with
+ * few `retries` they would be a storm: unlike a handler, the callback need not wait for a record before it fails.
+ */
 export class CallbackCrashes {
   private count = 0
-  private lastAt = 0
+  private restartAt = Number.NEGATIVE_INFINITY
 
-  /** Looks like kafkajs' error for a handler that throws `cause`. It restarts by the `name`, after `retryTime`. */
-  errorFor(cause: unknown): Error {
-    if (now() - this.lastAt > forgetMs) this.count = 0
-    this.lastAt = now()
-    const { name, retriable } = Object(cause)
-    return Object.assign(new Error(`onPartitionsAssigned threw ${describeError(cause)}`, { cause }), {
-      name: retriable === false || bugs.includes(name) ? 'KafkaJSNonRetriableError' : 'KafkaJSNumberOfRetriesExceeded',
-      retriable: false,
-      retryTime: Math.min(restartMs.max, restartMs.first * 2 ** this.count++),
-    })
+  constructor(private readonly assignedCalls: Pick<AssignedCalls, 'haveCaused'>) {}
+
+  /** Called with the error of each CRASH event, just before kafkajs schedules the restart by its `retryTime`. */
+  delayRestart(error: unknown): void {
+    if (!this.assignedCalls.haveCaused(error)) return
+    if (now() - this.restartAt > forgetMs) this.count = 0
+    const earliest = this.restartAt + Math.min(apartMs.max, apartMs.first * 2 ** this.count++)
+    const crash = error as { retryTime?: number }
+    crash.retryTime = Math.max(crash.retryTime ?? 0, earliest - now())
+    this.restartAt = now() + crash.retryTime
   }
 }

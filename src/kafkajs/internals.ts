@@ -132,6 +132,9 @@ export interface KafkaJSConnection {
   logger?: { namespace?(name: string): KafkaJSLogger }
   send(request: ProtocolRequest): Promise<unknown>
   requestQueue: {
+    instrumentationEmitter?: {
+      addListener(name: string, listener: (event: { payload: { error: unknown } }) => void): void
+    }
     throttledUntil: number
     /** Requests that are not sent yet. */
     pending: readonly unknown[]

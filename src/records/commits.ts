@@ -167,8 +167,11 @@ export class Commits {
     // With `fromBeginning: false`, the next owner of a partition without a committed offset would start at the log's
     // end, and skip the records produced during the move. So the position is committed even if no record was handled.
     const wouldSkip = ({ topic, committed }: PartitionState) => committed < 0n && !run.service.fromBeginning(topic)
-    for (const state of states)
-      if (run.service.autoCommit && wouldSkip(state) && !this.isPending(state)) this.addPosition(state)
+    for (const state of states) {
+      if (!run.service.autoCommit || !wouldSkip(state) || this.isPending(state)) continue
+      if (state.isStarting) state.moveTo(state.endAtAssignment ?? -1n)
+      this.addPosition(state)
+    }
     queue.send()
     while (states.some(({ name, partition }) => partition.phase !== 'gone' && queue.latest(name)))
       await queue.changed.wait()

@@ -7,7 +7,7 @@ import { durationOf, fakeRun, type Options, records } from './testing/fake-run'
 /** A loop that has not started, with partition 0 of the topics `t` and `u`. */
 function start(options?: Options) {
   const fake = fakeRun(options)
-  const loop = new ConsumeLoop(fake.service, fake.run.membership, fake.run as never, fake.crash)
+  const loop = new ConsumeLoop(fake.service, fake.run.membership, fake as never, fake.crash)
   const partitions = ['t', 'u'].map(topic => Object.assign(new Partition(topic, 0), { phase: 'active' }) as Partition)
   loop.assigned(partitions)
   return { ...fake, loop, state: loop.run.partitions.get('t-0')! }
@@ -18,13 +18,16 @@ test.each([
   [['t'], startOffsetsMs],
 ])('with %p read from the beginning, run() waits %i ms for a silent broker', async (topics, ms) => {
   const { loop } = start({ fromBeginning: topic => topics.includes(topic) })
-  expect(await durationOf(loop.findStartOffsets())).toBe(ms)
+  expect(await durationOf(loop.awaitStartOffsets())).toBe(ms)
 })
 
-test("a round forgets old transactions' offsets, and lets the warnings about commits be logged again", () => {
+test("a round forgets old transactions' offsets, and lets the warnings about commits and seeks be logged again", () => {
   const offsets = new Map([['t', 9n]])
   const { reporter } = start({ takeTransactionOffset: ({ topic }) => void offsets.delete(topic) })
-  expect([offsets.size, reporter.forget.mock.calls]).toEqual([0, [['commit-dropped'], ['commit-failed']]])
+  expect([offsets.size, reporter.forget.mock.calls]).toEqual([
+    0,
+    [['commit-dropped'], ['commit-failed'], ['seek-ignored']],
+  ])
 })
 
 test('a partition that is gone frees its records, and its seek does not stay pending', () => {

@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import type { Group, Membership, PartitionConsumer } from '../group/membership'
 import type { Partition } from '../group/partitions'
-import { within } from '../timing'
+import { now } from '../timing'
 import { Commits } from './commits'
 import { Fetcher } from './fetcher'
 import { Positions } from './positions'
@@ -41,29 +41,29 @@ export class ConsumeLoop implements PartitionConsumer {
     this.run = new RunState(service, membership, group.cluster, group.coordinator, group.reporter, update, crash)
     this.retries = new Retries(this.run)
     this.commits = new Commits(this.run)
-    this.seeks = new Seeks(this.run, this.commits)
+    this.seeks = new Seeks(this.run, this.commits, group.assignedCalls)
     this.rewinds = new Rewinds(this.run, this.commits, this.seeks)
     this.positions = new Positions(this.run, this.commits, this.retries)
     this.fetcher = new Fetcher(this.run, this.retries)
-    this.progress = new Progress(this.run, this.retries)
+    this.progress = new Progress(this.run, this.retries, group.assignedCalls)
     this.workers = new Workers(this.run, this.commits, this.seeks, this.retries)
   }
 
   /**
-   * With `fromBeginning: false`, a partition without a committed offset starts at the end of its log. This method looks
-   * that offset up before `run()` resolves, so that a record produced right after `run()` is not skipped. The first
-   * `positions.update()` reads the committed offsets, and the second one the log ends of partitions that have none.
+   * With `fromBeginning: false`, a partition without a committed offset starts at the end of its log. This method waits
+   * for that offset before `run()` resolves, so that a record produced right after `run()` is not skipped.
    */
-  async findStartOffsets(): Promise<void> {
-    const { positions, run } = this
-    if ([...run.partitions.values()].every(({ topic }) => run.service.fromBeginning(topic))) return
-    const lookUp = () => positions.update([...run.partitions.values()])
-    await within(lookUp().then(lookUp), startOffsetsMs)
+  async awaitStartOffsets(): Promise<void> {
+    const { run } = this
+    const isKnown = (state: PartitionState) => !state.startsAtEnd || !state.lookup || state.endAtAssignment !== null
+    const areKnown = () => run.isStopped || [...run.partitions.values()].every(isKnown)
+    await run.membership.changed.until(areKnown, now() + startOffsetsMs)
   }
 
   start(): void {
     this.run.isRunning = true
     this.run.wake()
+    this.run.membership.changed.notify()
   }
 
   /** Stops fetching and calling handlers. Resolves when the handlers that are still running have returned. */
@@ -75,8 +75,13 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   private readonly update = (changed: readonly PartitionState[], isAll: boolean): void => {
+    // Before `start()`, only the offsets are looked up.
+    if (!this.run.isRunning) return void this.positions.update(changed).then(() => this.run.membership.changed.notify())
     if (isAll) this.run.cluster.refreshIfOld()
-    for (const state of changed) this.seeks.update(state)
+    for (const state of changed) {
+      this.retries.update(state)
+      this.seeks.update(state)
+    }
     void this.positions.update(changed)
     const started = this.workers.update(changed)
     if (isAll || this.fetcher.isUpdateDue([...changed, ...started])) this.fetcher.update()
@@ -94,7 +99,15 @@ export class ConsumeLoop implements PartitionConsumer {
     this.commits.roundEnded()
     this.seeks.roundEnded()
     this.retries.forgiveAll()
-    for (const event of ['commit-dropped', 'commit-failed']) reporter.forget(event)
+    for (const event of ['commit-dropped', 'commit-failed', 'seek-ignored']) reporter.forget(event)
+    this.run.wake()
+  }
+
+  async backOff(partition: Partition, error: unknown): Promise<void> {
+    const { run } = this
+    // The first call of a run ends before the loop starts.
+    await run.membership.changed.until(() => run.isRunning || partition.phase === 'gone')
+    if (partition.phase !== 'gone') await this.retries.callbackFailed(run.partitions.get(partition.name)!, error)
   }
 
   phasesChanged(): void {

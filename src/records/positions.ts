@@ -66,6 +66,9 @@ export class Positions {
   /** A check of the log waits for the partition's running handler, which is still moving the position. */
   private mayLookUp(state: PartitionState): boolean {
     const { run } = this
+    // The log's end cannot wait for `onPartitionsAssigned`: the records that arrive during the call would be skipped.
+    if (state.partition.phase === 'waiting')
+      return state.startsAtEnd && state.endAtAssignment === null && run.isDueOrWake(state.retryAt)
     if (state.partition.phase !== 'active' || run.turns.get(state.name)?.state === state) return false
     return run.isDueOrWake(state.retryAt) && !this.retries.isBackingOff(state)
   }
@@ -96,21 +99,30 @@ export class Positions {
   private async fetchCommitted(states: readonly PartitionState[]) {
     const { coordinator } = this.run
     const topics = byTopic(states, ({ partition }) => ({ partition: partition.id }))
+    // The callback of these partitions may still commit, so their offset is read again when it has succeeded.
+    const waiting = new Set(states.filter(({ partition }) => partition.phase === 'waiting'))
     const results = byName(
       await coordinator.send(broker => broker.offsetFetch({ groupId: coordinator.groupId, topics })),
     )
     return (state: PartitionState) => {
       const offset = offsetOf(results, state)
       state.backoff.succeeded()
-      if (state.lookup === 'rewind') return this.rewind(state, offset)
-      if (offset < 0n) {
-        state.lookup = this.run.service.fromBeginning(state.topic) || state.partition.wasAdded ? 'earliest' : 'latest'
-        return
-      }
-      state.committed = offset
-      state.lookup = null
-      state.moveTo(offset)
+      if (state.lookup === 'rewind') this.rewind(state, offset)
+      else if (!waiting.has(state)) this.start(state, offset)
+      else if (offset < 0n) state.lookup = 'end'
+      else state.endAtAssignment = -1n
     }
+  }
+
+  private start(state: PartitionState, committed: bigint): void {
+    const end = state.endAtAssignment ?? -1n
+    state.lookup = null
+    if (committed >= 0n) {
+      state.committed = committed
+      state.moveTo(committed)
+    } else if (!state.startsAtEnd) state.lookup = 'earliest'
+    else if (end >= 0n) this.begin(state, end)
+    else state.lookup = 'latest'
   }
 
   /** Goes back to the committed offset, or to where reading began if that is later. */
@@ -135,7 +147,7 @@ export class Positions {
     const startedAt = now()
     const [starts, ends, highWatermarks] = await Promise.all([
       list(['earliest', 'zero', 'bounds', 'range'], earliest, service.fetch.isolationLevel),
-      list(['latest', 'zero', 'bounds', 'range'], latest, service.fetch.isolationLevel),
+      list(['end', 'latest', 'zero', 'bounds', 'range'], latest, service.fetch.isolationLevel),
       list(['bounds', 'range'], latest, isolationLevels.readUncommitted),
     ])
     const tookMs = now() - startedAt
@@ -161,6 +173,11 @@ export class Positions {
       return { start, end, highWatermark, epochEnd, hasLaterEpoch }
     }
     return (state: PartitionState) => {
+      if (state.lookup === 'end') {
+        state.endAtAssignment = known(offsetOf(ends, state))
+        state.lookup = 'committed'
+        return
+      }
       if (state.lookup === 'zero') state.lookup = offsetOf(starts, state) === 0n ? 'earliest' : 'latest'
       if (isChecked(state)) this.check(state, boundsOf(state))
       else this.begin(state, offsetOf(state.lookup === 'earliest' ? starts : ends, state))
@@ -196,8 +213,7 @@ export class Positions {
   }
 
   private begin(state: PartitionState, offset: bigint): void {
-    if (offset < 0n) throw retriableError('The leader does not know the offset yet')
-    state.moveTo(offset)
+    state.moveTo(known(offset))
     if (state.committed < 0n) state.initial = offset
     else this.commits.moved(state)
   }
@@ -229,6 +245,11 @@ export class Positions {
 }
 
 const isChecked = ({ lookup }: PartitionState) => lookup === 'bounds' || lookup === 'range'
+
+function known(offset: bigint): bigint {
+  if (offset < 0n) throw retriableError('The leader does not know the offset yet')
+  return offset
+}
 
 /** Returns a partition's offset from an OffsetFetch or ListOffsets response. Throws if that has an error for it. */
 function offsetOf(results: ReadonlyMap<string, { offset: string; error?: unknown }>, { name }: PartitionState): bigint {

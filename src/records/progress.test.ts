@@ -12,7 +12,7 @@ function start(ms: number, concurrency: number, changes: Change[]) {
   fake.a.buffer.add(records(0, 1))
   fake.occupy(fake.a, now() - ms)
   for (const change of changes) change(fake)
-  return new Progress(fake.run, fake.retries)
+  return new Progress(fake.run, fake.retries, fake.assignedCalls)
 }
 
 type Change = (fake: FakeRun) => unknown
@@ -107,7 +107,7 @@ test.each<[string | undefined, Change[]]>([
   const fake = fakeRun()
   fake.a.buffer.hasBacklog = false
   for (const change of changes) change(fake)
-  const obstacle = new Progress(fake.run, fake.retries).obstacleOf(fake.a.partition)
+  const obstacle = new Progress(fake.run, fake.retries, fake.assignedCalls).obstacleOf(fake.a.partition)
   expect(obstacle ? `${obstacle.reason}: ${obstacle.error}` : undefined).toEqual(
     reason && expect.stringContaining(reason),
   )

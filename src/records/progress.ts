@@ -1,3 +1,4 @@
+import type { AssignedCalls } from '../group/assigned-calls'
 import type { Partition } from '../group/partitions'
 import { now } from '../timing'
 import type { Retries } from './retries'
@@ -16,11 +17,13 @@ export interface Obstacle {
 /**
  * Distinguishes handlers that hang from those that are only slow. This decides whether the member leaves its group
  * (`isStuck`), and whether it stops emitting the HEARTBEAT event (`hangsFor`). Also tells why a partition stands still.
+ * A running `onPartitionsAssigned` counts as a handler that makes no progress.
  */
 export class Progress {
   constructor(
     private readonly run: RunState,
     private readonly retries: Retries,
+    private readonly assignedCalls: Pick<AssignedCalls, 'longestMs'>,
   ) {}
 
   /** Whether a handler has made no progress for so long that the member has to leave its group. */
@@ -28,11 +31,12 @@ export class Progress {
     const { options, config } = this.run.membership
     // A handler that awaits `consumer.stop()` is deadlocked, because `stop()` waits for that handler. So once `stop()`
     // has been called, one session timeout without progress already counts as stuck.
-    if (Math.min(this.longestSilenceMs, now() - this.run.stoppedAt) > config.sessionTimeout) return true
+    if (Math.min(this.handlerSilenceMs, now() - this.run.stoppedAt) > config.sessionTimeout) return true
     // A slow handler looks the same as a hanging one. If the member left because of a slow record, each later owner of
     // the partition would be as slow and leave too. So unless the user has set `maxPollIntervalMs`, the member leaves
     // only if a stock kafkajs consumer would have been evicted from the group as well.
-    return this.longestSilenceMs > options.maxPollIntervalMs && (options.isMaxPollIntervalSet || this.wouldEvictStock())
+    if (options.isMaxPollIntervalSet) return this.longestSilence.ms > options.maxPollIntervalMs
+    return this.handlerSilenceMs > options.maxPollIntervalMs && this.wouldEvictStock()
   }
 
   /** Whether the coordinator would have evicted a stock kafkajs consumer whose handlers ran as long as these. */
@@ -57,9 +61,11 @@ export class Progress {
   hangsFor(ms: number): boolean {
     const { run } = this
     const silences = [...run.turns.values()].map(silenceOf)
+    if (this.assignedCalls.longestMs > 0) silences.push(this.assignedCalls.longestMs)
     if (silences.length === 0 || Math.min(...silences, now() - run.handledAt) <= ms) return false
-    if (this.brokersWithout(this.withRecords).length > 0) return false
-    return run.idleWorkers === 0 || this.longestSilenceMs > run.membership.config.sessionTimeout
+    const waiting = [...run.partitions.values()].filter(({ partition }) => partition.phase === 'waiting')
+    if (this.brokersWithout([...this.withRecords, ...waiting]).length > 0) return false
+    return run.idleWorkers === 0 || this.longestSilence.ms > run.membership.config.sessionTimeout
   }
 
   /**
@@ -75,8 +81,14 @@ export class Progress {
     return [...this.run.partitions.values()].filter(({ buffer }) => !buffer.isEmpty)
   }
 
+  /** Which of the service's functions has made no progress for the longest time; 0 ms if none is running. */
+  get longestSilence(): { readonly of: string; readonly ms: number } {
+    const [ms, callMs] = [this.handlerSilenceMs, this.assignedCalls.longestMs]
+    return callMs > ms ? { of: 'onPartitionsAssigned', ms: callMs } : { of: 'a handler', ms }
+  }
+
   /** The longest time for which any running handler has made no progress; 0 if no handler is running. */
-  get longestSilenceMs(): number {
+  private get handlerSilenceMs(): number {
     return Math.max(0, ...[...this.run.turns.values()].map(silenceOf))
   }
 
@@ -91,7 +103,8 @@ export class Progress {
     if (turn?.pendingHeartbeats) return { reason: this.whyNoRecordStarts, progress: state.position }
     if (turn && !error) return { reason: 'its handler makes no progress', progress: turn.progressAt }
     if (this.run.service.isPaused(state.partition)) return null
-    const why = error ? { reason: 'its handler fails', error } : this.whyNotRead(state)
+    const reason = state.partition.phase === 'waiting' ? 'its onPartitionsAssigned fails' : 'its handler fails'
+    const why = error ? { reason, error } : this.whyNotRead(state)
     return why && { ...why, progress: state.position }
   }
 

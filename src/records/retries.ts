@@ -1,10 +1,13 @@
-import { isMembershipLost, isRebalancing, kindOf, retriableError } from '../cluster/failures'
+import { isMembershipLost, isRebalancing, kindOf, maxBackoffMs, retriableError } from '../cluster/failures'
 import { describeError } from '../errors'
 import { now } from '../timing'
 import type { Attempt } from './service'
 import type { PartitionState, RunState } from './state'
 
-/** The consecutive errors of one partition's handler. kafkajs' retrier counts them and sets the delays. */
+/**
+ * The consecutive errors of one partition's handler, or of its `onPartitionsAssigned`. kafkajs' retrier counts them and
+ * sets the delays.
+ */
 class Streak {
   /** Reports this retry's outcome to the retrier. Null during a back-off, when the handler must not be called. */
   attempt: { resolve(): void; reject(error: unknown): void } | null = null
@@ -12,13 +15,18 @@ class Streak {
   dueAt = 0
   /** Set to true by a rebalance. The next error then begins a new streak, with a retry count of zero. */
   isForgiven = false
-  /** Whether the handler has thrown again, even if a rebalance has reset the retry count in between. */
-  isRepeated = false
+  /** The position at which the handler has thrown again, even if a rebalance has reset the retry count; else null. */
+  repeatedAt: bigint | null = null
+  /** Lets `onPartitionsAssigned` be called again; null if the errors are not that callback's. */
+  callAgain: (() => void) | null = null
 
   constructor(public error: unknown) {}
 }
 
-/** Decides when to retry a partition whose handler, Fetch or offset lookup failed, and when to crash the consumer. */
+/**
+ * Decides when to retry a partition whose handler, `onPartitionsAssigned`, Fetch or offset lookup failed, and when to
+ * crash the consumer.
+ */
 export class Retries {
   private readonly streaks = new Map<PartitionState, Streak>()
   /** When the latest back-off after a failed request ends. */
@@ -31,7 +39,7 @@ export class Retries {
    * that is much longer than its own, so that each broker gets the retries in one request.
    */
   requestFailed(state: PartitionState, error: unknown): void {
-    if (!this.run.isRunning || state.partition.phase === 'gone') return
+    if (this.run.isStopped || state.partition.phase === 'gone') return
     try {
       const delayMs = state.backoff.failed(error)
       const remainingMs = this.retryAt - now()
@@ -40,8 +48,9 @@ export class Retries {
       void this.run.cluster.refresh([state])
     } catch {
       // `backoff.failed()` throws for a fatal error, or if the broker has denied access for too long. A denial crashes
-      // the consumer. A fatal error is treated like an error of the handler.
-      if (kindOf(error) === 'denied') this.run.crash(error)
+      // the consumer. A fatal error is treated like an error of the handler. Both wait until records could be read.
+      if (!this.run.isRunning || state.partition.phase === 'waiting') state.retryAt = now() + maxBackoffMs
+      else if (kindOf(error) === 'denied') this.run.crash(error)
       else if (!this.isBackingOff(state)) this.failed(state, error)
     }
   }
@@ -58,7 +67,22 @@ export class Retries {
       streak.attempt = null
       streak.error = error
     } else this.beginStreak(state, error)
-    if (streak && error === thrown) this.streaks.get(state)!.isRepeated = true
+    if (streak && error === thrown) this.streaks.get(state)!.repeatedAt = state.position
+  }
+
+  /** Like `failed()`, for an error of `onPartitionsAssigned`. Resolves when a handler would be called again. */
+  callbackFailed(state: PartitionState, error: unknown): Promise<void> {
+    this.failed(state, error)
+    const streak = this.streaks.get(state)
+    return streak ? new Promise(resolve => (streak.callAgain = resolve)) : Promise.resolve()
+  }
+
+  /** Does for `onPartitionsAssigned` what `Workers` does for the handler: makes the attempts, and reports the success. */
+  update(state: PartitionState): void {
+    const callAgain = this.streaks.get(state)?.callAgain
+    if (!callAgain) return
+    if (state.partition.wasActivated) this.endStreak(state)
+    else if (!this.isBackingOff(state)) callAgain()
   }
 
   /**
@@ -108,7 +132,10 @@ export class Retries {
 
   /** Called when the partition's handler has succeeded, or the member has given the partition up. */
   endStreak(state: PartitionState): void {
-    this.streaks.get(state)?.attempt?.resolve()
+    const streak = this.streaks.get(state)
+    streak?.attempt?.resolve()
+    // The rest of a unit must not wait for a partition that is gone.
+    streak?.callAgain?.()
     this.streaks.delete(state)
   }
 
@@ -120,8 +147,12 @@ export class Retries {
     for (const streak of this.streaks.values()) streak.isForgiven = true
   }
 
+  /** A partition does not count if its failing record will not come again, as after a `seek()` past it. */
   get keepsFailing(): boolean {
-    return [...this.streaks.values()].some(({ isRepeated }) => isRepeated)
+    return [...this.streaks].some(
+      ([{ position, buffer }, { repeatedAt }]) =>
+        repeatedAt !== null && position <= repeatedAt && buffer.mayHaveRecords,
+    )
   }
 
   isBackingOff(state: PartitionState): boolean {

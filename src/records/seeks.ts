@@ -1,3 +1,4 @@
+import type { AssignedCalls } from '../group/assigned-calls'
 import type { Commits } from './commits'
 import type { PartitionState, RunState } from './state'
 
@@ -16,10 +17,16 @@ export class Seeks {
   constructor(
     private readonly run: RunState,
     private readonly commits: Commits,
+    private readonly assignedCalls: Pick<AssignedCalls, 'isCallerGivenUp'>,
   ) {}
 
   /** Registers a `consumer.seek()` on the partition `name` (`topic-partition`). `update()` carries it out. */
   request(name: string, offset: bigint): void {
+    if (this.assignedCalls.isCallerGivenUp(name)) {
+      const message = `A seek on ${name} was ignored: it comes from a call of onPartitionsAssigned that the partition no longer waits for`
+      this.run.reporter.warnOnce('seek-ignored', { offset: String(offset) }, message)
+      return
+    }
     this.wasCalled = true
     this.recent.add(name)
     this.pending.set(name, offset)
@@ -57,7 +64,7 @@ export class Seeks {
     const { name, partition } = state
     const offset = this.pending.get(name)
     if (offset === undefined || partition.phase === 'gone') return
-    if (state.lookup === 'committed' || this.run.turns.has(name)) return
+    if (state.isStarting || this.run.turns.has(name)) return
     this.pending.delete(name)
     state.moveTo(offset)
     state.retryAt = 0

@@ -27,6 +27,11 @@ export class PartitionState {
    * place of the missing committed offset, so that nothing counts as uncommitted until `position` has moved.
    */
   initial = -1n
+  /**
+   * The end of the log while the partition waited for `onPartitionsAssigned`. Reading begins there, unless the callback
+   * seeks or commits. It is -1 if the group had an offset, and null if it has not been looked up.
+   */
+  endAtAssignment: bigint | null = null
   /** Where a rewind goes at most: the service's last manual commit, or the first record that a handler got, or -1. */
   uncommittedFrom = -1n
   /** The offset after the last record passed to a handler. Unlike `position`, it does not count control records. */
@@ -38,12 +43,13 @@ export class PartitionState {
    * Which offset `Positions` has to request from a broker before the partition is fetched or handled; null if none.
    * - `committed`: the group's committed offset;
    * - `rewind`: the same, to deliver the uncommitted records again;
+   * - `end`: the `endAtAssignment`. `committed` follows it;
    * - `earliest`, `latest`: the start or the end of the log;
    * - `zero`: offset 0 if the log still has it, else the end. Imitates stock kafkajs' seek to -1 without `autoCommit`;
    * - `bounds`: the `LogBounds`, to check the position and the committed offset of a log that may have changed;
    * - `range`: the same after OFFSET_OUT_OF_RANGE.
    */
-  lookup: 'committed' | 'rewind' | 'earliest' | 'latest' | 'zero' | 'bounds' | 'range' | null = 'committed'
+  lookup: 'committed' | 'rewind' | 'end' | 'earliest' | 'latest' | 'zero' | 'bounds' | 'range' | null = 'committed'
   buffer: FetchBuffer
   readonly log = new KnownLog()
   /** The replica that the partition's leader told this consumer to fetch from (KIP-392), and until when. */
@@ -75,6 +81,16 @@ export class PartitionState {
     this.topic = partition.topic
     this.name = partition.name
     this.buffer = new FetchBuffer(partition, service, -1n)
+  }
+
+  /** Whether reading begins at the end of the log if the group has no offset. */
+  get startsAtEnd(): boolean {
+    return !this.service.fromBeginning(this.topic) && !this.partition.wasAdded
+  }
+
+  /** Whether the committed offset has yet to be read, which is done after `onPartitionsAssigned`. */
+  get isStarting(): boolean {
+    return this.lookup === 'committed' || this.lookup === 'end'
   }
 
   /** Whether a handler has returned from records the service has yet to commit. Transactional commits do not count. */
@@ -147,6 +163,10 @@ export class RunState {
     readonly crash: (error: unknown) => void,
   ) {}
 
+  get isStopped(): boolean {
+    return this.stoppedAt !== Number.POSITIVE_INFINITY
+  }
+
   get idleWorkers(): number {
     return this.service.concurrency - this.turns.size
   }
@@ -184,7 +204,7 @@ export class RunState {
    * loop share one pass. Whatever can happen once for each record, batch or commit has to name its partition.
    */
   wake(state?: PartitionState): void {
-    if (!this.isRunning) return
+    if (this.isStopped) return
     if (!this.changed) timers.setImmediate(() => this.pass())
     this.changed = state && this.changed !== 'all' ? (this.changed ?? new Set<PartitionState>()).add(state) : 'all'
   }
@@ -192,7 +212,7 @@ export class RunState {
   private pass(): void {
     const { changed } = this
     this.changed = null
-    if (changed && this.isRunning)
+    if (changed && !this.isStopped)
       this.update([...(changed === 'all' ? this.partitions.values() : changed)], changed === 'all')
   }
 

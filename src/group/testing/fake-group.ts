@@ -128,13 +128,13 @@ export function fakeConsumer() {
     phasesChanged: jest.fn(),
     isBusy: ({ id }: Partition) => busy.has(id),
     flush: jest.fn<PartitionConsumer['flush']>(async () => {}),
+    backOff: jest.fn<PartitionConsumer['backOff']>(),
     isStuck: jest.fn(() => false),
     keepsFailing: jest.fn(() => false),
   }
   const listener = {
     joining: jest.fn(),
     joined: jest.fn(),
-    assignmentFailed: jest.fn(),
     releasing: async () => {},
     heartbeat: jest.fn(),
     failed: jest.fn(),

@@ -175,7 +175,9 @@ export class PlansOnlyMember {
     this.hasJoined = true
     this.leaderId = leaderId
     this.enter('consuming')
-    this.gate.closeUntil(this.accept({ memberId, generation: request.generationId, partitions }))
+    const owned = { change: { memberId, generation: request.generationId, partitions }, isAnnounced: false }
+    this.owned = owned
+    this.gate.closeUntil(() => this.accept(owned))
     // Some group leaders list a topic twice in one assignment, and kafkajs would keep only the second entry. So kafkajs
     // gets the assignment encoded afresh, with the entries of each topic merged.
     return { ...response, memberAssignment: toBuffer(encodeAssignment({ partitions })) }
@@ -200,11 +202,10 @@ export class PlansOnlyMember {
   }
 
   /** Settles as `onPartitionsAssigned` does. The service does not hear of an assignment that ends before the call. */
-  private async accept(change: PartitionsChange): Promise<void> {
-    const { callbacks } = this.group
-    const owned = { change, isAnnounced: false }
-    this.owned = owned
-    for (const earlierCall of namesOf(change.partitions).flatMap(name => callbacks.earlierCall(name) ?? []))
+  private async accept(owned: NonNullable<typeof this.owned>): Promise<void> {
+    const { callbacks, assignedCalls } = this.group
+    const { change } = owned
+    for (const earlierCall of namesOf(change.partitions).flatMap(name => assignedCalls.earlierCall(name) ?? []))
       await earlierCall
     await callbacks.assigned(this.joined.callbackMs, () => {
       owned.isAnnounced = owned === this.owned

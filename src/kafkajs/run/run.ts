@@ -11,7 +11,6 @@ import { ConsumeLoop } from '../../records/consume-loop'
 import type { RunState } from '../../records/state'
 import type { Round } from '../../report/reporter'
 import { now } from '../../timing'
-import type { CallbackCrashes } from '../callback-crashes'
 import type { Modules, Runner } from '../internals'
 import type { Settings } from '../settings'
 import { Events } from './events'
@@ -48,7 +47,6 @@ export class Run {
     modules: Modules,
     private readonly group: Group,
     options: MemberOptions,
-    callbackCrashes: CallbackCrashes,
     private readonly listener: RunListener,
   ) {
     this.events = new Events(runner, group)
@@ -67,7 +65,6 @@ export class Run {
       joined: (round, assignedTopics) => this.joined(round, assignedTopics),
       releasing: () => this.rebalanceEvents.releasing(),
       heartbeat: () => this.heartbeat(),
-      assignmentFailed: error => void this.crash(callbackCrashes.errorFor(error)),
       failed: this.failed,
     })
   }
@@ -94,7 +91,7 @@ export class Run {
       group.cluster.open(consumerGroup.topicsSubscribed, { refreshed: () => this.records.wake(), failed: this.failed })
       group.subscription.topics = consumerGroup.topicsSubscribed
       await this.member.start()
-      await loop.findStartOffsets()
+      await loop.awaitStartOffsets()
       if (membership.failure) throw membership.failure
     } catch (error) {
       // kafkajs takes every SASL failure for a wrong password, and would not restart after throttled authentication.

@@ -40,6 +40,14 @@ export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Pro
   return (await connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 }))?.clientId ?? ''
 }
 
+/** Listens to the consumer's CRASH event. Under kafkajs' own loop, its emitter can be reached only through a pool. */
+export async function onCrashEvent(cluster: KafkaJSCluster, listener: (error: unknown) => void): Promise<void> {
+  const pool = await cluster.connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 })
+  pool?.pool?.[0]?.requestQueue?.instrumentationEmitter?.addListener('consumer.crash', ({ payload }) =>
+    listener(payload.error),
+  )
+}
+
 /**
  * A connection has a socket of its own, and opens a new one when that is no longer fit. **A request that cannot open its
  * own socket borrows one that is open to the same broker.** So a consumer outlasts a rotated password or a connection

@@ -1,5 +1,6 @@
 import { jest } from '@jest/globals'
 import type { ByTopic, FetchedPartition, FetchSettings } from '../../cluster/requests'
+import { AssignedCalls } from '../../group/assigned-calls'
 import { Partition } from '../../group/partitions'
 import { pass, useFakeTimers } from '../../group/testing/fake-timers'
 import { Condition } from '../../timing'
@@ -185,7 +186,16 @@ export function fakeRun(options: Options = {}) {
       .filter(({ api }) => api === 'offsetCommit')
       .map(({ topics }) => topics[0]!.partitions.map(({ partition, offset }) => `${partition}@${offset}`).join(' '))
   const commits = new Commits(run)
-  const parts = { run, commits, seeks: new Seeks(run, commits), retries: new Retries(run), a: assign(0), b: assign(1) }
+  const assignedCalls = new AssignedCalls()
+  const parts = {
+    run,
+    commits,
+    assignedCalls,
+    seeks: new Seeks(run, commits, assignedCalls),
+    retries: new Retries(run),
+    a: assign(0),
+    b: assign(1),
+  }
   const fakes = { service, events: service.events, membership, cluster, coordinator, reporter, crash, close }
   return { ...parts, ...fakes, paused, leaders, requests, passes, assign, occupy, sentCommits }
 }

@@ -68,12 +68,10 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   await read()
   if (workload.unread.length > 0) return observed()
   await rebalanced
-  do {
-    await sim.until(() => workload.paused.size === 0 && !callbacks.isRunning)
-    // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the
-    // partition's end offset, which follows `onPartitionsAssigned`. Give it 500 ms for that before the traffic starts.
-    await sleep(500)
-  } while (callbacks.isRunning)
+  await sim.until(() => workload.paused.size === 0)
+  // With `fromBeginning: false`, a consumer skips the records that are produced before it has looked up the
+  // partition's end offset. Give it 500 ms for that before the traffic starts.
+  await sleep(500)
 
   const sendTraffic = async (partition: PartitionSpec) => {
     for (const batch of partition.traffic) await sleep(batch.afterMs).then(() => send(partition, batch))

@@ -42,10 +42,20 @@ interface View {
   readonly usedAt: Map<string, number>
   /** The partitions for which an onPartitionsAssigned has ever returned. */
   readonly prepared: Set<string>
+  /** The partitions whose latest onPartitionsAssigned has thrown. */
+  readonly failed: Set<string>
   readonly running: Set<{ what: Kind; keys: string[]; since: number }>
 }
 
+/** Until `until`, onPartitionsAssigned cannot load the partition `key`, or without one any partition. */
+interface StoreFault {
+  readonly how: 'throws' | 'hangs'
+  readonly until: number
+  readonly key: string | undefined
+}
+
 export class Callbacks {
+  private storeFault: StoreFault | undefined
   private readonly views = new Map<string, View>()
 
   constructor(private readonly sim: Surroundings) {
@@ -56,28 +66,52 @@ export class Callbacks {
     return [...this.views.values()].some(({ member, running }) => running.size > 0 && !member.killed)
   }
 
+  breakStore(fault: StoreFault) {
+    this.storeFault = fault
+  }
+
+  private faultOf(keys: string[]) {
+    const fault = this.storeFault
+    return fault && this.sim.recorder.now() < fault.until && (!fault.key || keys.includes(fault.key))
+      ? fault
+      : undefined
+  }
+
   /** Returns the callbacks for a member's assignor options. `onCall` is called as each of them begins. */
   of(
     member: Member,
     has: CallbackDurations,
     onCall: (what: Kind, keys: string[], ms: number) => void,
   ): AssignorOptions {
-    const view: View = { member, has, owned: new Map(), usedAt: new Map(), prepared: new Set(), running: new Set() }
+    const view: View = {
+      member,
+      has,
+      owned: new Map(),
+      usedAt: new Map(),
+      prepared: new Set(),
+      failed: new Set(),
+      running: new Set(),
+    }
     this.views.set(member.name, view)
-    const callback = (what: Kind, ms: number) => (event: PartitionsEvent) => {
+    const callback = (what: Kind, usualMs: number) => (event: PartitionsEvent) => {
       const keys = keysOf(event.partitions)
       this.sim.log(`${member.name} callback: ${what} ${keys.join(' ') || 'nothing'}`)
       this.check(view, what, keys)
       const call = { what, keys, since: this.sim.recorder.now() }
+      const fault = what === 'assigned' ? this.faultOf(keys) : undefined
+      const ms = usualMs + (fault?.how === 'hangs' ? fault.until - call.since : 0)
       view.running.add(call)
       for (const key of keys) {
+        view.failed.delete(key)
         if (what !== 'assigned') view.owned.delete(key)
         else for (const times of [view.owned, view.usedAt]) times.set(key, call.since)
       }
       onCall(what, keys, ms)
       const end = () => {
         view.running.delete(call)
-        if (what === 'assigned') for (const key of keys) view.prepared.add(key)
+        const throws = fault?.how === 'throws'
+        if (what === 'assigned') for (const key of keys) (throws ? view.failed : view.prepared).add(key)
+        if (throws) throw new Error('the store is away')
       }
       return ms === 0 ? end() : sleep(ms).then(end)
     }
@@ -92,7 +126,7 @@ export class Callbacks {
     for (const other of running) if (!this.hasTimedOut(other.since)) fail(`${what} while ${other.what} still runs`)
     for (const key of keys) {
       if (what === 'assigned') {
-        if (this.wasNotToldOfEnd(view, key)) fail(`${key} is assigned twice`)
+        if (!view.failed.has(key) && this.wasNotToldOfEnd(view, key)) fail(`${key} is assigned twice`)
         this.checkSoleOwner(view, key)
         continue
       }
@@ -126,6 +160,7 @@ export class Callbacks {
     const fail = (text: string) => this.sim.fail('callbacks', `${member.name} handles ${recordKey(call)}${text}`)
     if ('assigned' in has && !view.prepared.has(key)) fail(' before any onPartitionsAssigned for it has returned')
     if (member.spec?.plansOnly) return
+    if (view.failed.has(key)) fail(', although its onPartitionsAssigned has thrown')
     view.usedAt.set(key, call.start)
     for (const { what, keys, since } of running)
       if (keys.includes(key) && (what === 'assigned' || !this.hasTimedOut(since)))

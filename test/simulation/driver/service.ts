@@ -51,6 +51,8 @@ export class Service {
   readonly kafka: kafkajs.Kafka
   readonly consumer: kafkajs.Consumer
   readonly calls: HandlerCalls
+  /** A `consumer.seek()` that the checker does not hear of, so that any effect of it is a violation. */
+  readonly seekInVain: kafkajs.Consumer['seek']
   /** The last of the package's assignors in `partitionAssigners`. */
   assignor: Assignor | undefined
   private readonly fromBeginning: boolean
@@ -84,6 +86,7 @@ export class Service {
     const partitionAssigners = assigners.map(name => this.assigner(name, assignor)).map(each => wrap?.(each) ?? each)
     this.consumer = this.kafka.consumer({ groupId: 'group', partitionAssigners, ...options })
     delete process.env[plansOnlyVariable]
+    this.seekInVain = this.consumer.seek
     this.watch()
   }
 

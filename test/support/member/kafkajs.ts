@@ -1,4 +1,5 @@
 /** The program that a `MemberProcess` runs by default: one kafkajs consumer, with or without this package. */
+import { readFile } from 'node:fs/promises'
 import { type Consumer, type ConsumerRunConfig, Kafka, type LogEntry, type PartitionAssigner } from 'kafkajs'
 import { routedSockets } from '../proxy'
 import type { MemberConfig } from './protocol'
@@ -26,12 +27,13 @@ const malformedAssigner: PartitionAssigner = () => ({
   assign: async () => [],
 })
 
-function createAssignor({ assigner, options, observe = [], withoutWarmUp }: MemberConfig, state?: State) {
+function createAssignor({ assigner, options, observe = [], withoutWarmUp, store }: MemberConfig, state?: State) {
   if (assigner === 'stock' || assigner === 'malformed') return undefined
   // The package is required inside this function, so that a member that runs stock kafkajs never loads it.
   const assignors: typeof import('../../../src') = require('kafkajs-sticky-assignor')
   const all = { ...options }
   if (state && !withoutWarmUp) all.onWarmUp = ({ partitions }) => state.load(partitions)
+  if (store) all.onPartitionsAssigned = () => readFile(store)
   for (const callback of observe) all[callback] = ({ partitions }) => void report('callback', { callback, partitions })
   return assignors[factories[assigner]](all)
 }

@@ -22,6 +22,8 @@ export interface MemberConfig {
   loadMs?: number
   /** Leaves `onWarmUp` out, as the README's example does. */
   withoutWarmUp?: boolean
+  /** A file that `onPartitionsAssigned` reads, so that it throws while the file is missing. */
+  store?: string
   /** Whether the member calls `handOver()` at SIGTERM, before it disconnects. */
   handOver?: boolean
   /** Makes `eachMessage` commit each record with `commitOffsets()`. */

@@ -10,7 +10,7 @@ const storeIsAway = () => fail('the database is away')
 function scriptsFor(plansOnly: boolean): Scripts {
   /** Offsets are kept in a store, which says 100 of 200. `fault` hits its first read. */
   const ownOffsets =
-    (fault: () => unknown, crashes: number): Script =>
+    (fault: () => unknown, retries: number): Script =>
     async testbed => {
       const why = 'the offsets are in the store'
       const sim = testbed({ records: 200, breaks: { lost: why, skipped: why, repeatedAfterCommit: why } })
@@ -26,8 +26,8 @@ function scriptsFor(plansOnly: boolean): Scripts {
       const end = sim.stream(1000)
       await sleep(120_000).then(end)
       await sleep(6000)
-      sim.expect({ offsets: range(sim.sent - 100, 100), crashes })
-      sim.check('reads', reads, crashes + 1)
+      sim.expect({ offsets: range(sim.sent - 100, 100), crashes: 0 })
+      sim.check('reads', reads, retries + 1)
     }
 
   /** A service whose callback gets the number of its call, from 0, and the ids of the partitions. */
@@ -46,17 +46,23 @@ function scriptsFor(plansOnly: boolean): Scripts {
     })
   }
 
+  /** The callback throws until the consumer, which has two retries, has crashed. */
   const crashesWith =
-    (thrown: unknown, restarts: boolean, options?: ServiceOptions): Script =>
+    (thrown: unknown, restarts: boolean, retry?: ServiceOptions['retry']): Script =>
     async testbed => {
       const sim = testbed({ brokers: 3, records: 5 })
-      const callback = (call: number) => {
-        if (call === 0) throw thrown
+      let throws = 0
+      const callback = () => {
+        if (sim.crashes > 0) return
+        throws++
+        throw thrown
       }
-      const service = await serviceWith(sim, callback, options).start()
-      await sleep(2000)
-      const crashes = service.emitted('CRASH').map(({ error, restart }) => [error.cause === thrown, restart])
+      const service = await serviceWith(sim, callback, { retry: { retries: 2, ...retry } }).start()
+      await sim.until(() => sim.crashes > 0)
+      // kafkajs' retrier needs an object, so an error stands for `undefined`.
+      const crashes = service.emitted('CRASH').map(({ error, restart }) => [!thrown || error.cause === thrown, restart])
       sim.check('crash', [crashes, sim.members, sim.handled.length], [[[true, restarts]], 0, 0])
+      sim.check('throws', throws, thrown instanceof TypeError ? 1 : count => count >= 3)
       await sleep(60_000)
       sim.expect({ handled: restarts ? 5 : 0 })
     }
@@ -95,11 +101,18 @@ function scriptsFor(plansOnly: boolean): Scripts {
 
     'throws is the cause of a CRASH': crashesWith(new Error('away', { cause: new Error('refused') }), true),
     'throws undefined restarts the consumer': crashesWith(undefined, true),
-    'throws is not held up by endless retries': crashesWith(new Error('away'), true, { retry: { retries: 1e9 } }),
     'throws a TypeError ends the consumer, as a handler does': crashesWith(new TypeError('bug'), false),
     'throws obeys restartOnFailure': crashesWith(new Error('away'), false, {
-      retry: { restartOnFailure: async () => false },
+      restartOnFailure: async () => false,
     }),
+
+    "throws the errors of the service's admin client uses up its retries": async testbed => {
+      const sim = testbed({ brokers: 3 })
+      const closed = Object.assign(new Error('Closed'), { name: 'KafkaJSConnectionClosedError', retriable: true })
+      await serviceWith(sim, () => Promise.reject(closed), { retry: { restartOnFailure: async () => false } }).start()
+      await sleep(60_000)
+      sim.expect({ crashes: 1 })
+    },
 
     'seeks late does not rewind a partition that has come back': comesBack(() => {}),
     'rejects late does not crash the next run': comesBack(storeIsAway),

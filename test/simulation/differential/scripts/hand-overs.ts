@@ -2,8 +2,9 @@
 import type { Service } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { joinError } from '../../kafka/roster'
-import { below, range, sleep } from '../helpers'
+import { at, below, fail, range, sleep } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
+import type { Testbed } from '../testbed'
 
 const warningsOf = ({ lines }: Service) => lines.filter(({ label }) => label === 'WARN').map(({ event }) => event)
 
@@ -61,7 +62,27 @@ const killedLongAfterABlock =
     sim.check('pauseMs', await sim.until(() => other.assigned.length === 2), below(10_000))
   }
 
+/** The service seeks past a record at which its handler has thrown three times. `meanwhile` comes ten minutes later. */
+const afterPoison = (meanwhile?: (sim: Testbed) => unknown) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ records: 1, breaks: { lost: 'the record is skipped', skipped: 'the record is skipped' } })
+    let calls = 0
+    const eachMessage = () => {
+      if (++calls > 3) return sleep(3000)
+      if (calls === 3) old.consumer.seek(at(1))
+      return fail('a poison record')
+    }
+    const old: Service = sim.service({ assignor: { version: '1' } })
+    await old.start({ eachMessage })
+    await sleep(600_000)
+    meanwhile?.(sim)
+    await sim.start({}, { assignor: { version: '2' } })
+    sim.check('outcome', (await old.assignor!.handOver()).outcome, 'complete')
+  })
+
 export default {
+  'handOver() after a seek past a poison record': afterPoison(),
+  'handOver() during the first record after a poison one': afterPoison(sim => sim.send()),
   'killed in handOver(), an hour after one long block': withoutStock(killedLongAfterABlock(14_000)),
 
   'a hand-over is complete although its short session is denied': refusesShortSession(errors.groupAuthorizationFailed),

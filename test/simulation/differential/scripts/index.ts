@@ -13,6 +13,7 @@ import lease from './lease'
 import lifecycle from './lifecycle'
 import listeners from './listeners'
 import liveness from './liveness'
+import loadingState from './loading-state'
 import logs from './logs'
 import membership from './membership'
 import openConnections from './open-connections'
@@ -33,6 +34,7 @@ export const scripts: Scripts = {
   ...handlers,
   ...listeners,
   ...assignedCallback,
+  ...loadingState,
   ...examples,
   ...sinks,
   ...liveness,

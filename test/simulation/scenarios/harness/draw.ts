@@ -9,7 +9,15 @@ import type { Step, StepKind } from './steps'
 /** The kinds of steps that are drawn at random. Each `brokerStop` brings its `brokerStart`. */
 export type Drawn = Exclude<
   StepKind,
-  'setClock' | 'blackhole' | 'brokerStart' | 'emptyMetadata' | 'recreateTopic' | 'deploy' | 'quiet' | 'lockOut'
+  | 'setClock'
+  | 'blackhole'
+  | 'brokerStart'
+  | 'emptyMetadata'
+  | 'recreateTopic'
+  | 'deploy'
+  | 'quiet'
+  | 'lockOut'
+  | 'storeFault'
 >
 
 /** The requests that `lose` picks from. Those of a round count double, because a member sends few of them. */

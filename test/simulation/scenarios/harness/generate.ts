@@ -230,9 +230,26 @@ function mixedSteps(random: Random, config: Config, options: RandomOptions): Ste
     Object.assign(batch, { records: 1 })
     start(batch.at + 500)
   }
+  if (faults === 'all' && random.chance(0.25)) addStoreFault(steps, random, config)
   // After a fault, kafkajs' loop does not reliably tell when a membership has ended.
   if (plansOnly && faults === 'all') config.callbacks = { assigned: config.callbacks.assigned ?? 0 }
   return steps
+}
+
+/** From some step on, onPartitionsAssigned throws or hangs, perhaps for longer than its retries or maxPollIntervalMs. */
+function addStoreFault(steps: Step[], random: Random, config: Config) {
+  const how = random.pick(['throws', 'throws', 'hangs'] as const)
+  const ms = Math.round(random.chance(0.5) ? random.logUniform(100, 10_000) : random.between(10_000, 70_000))
+  config.callbacks.assigned ??= random.pick([0, 20])
+  if (how === 'hangs' && random.chance(0.5))
+    config.options = { ...config.options, maxPollIntervalMs: 2 * config.sessionTimeout }
+  steps.push({
+    at: random.pick(steps).at,
+    do: 'storeFault',
+    how,
+    ms,
+    ...(random.chance(0.4) && { part: random.int(0, 99) }),
+  })
 }
 
 /** A new version reads one more topic. It comes with the scenario's deploy, or else by restarts, the oldest member first. */

@@ -152,6 +152,9 @@ export class Pod extends Member {
       ...this.sim.callbacks.of(this, config.callbacks, (what, keys, ms) => {
         this.inCallback.add(clock.now, clock.now + ms)
         if (ms >= this.sim.callbackTimeoutMs) this.faults.add(clock.now, clock.now + ms)
+        const limitMs = config.options.maxPollIntervalMs ?? Infinity
+        if (what === 'assigned' && ms > limitMs)
+          clock.at(clock.now + limitMs, null, 3, () => this.sim.sessions.mayLose(this))
         if (what === 'assigned' && config.seeksBack) for (const key of keys) this.seekBack(key)
       }),
       plansOnly: this.spec.plansOnly,

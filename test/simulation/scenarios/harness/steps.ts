@@ -159,6 +159,13 @@ const steps = {
     member.handlers.failsUntil = sim.clock.now + ms
     sim.fault(member, ms)
   }),
+  /** For `ms`, each member's onPartitionsAssigned throws or hangs: at the partition `part`, or without one at all. */
+  storeFault(sim, { how, ms, part }: { how: 'throws' | 'hangs'; ms: number; part?: number }) {
+    const key = part === undefined ? undefined : at(sim.cluster.partitions, part)?.key
+    sim.log(`the store ${how} at ${key ?? 'all partitions'} for ${ms} ms`)
+    sim.callbacks.breakStore({ how, key, until: sim.clock.now + ms })
+    sim.fault(undefined, ms)
+  },
 
   // ---- Network faults
 
