@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals'
+import { describe, expect, test } from '@jest/globals'
 import { plan } from './index'
 import { expectValid } from './testing/expect-best-plan'
 import { assignments, group, type Members, namesOf, readClaim, type Topics, text } from './testing/notation'
@@ -75,6 +75,27 @@ test('of two members that expect the same partitions, the one of the newer gener
 test('a successor that is stopped itself gives way to the next', () => {
   const m = { leaving: true, incoming: claims('t-0..5') }
   expect(outcome({ a: leaving('t-0..5'), m, n: fresh })).toBe('a: t-0,1,2,3,4,5 | m: | n: (t-0,1,2,3,4,5)')
+})
+
+describe('in a deploy that drops a topic', () => {
+  const topics = { t: 3, u: 3 }
+  const [a, b, c] = [leaving('t-0 u-0'), old('t-1 u-1', { warmsUp: true }), old('t-2 u-2', { warmsUp: true })]
+  const n = { ...fresh, topics: ['t'] }
+
+  test('a leaving member keeps that topic until it has a successor, and then gives it to an old member', () => {
+    expect(outcome({ a, b, c }, topics)).toBe('a: t-0 u-0 | b: t-1 u-1 | c: t-2 u-2')
+    expect(outcome({ a, b, c, n }, topics)).toBe('a: t-0 u-0 | b: t-1 u-1(u-0) | c: t-2 u-2 | n: (t-0 t-1)')
+  })
+
+  test('if that member is stopped during the warm-up, another one takes its place', () => {
+    const stopped = { ...b, ...warming('u-0', 'u-0'), leaving: true }
+    const result = round({ a, b: stopped, c, n: { ...n, ...warming('t-0', 't-0') } }, topics)
+    expect(text(result.incoming('c'))).toBe('u-0')
+  })
+
+  test('the last old member reads that topic until it stops', () => {
+    expect(outcome({ a: leaving('t-0..2 u-0..2'), n }, topics)).toBe('a: t-0,1,2 u-0,1,2 | n: (t-0,1,2)')
+  })
 })
 
 test('incoming partitions that do not exist are ignored', () => {

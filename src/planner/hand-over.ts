@@ -22,7 +22,7 @@ export function* planHandOvers({ group, claims, racks }: Input, evenTopics: bool
   const { members } = group
   const { owner, readyFor, hasIncoming } = readIncoming(group, claims)
   yield
-  const { planned, successors, waiting, leaving } = planSuccession(group, racks, owner)
+  const { planned, successors, waiting, leaving } = planSuccession({ group, claims, racks }, owner)
   yield
   // A revoked partition that was announced to another member counts as that member's already.
   const revoking = new Set([...claims.revoking].filter(p => owner[p] === claims.owner[p]))
@@ -94,14 +94,16 @@ interface Peer extends Pick<PlanMember, 'version' | 'waiting' | 'leaving'> {
 type Relation = (next: Peer, old: Peer) => boolean
 const isSameKind: Relation = (next, old) => next.kind === old.kind
 const differInVersion: Relation = (next, old) => Boolean(next.version && old.version) && next.version !== old.version
+const hasJustStarted: Relation = next => next.waiting === true
 const longestWaitingFirst = (a: Peer, b: Peer) => a.waitingSince - b.waitingSince
 const indexesIn = (peers: Iterable<Peer>) => Array.from(peers, ({ index }) => index).sort((a, b) => a - b)
 
 /**
  * Decides which member succeeds which, and who waits. Gives each successor its predecessor's entries in `owner`. The
- * partitions are then balanced among the `planned` members. A leaving member is not among them, and keeps what it has.
+ * partitions are then balanced among the `planned` members. A leaving member is not among them. It keeps what it has
+ * until it has a successor, and after that what no planned member subscribes to.
  */
-function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: Int32Array) {
+function planSuccession({ group, claims, racks }: Input, owner: Int32Array) {
   const topicOf = topicsByPartition(group)
   const { all, unowned } = readPeers(group, racks, owner)
   const unownedTopics = [...new Set(unowned.map(p => topicOf[p]!))]
@@ -110,7 +112,9 @@ function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: I
   /** The members that own partitions and have no successor, and those that own nothing and succeed nobody. */
   const owners = new Set(all.filter(peer => peer.share.length > 0))
   const free = new Set(all.filter(peer => !peer.leaving && !owners.has(peer)).sort(longestWaitingFirst))
+  /** The successors that this round names. `successorOf` has those of earlier rounds too. */
   const successors = new Set<number>()
+  const successorOf = earlierSuccessors(all, claims.owner)
 
   const canTake: Relation = (next, old) => old.share.some(p => next.topics.has(topicOf[p]!))
   /** The new members that still wait, and for which an owner of another version `fits`. */
@@ -121,7 +125,7 @@ function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: I
   // Finds each leaving member a successor that `fits`: one of another version, or else one that has just started. An
   // idle member of the same version is no successor, because the deploy is about to stop it too.
   const replaceLeaving = (fits: Relation) => {
-    for (const qualifies of [differInVersion, (next: Peer) => next.waiting === true])
+    for (const qualifies of [differInVersion, hasJustStarted])
       for (const old of leaving) {
         const successor = owners.has(old) && [...free].find(next => qualifies(next, old) && fits(next, old))
         if (!successor) continue
@@ -129,6 +133,7 @@ function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: I
         owners.delete(old)
         free.delete(successor)
         successors.add(successor.index)
+        successorOf.set(old, successor)
       }
   }
 
@@ -151,6 +156,7 @@ function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: I
   const waiting = waitingFor(canTake)
   const planned = new Set(all.filter(peer => !peer.leaving))
   for (const peer of waiting) planned.delete(peer)
+  for (const p of leftOver(successorOf, [...planned], topicOf)) owner[p] = nobody
   // If no planned member subscribes to an unowned partition, plan the waiting members that do, else the leaving ones.
   const stillOwning = leaving.filter(peer => owners.has(peer))
   for (const t of unownedTopics) {
@@ -160,6 +166,29 @@ function planSuccession(group: NumberedGroup, racks: Racks | undefined, owner: I
   }
   const stillWaiting = indexesIn(waiting.filter(peer => !planned.has(peer)))
   return { planned: new Set(indexesIn(planned)), successors, waiting: stillWaiting, leaving: indexesIn(leaving) }
+}
+
+/** Maps each leaving member to the new one to which some of its partitions are on their way. */
+function earlierSuccessors(all: readonly Peer[], presentOwner: Int32Array): Map<Peer, Peer> {
+  const successorOf = new Map<Peer, Peer>()
+  for (const next of all)
+    for (const p of next.share) {
+      if (presentOwner[p] === next.index) continue
+      const old = all[presentOwner[p]!]
+      if (old?.leaving && (differInVersion(next, old) || hasJustStarted(next, old))) successorOf.set(old, next)
+    }
+  return successorOf
+}
+
+/**
+ * Returns the partitions of leaving members to which their successors do not subscribe, but a member that stays does.
+ * If a leaving member kept those, it would wait in vain.
+ */
+function leftOver(successorOf: ReadonlyMap<Peer, Peer>, staying: readonly Peer[], topicOf: Int32Array): number[] {
+  const subscribes = ({ topics }: Peer, p: number) => topics.has(topicOf[p]!)
+  return [...successorOf].flatMap(([old, next]) =>
+    old.share.filter(p => !subscribes(next, p) && staying.some(peer => subscribes(peer, p))),
+  )
 }
 
 function readPeers({ members, classes }: NumberedGroup, racks: Racks | undefined, owner: Int32Array) {

@@ -196,7 +196,7 @@ export class HandOver {
       return `The successor is still warming up, and gets ${partitions} before it is ready. Make onWarmUp faster, or ${raise}`
     if (this.group.partitions.assigned.length === 0)
       return `The successor is ready, but a handler call, a commit, onPartitionsRevoked or the last round has not ended. If that is usual, ${raise}`
-    return `No successor has taken ${partitions}. That is expected when the group shrinks. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member before the old one stops, or ${raise}`
+    return `No successor has taken ${partitions}. That is expected when the group shrinks, or the new version has dropped their topic. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member before the old one stops, or ${raise}`
   }
 
   /** Why this member cannot hand its partitions over, if that is known without asking. */
