@@ -14,15 +14,16 @@ const [file, mode] = process.argv.slice(2)
 const text = readFileSync(file!, 'utf8')
 const group: Group = JSON.parse(text)
 const print = (value: unknown) => new Promise(resolve => process.stdout.write(`${JSON.stringify(value)}\n`, resolve))
+const requestOf = ({ topics, replicaRacks, members }: Group) => ({ topics: replicaRacks ?? topics, members })
 
 async function assignment() {
-  const result = plan({ ...group, strategy: 'sticky' })
+  const result = plan({ ...requestOf(group), strategy: 'sticky' })
   await print(Object.fromEntries(result.memberIds.map(id => [id, partitionsByTopic(result.assignment(id))])))
 }
 
 async function time() {
   for (;;) {
-    const request = { ...JSON.parse(text), strategy: 'cooperative-sticky' }
+    const request = { ...requestOf(JSON.parse(text)), strategy: 'cooperative-sticky' } as const
     // Collect garbage before the clock starts. Use a minor collection, as a full one makes V8 discard compiled code.
     if (process.env.COLLECT_GARBAGE) global.gc?.({ type: 'minor' })
     const start = performance.now()
@@ -32,12 +33,17 @@ async function time() {
 }
 
 async function leader() {
-  const members = group.members.map(({ memberId, topics, owned, generation }) => {
+  const members = group.members.map(({ memberId, topics, owned, generation, rackId = null }) => {
     const ownedPartitions = Object.entries(owned).map(([topic, partitions]) => ({ topic, partitions }))
-    const bytes = encodeSubscription({ topics, ownedPartitions, generationId: generation ?? -1 })
+    const bytes = encodeSubscription({ topics, ownedPartitions, generationId: generation ?? -1, rackId })
     return { memberId, memberMetadata: Buffer.from(bytes) }
   })
-  const found = new Map(Object.entries(group.topics).map(([name, partitions]) => [name, new Array(partitions)]))
+  const found = new Map(
+    Object.entries(group.topics).map(([name, partitions]) => [
+      name,
+      group.replicaRacks?.[name] ?? new Array(partitions),
+    ]),
+  )
   const topics = { read: async () => ({ found, failed: new Map() }) }
   const reporter = { warn: assert.fail, warnOnce: assert.fail, error: assert.fail, forget() {} }
   const never = { wasAdded: () => false, isNew: () => false }
