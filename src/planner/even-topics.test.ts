@@ -15,17 +15,10 @@ const isEven = (counts: readonly number[]) => Math.max(...counts) - Math.min(...
 const randomRack = ({ pick }: Random) => pick(['r0', 'r0', 'r0', 'r1', 'r1', null])
 const randomTopic = ({ pick }: Random, size: number) => times(size, () => times(2, () => pick(['r0', 'r1', 'r2'])))
 
-/** Whether the members' shares of a topic are even, within each rack if racks matter. */
-const areEvenShares = ({ members, racksMatter }: OracleGroup, shares: readonly number[]) =>
-  members.every(({ rackId }) => isEven(shares.filter((_, m) => !racksMatter || members[m]!.rackId === rackId)))
-
 function hasEvenTopics(group: OracleGroup, solution: Solution): boolean {
   return [...group.members[0]!.topics].every(topic => {
     const owners = solution.filter((_, p) => group.partitions[p]!.topic === topic)
-    return areEvenShares(
-      group,
-      group.members.map(member => owners.filter(owner => owner === member).length),
-    )
+    return isEven(group.members.map(member => owners.filter(owner => owner === member).length))
   })
 }
 
@@ -44,7 +37,7 @@ function lowestCost(group: OracleGroup, costOf: (p: number, member: OracleMember
           state.shares.with(m, state.shares[m]! + 1),
         ]
         if (totals[m]! > Math.ceil(partitions.length / members.length)) return
-        if (endsTopic && !areEvenShares(group, shares)) return
+        if (endsTopic && !isEven(shares)) return
         const reached = { totals, shares: endsTopic ? none : shares, cost: state.cost + costOf(p, member) }
         const key = `${totals} ${reached.shares}`
         if (reached.cost < (next.get(key)?.cost ?? Infinity)) next.set(key, reached)
@@ -70,14 +63,14 @@ function lopsided(random: Random, hasRacks: boolean, size: number, partitions: n
   return group(Object.fromEntries(topics), Object.fromEntries(members), 'cooperative-sticky')
 }
 
-/** Asserts that the plan is even at no cost in totals or racks, and that a second round completes it. */
+/** Asserts that the plan has even totals and even topics, and that a second round completes it. */
 function expectEvenInTwoRounds(request: PlanRequest) {
   const group = readOracleGroup(request)
   const [first, plain] = [plan(request), plan({ ...request, evenTopics: false })]
   const [solution, plainSolution] = [expectValid(group, first), expectValid(group, plain)]
   const { loads, rackMismatches, moves } = scoreOf(group, solution)
   ok(isEven(loads) && hasEvenTopics(group, solution))
-  deepEqual([rackMismatches, moves], [plain.report.rackMismatches, first.report.minimumMoves])
+  deepEqual([rackMismatches, moves], [first.report.rackMismatches, first.report.minimumMoves])
   const isEvened = !hasEvenTopics(group, plainSolution)
   if (!isEvened) deepEqual([solution, first.reasons()], [plainSolution, plain.reasons()])
 
@@ -90,7 +83,7 @@ function expectEvenInTwoRounds(request: PlanRequest) {
 }
 
 test.each([false, true])(
-  'no even plan has fewer moves, and a plan that is even stays as it is; racks: %s',
+  'no even plan has fewer rack mismatches or moves, and a plan that is even stays as it is; racks: %s',
   hasRacks => {
     const random = seededRandom()
     let evened = 0
@@ -105,10 +98,10 @@ test.each([false, true])(
       if (!isEvened) continue
       evened++
       const revoked = request.members.flatMap(member => namesOf(member.revoked))
-      // By priority: rack mismatches, moves and, without racks, partitions that stay although they are being revoked.
+      // By priority: rack mismatches, moves, and partitions that stay although they are being revoked.
       const costOf = (p: number, member: OracleMember) => {
         const partition = group.partitions[p]!
-        const staying = Number(!hasRacks && revoked.includes(partition.name))
+        const staying = Number(revoked.includes(partition.name))
         return (isMismatch(group, partition, member) ? 10_000 : 0) + (partition.owner === member ? staying : 100)
       }
       const cost = solution.reduce((sum, member, p) => sum + costOf(p, member), 0)
@@ -147,18 +140,21 @@ test('a large group in three racks that had only even totals needs no third roun
 })
 
 test('evening out a few members of a large rack-aware group moves nothing else', () => {
-  // Each rack reads ten topics of its own. That is even, although every partition has a replica in a second rack.
-  const topics = times(30, t => [`t${t}`, times(200, () => [`r${t % 3}`, `r${(t + 1) % 3}`])])
-  // A member has two partitions of each, but the first two members of a rack have three and one, in turns.
-  const firstOf = (place: number, i: number) => (place === 1 ? 1 + 2 * (i % 2) : 2 * place)
+  // A member has two partitions of each topic, but the first two members have three and one, in turns.
+  const ownerOf = (t: number, p: number) => (p === 1 + (t % 2) ? 1 - (t % 2) : p >> 1)
+  const topics = times(30, t => [`t${t}`, times(600, p => [`r${(p >> 2) % 3}`, `r${((p >> 2) + 1) % 3}`])])
+  const ids = times(600, p => p)
   const members = times(300, m => {
-    const owned = times(10, i => {
-      const [from, to] = [firstOf(Math.floor(m / 3), i), firstOf(Math.floor(m / 3) + 1, i)]
-      return { topic: `t${3 * i + (m % 3)}`, partitions: times(to - from, p => from + p) }
-    })
-    return [`m${m}`, { owned, rackId: `r${m % 3}` }]
+    const owned = times(30, t => ({ topic: `t${t}`, partitions: ids.filter(p => ownerOf(t, p) === m) }))
+    return [`m${m}`, { owned, rackId: `r${(m >> 1) % 3}` }]
   })
   expect(plan(group(Object.fromEntries(topics), Object.fromEntries(members))).report.moved).toBe(30)
+})
+
+test('topics that are confined to a rack are read from other racks too, unless evenTopics is false', () => {
+  const request = group({ t: [['x'], ['x']], u: [['y'], ['y']] }, { a: { rackId: 'x' }, b: { rackId: 'y' } })
+  expect(assignments(plan(request))).toEqual({ a: 't-0 u-0', b: 't-1 u-1' })
+  expect(assignments(plan({ ...request, evenTopics: false }))).toEqual({ a: 't-0,1', b: 'u-0,1' })
 })
 
 test('with different subscriptions or one topic, evenTopics changes nothing', () => {

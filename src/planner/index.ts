@@ -3,7 +3,6 @@ import { describeValue } from '../option-checks'
 import { type Claims, readClaims } from './claims'
 import { fold, readCoPartitioning, unfold } from './co-partitioning'
 import { findUneven } from './even-topics'
-import { makeGrid } from './grid'
 import { affectsHandOvers, planHandOvers } from './hand-over'
 import { type NumberedGroup, numberGroup } from './numbered-group'
 import { NumberedPlan } from './numbered-plan'
@@ -31,9 +30,9 @@ export const planInSlices = (request: PlanRequest, pause: () => Promise<void>): 
 /** Returns the topics that the members' claims share out less evenly than `PlanRequest.evenTopics` demands. */
 export function unevenTopics(request: PlanRequest): string[] {
   const together = readCoPartitioning(request)
-  const { group, claims, racks } = runAtOnce(read(fold(request, together)))
+  const { group, claims } = runAtOnce(read(fold(request, together)))
   if (!hasOneSubscription(group)) return []
-  return runAtOnce(findUneven(group, makeGrid(group, racks), claims.owner)).flatMap(name => together.get(name) ?? name)
+  return runAtOnce(findUneven(group, claims.owner)).flatMap(name => together.get(name) ?? name)
 }
 
 const hasOneSubscription = ({ classes }: NumberedGroup) => classes.length === 1

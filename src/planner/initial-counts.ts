@@ -1,21 +1,10 @@
 import { findCandidates } from './candidates'
+import type { Costs } from './costs'
 import type { Grid } from './grid'
 import type { Levels } from './levels'
 import { MemberCounts } from './member-counts'
 import type { Shares } from './shares'
 import { forEach, type Work } from './work'
-
-/**
- * The weights in the cost that the sticky strategy minimises. A rack mismatch weighs most, then a move, then an uneven
- * spread of a topic. To favour an even spread, a member's first partition of a topic costs 1, its second 3, its third
- * 5, and so on. So splitting four partitions 2 + 2 costs 8, and splitting them 3 + 1 costs 10.
- */
-export interface Costs {
-  /** The discount for a partition that stays with its owner. It exceeds anything that a more even spread can save. */
-  readonly keep: number
-  /** The extra cost of a partition without a replica in the member's rack. It exceeds all that fewer moves can save. */
-  readonly offRack: number
-}
 
 export interface InitialCounts {
   /** For each row (a topic or part of one, see `Grid`), the partitions left. Negative if members took too many. */

@@ -65,7 +65,7 @@ export function* reportOn(strategy: string, outcome: Outcome, isOptimal: boolean
   const withheld = sum(withheldFrom)
   const moved = plan.length - sum(kept) - withheld
   const underWay = handOvers && reportOnHandOvers(group, plan, handOvers)
-  const isSpreadOptimal = isOptimal && !handOvers && claims.revoking.size === 0 && !(racks && outcome.evened?.().length)
+  const isSpreadOptimal = isOptimal && !handOvers && claims.revoking.size === 0
   return {
     strategy,
     members: members.length,

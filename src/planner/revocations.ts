@@ -15,11 +15,14 @@ export function standByRevocations(
   swaps: 'any topic' | 'same topic',
 ): Int32Array {
   const { owner, revoking } = claims
-  /** For each member, the partitions that it is revoking, and that the plan would leave with it. */
-  const kept = new Map<number, number[]>()
-  for (const p of revoking) if (plan[p] === owner[p]) append(kept, owner[p]!, p)
-  if (kept.size === 0) return plan
+  if (revoking.size === 0) return plan
   const topicOf = topicsByPartition(group)
+  /** Two partitions can be swapped only if they have the same key. */
+  const keyOf = (p: number) => (swaps === 'same topic' ? owner[p]! * group.topics.length + topicOf[p]! : owner[p]!)
+  /** The partitions that are being revoked, and that the plan would leave with their owners. */
+  const kept = new Map<number, number[]>()
+  for (const p of revoking) if (plan[p] === owner[p]) append(kept, keyOf(p), p)
+  if (kept.size === 0) return plan
   const topicsOf = new Map<number, ReadonlySet<number>>()
   for (const { topics, members } of group.classes) {
     const subscribed = new Set(topics)
@@ -28,10 +31,10 @@ export function standByRevocations(
   const mismatch = (m: number, p: number) => Number(racks !== undefined && isOffRack(racks, m, p))
   for (let p = 0; p < plan.length; p++) {
     const [from, to] = [owner[p]!, plan[p]!]
-    const candidates = from === to || revoking.has(p) ? [] : (kept.get(from) ?? [])
+    const candidates = from === to || revoking.has(p) ? [] : (kept.get(keyOf(p)) ?? [])
     const i = candidates.findIndex(
       other =>
-        (swaps === 'same topic' ? topicOf[other] === topicOf[p] : topicsOf.get(to)!.has(topicOf[other]!)) &&
+        topicsOf.get(to)!.has(topicOf[other]!) &&
         mismatch(from, p) + mismatch(to, other) <= mismatch(to, p) + mismatch(from, other),
     )
     if (i < 0) continue

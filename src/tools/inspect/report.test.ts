@@ -159,6 +159,13 @@ test('names uneven topics although the totals are even', async () => {
   expect(text).toContain('evens out u\n')
 })
 
+test('names a topic that is uneven between racks', async () => {
+  const a = { topics: ['t', 'u'], assigned: { t: [0, 1, 2], u: [0] }, rackId: 'r0' }
+  const b = { topics: ['t', 'u'], assigned: { t: [3], u: [1, 2, 3] }, rackId: 'r1' }
+  fakeCluster({ t: 4, u: 4 }, groupOf({ a, b }))
+  expect(await textOf('--reasons')).toContain('Uneven      topic t: 1 to 3 partitions per member\n')
+})
+
 test('--even-topics false judges and predicts by the totals', async () => {
   fakeCluster({ t: 4, u: 4 }, lopsided())
   const { group, whatIf } = await inspectJson('--even-topics false --reasons')

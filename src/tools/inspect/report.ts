@@ -77,16 +77,14 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
   const stray = members.flatMap(({ memberId, stray }) =>
     stray.length > 0 ? { memberId, partitions: partitionsByTopic(stray) } : [],
   )
-  const byTotals = { strategy: 'sticky', topics: specs, members, evenTopics: false } as const
-  // Racks play no part in the best totals, but they decide among which members a topic has to be even.
-  const inRacks = members.map((member, m) => ({ ...member, rackId: group.members[m]!.subscription.rackId }))
-  const byTopics = { ...byTotals, members: inRacks, evenTopics }
-  const uneven = unevenTopics(byTopics).map(topic => {
+  // The members' racks are left out, as they change neither the best totals nor the shares of an even topic.
+  const request = { strategy: 'sticky', topics: specs, members } as const
+  const uneven = unevenTopics(request).map(topic => {
     const counts = shares.map(share => sizeOf(share.filter(list => list.topic === topic)))
     return { topic, min: Math.min(...counts), max: Math.max(...counts) }
   })
   const evensTopics = evenTopics && uneven.length > 0
-  const best = plan(evensTopics ? byTopics : byTotals).report
+  const best = plan({ ...request, evenTopics: evensTopics }).report
   const lists = [...new Set(readCoPartitioning({ topics: specs, members }).values())]
   return {
     /** The lowest and highest partition count among members that subscribe to an existing topic. */

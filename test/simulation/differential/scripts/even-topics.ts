@@ -1,4 +1,4 @@
-// Tests of a deploy that adds a topic, of which the first new member is at first the only subscriber.
+// Tests of a deploy that adds a topic, of which the first new member is at first the only subscriber, or drops one.
 import type { AssignorOptions } from '../../../../src'
 import type { Service } from '../../driver/service'
 import { partitionsOf } from '../../kafka/protocol'
@@ -50,11 +50,34 @@ const addsTopic = (optionsOf: OptionsOf, setup?: Setup) =>
     sim.expect({ crashes: 0 })
   })
 
+const dropsTopic = (options: AssignorOptions) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 12 })
+    const { all } = await fourPods(sim, (_, version) => ({ ...options, version }))
+    const outcomes = []
+    for (const old of all) {
+      const next = sim.service({ assignor: { ...options, version: '2' } })
+      await next.consumer.connect()
+      await next.consumer.subscribe({ topics: ['payments', 'refunds'] })
+      await next.run()
+      outcomes.push((await old.assignor!.handOver()).outcome)
+      await old.consumer.disconnect()
+    }
+    await sleep(30_000)
+    sim.check('outcomes', outcomes, ['complete', 'complete', 'complete', 'timeout'])
+    for (const topic of ['payments', 'refunds']) sim.check(topic, sharesOf(sim, topic), [3, 3, 3, 3])
+    sim.expect({ crashes: 0 })
+  })
+
 const asStatic = (pod: number) => ({ groupInstanceId: `pod-${pod}` })
 
 export default {
   'a topic that a deploy adds is spread evenly': addsTopic(() => ({})),
   'a topic that a deploy adds is spread evenly with hand-overs': addsTopic((_, version) => ({ version })),
+  'a topic that a deploy adds is spread evenly over racks': addsTopic(
+    (pod, version) => ({ version, rackId: `rack${pod % 3}` }),
+    { brokers: 3, racks: 3 },
+  ),
   'a topic that a deploy adds is spread evenly over static members': addsTopic(asStatic),
   'a topic that a deploy adds is spread evenly over eager static members': addsTopic(asStatic, { assigner: 'sticky' }),
 
@@ -90,6 +113,11 @@ export default {
       sim.check('rounds', sim.group.generation - generation, 0)
     },
   ),
+
+  'in a deploy that drops a topic, only the last old member waits in vain': dropsTopic({}),
+  'in a deploy that drops a topic, only the last old member waits in vain, with onWarmUp': dropsTopic({
+    onWarmUp: () => sleep(500),
+  }),
 
   'with plansOnly, the evenTopics of the leader decides on a topic that a deploy adds': leaderDecides(true, [2, 2]),
   'with plansOnly, a leader without evenTopics leaves a topic that a deploy adds': leaderDecides(false, [0, 4]),

@@ -161,8 +161,8 @@ export class Assignments {
     const owners = this.owners()
     const members = all.map(entry => {
       const keys = partitionsOf(entry.assignment).filter(key => sim.exists(key))
-      const { topics, spec } = sim.memberOf(entry.id)
-      return { name: nameOf(entry), keys, load: this.unitsIn(keys), topics, rack: spec.rack ?? '' }
+      const { topics } = sim.memberOf(entry.id)
+      return { name: nameOf(entry), keys, load: this.unitsIn(keys), topics }
     })
     for (const { name, keys, topics } of members)
       for (const key of keys) {
@@ -189,14 +189,12 @@ export class Assignments {
       : `unbalanced: ${members.map(({ load }) => load)}`
   }
 
-  /** Names a topic of which two members in one rack have shares that differ by more than one. Null if there is none. */
-  private unevenTopic(members: { keys: string[]; rack: string }[]) {
-    for (const peers of groupBy(members, ({ rack }) => rack).values()) {
-      const counts = peers.map(({ keys }) => this.unitsByTopic(keys))
-      for (const topic of this.sim.cluster.topics.keys()) {
-        const shares = counts.map(each => each.get(topic) ?? 0)
-        if (Math.max(...shares) - Math.min(...shares) > 1) return `${topic} is uneven: ${shares}`
-      }
+  /** Names a topic of which two members have shares that differ by more than one. Null if there is none. */
+  private unevenTopic(members: { keys: string[] }[]) {
+    const counts = members.map(({ keys }) => this.unitsByTopic(keys))
+    for (const topic of this.sim.cluster.topics.keys()) {
+      const shares = counts.map(each => each.get(topic) ?? 0)
+      if (Math.max(...shares) - Math.min(...shares) > 1) return `${topic} is uneven: ${shares}`
     }
     return null
   }

@@ -1,0 +1,172 @@
+import { type EvenCosts, evenCostsFor } from './costs'
+import type { Grid } from './grid'
+import { type EdgeCost, MinCostFlow } from './min-cost-flow'
+import type { Shares } from './shares'
+import { forEach, type Work } from './work'
+
+/**
+ * Returns new counts for `Shares.planned`, with even totals and even topics. Among such counts the goals are, by
+ * priority: few rack mismatches, few moves, and moving the partitions that are being revoked already.
+ *
+ * @param members those that get partitions, in ascending order. Each subscribes to all rows of the grid.
+ */
+export function* evenCounts(
+  grid: Grid,
+  shares: Shares,
+  members: readonly number[],
+  revoking: ReadonlySet<number>,
+): Work<Int32Array> {
+  const topics = divideTopics(grid, members.length)
+  const network = new EvenNetwork(grid, shares, members, topics, revoking)
+  yield* forEach(topics, topic => (isSplit(topic) ? network.addSplitTopic(topic) : network.addWholeTopic(topic)))
+  network.addMembers(topics.reduce((sum, { extras }) => sum + extras, 0))
+  return yield* network.solve()
+}
+
+/** Each member gets `quotient` partitions of a topic, and `extras` of the members get one more. */
+interface Topic {
+  /** Its rows in the `Grid`: several if racks split it. */
+  readonly rows: readonly number[]
+  readonly quotient: number
+  readonly extras: number
+}
+
+const isSplit = ({ rows }: Topic) => rows.length > 1
+
+function divideTopics({ topic, start }: Grid, members: number): Topic[] {
+  const rowsOf: number[][] = []
+  for (let row = 0; row < topic.length; row++) (rowsOf[topic[row]!] ??= []).push(row)
+  return rowsOf.map(rows => {
+    const size = start[rows.at(-1)! + 1]! - start[rows[0]!]!
+    return { rows, quotient: Math.floor(size / members), extras: size % members }
+  })
+}
+
+/** The cost of an edge that carries no more than its entry in `MinCostFlow.owned`. */
+const limited = (cost: number): EdgeCost => ({ owned: cost, other: Number.POSITIVE_INFINITY, slope: 0 })
+const free = limited(0)
+
+/** The costs of the edges from a row to a member, for which each partition of that row costs at least `base`. */
+const ratesFrom = (base: number, { move, keepRevoked }: EvenCosts) => ({
+  kept: limited(base),
+  keptThoughRevoked: limited(base + keepRevoked),
+  moved: limited(base + move),
+  keptThenMoved: { owned: base, other: base + move, slope: 0 },
+})
+
+/**
+ * A network whose flows are exactly the plans with even topics and even totals. Partitions flow from left to right:
+ *
+ *     row ──any number──► portion ──at most 1──► member ──at most 1──► hub
+ *     supplies its        takes the topic's      takes an equal        takes the extras
+ *     partitions          quotient               part of all extras    that remain
+ *
+ * A *portion* is what one member gets of one topic. The first limit of 1 makes the topics even, and the second the
+ * totals. Only the edges that leave a row cost anything, so the cheapest flow is the best of these plans.
+ */
+class EvenNetwork {
+  private readonly solver: MinCostFlow
+  /** The nodes are, in order: rows, members, the hub, portions. */
+  private readonly firstMember: number
+  private readonly hub: number
+  private nextPortion: number
+  private nextEdge = 0
+  /** For each edge that leaves a row, the entry of `counts` to which its flow is added. -1 for the other edges. */
+  private readonly shareOfEdge: Int32Array
+  /** For each entry of `Shares.own`: how many partitions the member gets, and how many it is revoking already. */
+  private readonly counts: Int32Array
+  private readonly revoking: Int32Array
+  /** By the value of `Grid.offRack`. */
+  private readonly rates: readonly ReturnType<typeof ratesFrom>[]
+
+  constructor(
+    private readonly grid: Grid,
+    private readonly shares: Shares,
+    private readonly members: readonly number[],
+    topics: readonly Topic[],
+    revoking: ReadonlySet<number>,
+  ) {
+    const rows = grid.topic.length
+    const portions = topics.filter(isSplit).length * members.length
+    const mostEdges = shares.own.length + revoking.size + portions + members.length
+    this.firstMember = rows
+    this.hub = rows + members.length
+    this.nextPortion = this.hub + 1
+    this.solver = new MinCostFlow(this.nextPortion + portions, mostEdges)
+    this.shareOfEdge = new Int32Array(mostEdges)
+    this.counts = new Int32Array(shares.own.length)
+    this.revoking = new Int32Array(shares.own.length)
+    for (const p of revoking) this.revoking[shares.ofOwner[p]!]!++
+    const costs = evenCostsFor(rows, revoking.size)
+    this.rates = [ratesFrom(0, costs), ratesFrom(costs.offRack, costs)]
+  }
+
+  /** Adds the edges row → portion → member. */
+  addSplitTopic({ rows, quotient, extras }: Topic): void {
+    const { grid, shares, revoking } = this
+    const { surplus } = this.solver
+    for (const row of rows) surplus[row] = grid.start[row + 1]! - grid.start[row]!
+    this.members.forEach((m, i) => {
+      const portion = this.nextPortion++
+      surplus[portion] = -quotient
+      for (const row of rows) {
+        const share = shares.firstShare[m]! + row
+        const { keptThenMoved, keptThoughRevoked } = this.ratesOf(row, m)
+        this.addEdge(row, portion, shares.own[share]! - revoking[share]!, keptThenMoved, share)
+        if (revoking[share]! > 0) this.addEdge(row, portion, revoking[share]!, keptThoughRevoked, share)
+      }
+      if (extras > 0) this.addEdge(portion, this.firstMember + i, 1, free)
+    })
+  }
+
+  /** Adds the edges row → member. With one row the quotients leave no choice, so only the extras have to flow. */
+  addWholeTopic({ rows, quotient, extras }: Topic): void {
+    const { shares, revoking } = this
+    const row = rows[0]!
+    this.solver.surplus[row] = extras
+    this.members.forEach((m, i) => {
+      const share = shares.firstShare[m]! + row
+      this.counts[share] = quotient
+      if (extras === 0) return
+      const { kept, keptThoughRevoked, moved } = this.ratesOf(row, m)
+      const spare = shares.own[share]! - quotient
+      const cost = spare <= 0 ? moved : spare > revoking[share]! ? kept : keptThoughRevoked
+      this.addEdge(row, this.firstMember + i, 1, cost, share)
+    })
+  }
+
+  /** Adds the edges member → hub. `extras` is the sum over all topics. */
+  addMembers(extras: number): void {
+    const { surplus } = this.solver
+    surplus[this.hub] = -(extras % this.members.length)
+    for (let member = this.firstMember; member < this.hub; member++) {
+      surplus[member] = -Math.floor(extras / this.members.length)
+      this.addEdge(member, this.hub, 1, free)
+    }
+  }
+
+  *solve(): Work<Int32Array> {
+    yield* this.solver.solve()
+    return this.readCounts()
+  }
+
+  private readCounts(): Int32Array {
+    const { counts, shareOfEdge, solver } = this
+    for (let edge = 0; edge < this.nextEdge; edge++)
+      if (shareOfEdge[edge]! >= 0) counts[shareOfEdge[edge]!]! += solver.flow[edge]!
+    return counts
+  }
+
+  private ratesOf(row: number, m: number) {
+    const { offRack, first } = this.grid
+    return this.rates[offRack[first[this.shares.classOf[m]!]! + row]!]!
+  }
+
+  /** The first `count` partitions on the edge cost `cost.owned`. */
+  private addEdge(from: number, to: number, count: number, cost: EdgeCost, share = -1): void {
+    const edge = this.nextEdge++
+    this.shareOfEdge[edge] = share
+    this.solver.owned[edge] = count
+    this.solver.addEdge(edge, cost, from, to)
+  }
+}
