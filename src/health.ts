@@ -114,7 +114,7 @@ export class Health {
       standstillMs,
       ready: membership.isActive && membership.lastRound !== null,
       healthy: problem === null,
-      reason: problem ?? stall ?? lastingFailureOf(this.run) ?? membership.state,
+      reason: problem ?? stall ?? crashLoopOf(membership) ?? lastingFailureOf(this.run) ?? membership.state,
     }
   }
 
@@ -181,6 +181,12 @@ export class Health {
   private get longestFirst(): Standstill[] {
     return [...this.standstills.values()].sort((a, b) => a.since - b.since)
   }
+}
+
+/** The consumer stays healthy while it gives way, because one more restart would not help. */
+function crashLoopOf({ isActive, givesWayUntil }: Membership): string | null {
+  if (!isActive || now() >= givesWayUntil) return null
+  return `the process is in a crash loop, so the consumer stays out of its group for another ${seconds(givesWayUntil - now())}`
 }
 
 /** Describes a join or a commit that has been retried for longer than the session timeout; null if there is none. */

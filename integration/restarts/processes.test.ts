@@ -67,3 +67,23 @@ test('a member that is killed while its first JoinGroup waits is removed too', a
   await group.settled()
   expect(third.assignment).toEqual(first!.assignment)
 })
+
+test('a process in a crash loop stays out, so that another member reads its partitions, and can be stopped', async () => {
+  const stateDirectory = temporaryDirectory('host')
+  const group = await startGroup({ topics: { 'crash-loop': 4 }, consumer, options: { stateDirectory } })
+  const healthy = await group.addWith('healthy')
+  const partitionsOf = ({ assignment }: MemberProcess) => Object.values(assignment).flat().length
+  for (const death of [1, 2, 3]) {
+    const broken = await group.addWith('broken', { handlerDelayMs: consumer.sessionTimeout })
+    await until('that both have their share', () => [healthy, broken].every(each => partitionsOf(each) === 2))
+    await kill(broken, stateDirectory, `"earlyDeaths":${death}`)
+  }
+
+  const next = await group.addWith('broken')
+  await until('that the healthy member has all partitions', () => partitionsOf(healthy) === 4)
+  await next.stop()
+
+  const warnings = next.logs.filter(({ level }) => level === 'WARN').map(({ fields }) => fields)
+  expect([next.joins, warnings]).toMatchObject([[], [{ event: 'crash-loop', deaths: 3, removed: 1 }]])
+  await group.nothingLost()
+})

@@ -217,7 +217,7 @@ test('slow files delay a start and a stop only briefly, and only the first join 
   jest.spyOn(StateDirectory.prototype, 'close').mockImplementation(never)
   const { member, broker } = create({ stateDirectory: '/slow' })
   expect(await timed(member.start())).toEqual([undefined, patienceMs])
-  expect(keep.mock.calls.flat()).toEqual(
+  expect(keep.mock.calls.flat()).toMatchObject(
     [null, { generation: 1, partitions: t(0, 1) }].map(last => ({ memberId: 'a', last })),
   )
   broker.heartbeat.mockRejectedValueOnce(kafkaError('UNKNOWN_MEMBER_ID'))

@@ -187,11 +187,26 @@ export class Member {
   /** Gets a member id, for which any round then waits. A member that starts also replaces those that have died here. */
   private async getIdAndReplaceTheDead(): Promise<void> {
     const { membership, deadMembers } = this
-    await this.waits.forRequest(() => {
+    const [, mustGiveWay] = await this.waits.forRequest(() => {
       membership.enter('joining')
       const hasId = this.rounds.requestMemberId().then(() => deadMembers.leaveNote())
       return Promise.all([hasId, membership.lastRound ? null : deadMembers.replace(hasId)])
     })
+    if (!mustGiveWay) return
+    await this.giveWay()
+    await this.getIdAndReplaceTheDead()
+  }
+
+  /** Stays out of the group for as long as a process of stock kafkajs waits for its dead predecessor. */
+  private async giveWay(): Promise<void> {
+    const { membership, waits } = this
+    const { coordinator } = this.group
+    membership.giveWayUntil(now() + membership.config.sessionTimeout)
+    this.handOver.crashed()
+    coordinator.forgetGeneration()
+    // The round that shares out the dead member's partitions waits for this member's id, until that is given back.
+    await sendLeaveGroup(coordinator)
+    await waits.forInterruption(membership.givesWayUntil)
   }
 
   /** Takes part in one round, and applies its assignment. Returns the gained partitions, which are not yet consumed. */

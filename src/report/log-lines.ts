@@ -145,6 +145,12 @@ export function memberDiedLine(
   return { event: 'member-died', deadMember, removed: removed.length, partitions, message }
 }
 
+/** Builds the log line `crash-loop`, which takes the place of `member-died`. `deadMember` was the last of `deaths`. */
+export function crashLoopLine(deadMember: string, removed: readonly string[], deaths: number): LogLine {
+  const message = `${clients([deadMember])} is in a crash loop: it has died ${deaths} times in a row soon after its start. This process stays out of the group for sessionTimeout, so that the other members read its partitions`
+  return { event: 'crash-loop', deadMember, removed: removed.length, deaths, message }
+}
+
 /** Builds the log line of a consumer that has stopped: `away` if it `remains` in the group, otherwise `left`. */
 export function leftLine(gaveUp: number, remains: boolean): LogLine {
   const partitions = counted(gaveUp, 'partition')

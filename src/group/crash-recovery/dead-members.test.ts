@@ -10,6 +10,7 @@ import { Reporter } from '../../report/reporter'
 import type { Group } from '../membership'
 import { fakeGroup, fakeMember, kafkaError, pretend } from '../testing/fake-group'
 import { DeadMembers } from './dead-members'
+import { loopDeaths } from './early-deaths'
 import { type DeadNote, StateDirectory } from './state-directory'
 
 // A member joins without waiting for slow files. With fake timers these tests wait, however busy the machine is.
@@ -31,6 +32,8 @@ const claims = (generation: number, partitions: number[], topic = 'orders') => (
   generation,
   partitions: [{ topic, partitions }],
 })
+
+const firstLife = { clientId: expect.any(String), earlyDeaths: 1, keepsClientId: false }
 
 function dies(memberId: unknown, last: unknown) {
   const note = JSON.stringify({ memberId, last })
@@ -160,7 +163,10 @@ test('inherited claims are noted at once, and the newest win in whichever order 
   const notes = [2, 3, 1].map(generation => ({ memberId: `m${generation}`, last: claims(generation, [0], 't') }))
   const { deadMembers, keep, take, lines } = finding(notes)
   await deadMembers.replace(Promise.resolve())
-  expect([keep.mock.calls, take.mock.calls.length]).toEqual([[[{ memberId: 'new', last: notes[1]!.last }]], 1])
+  expect([keep.mock.calls, take.mock.calls.length]).toEqual([
+    [[{ memberId: 'new', last: notes[1]!.last, ...firstLife }]],
+    1,
+  ])
   expect(lines).toMatchObject([{ level: 'warn', fields: { deadMember: 'm3', removed: 3 } }])
 })
 
@@ -189,5 +195,28 @@ test('only a dynamic member with an id leaves a note', () => {
   const { keep } = finding([])
   for (const { group } of [fakeGroup(), fakeMember({ groupInstanceId: 'pod' }), fakeMember()])
     new DeadMembers(directory, group).leaveNote()
-  expect(keep.mock.calls).toEqual([[{ memberId: 'a', last: null }]])
+  expect(keep.mock.calls).toEqual([[{ memberId: 'a', last: null, ...firstLife }]])
 })
+
+test('a member prefers the claims that were left under its client id to newer ones', async () => {
+  const notes = [fakeGroup().reporter.clientId, 'other'].map((clientId, i) => ({
+    memberId: `m${i}`,
+    clientId,
+    last: claims(i, [i], 't'),
+  }))
+  const { deadMembers, subscription } = finding(notes)
+  await deadMembers.replace(Promise.resolve())
+  expect(subscription.last).toEqual(notes[0]!.last)
+})
+
+test.each([
+  [loopDeaths - 1, false],
+  [loopDeaths, true],
+  [String(loopDeaths), false],
+])(
+  'after %j early deaths, the last before any claims were noted, a member gives way: %s',
+  async (earlyDeaths, givesWay) => {
+    const { deadMembers } = finding([{ memberId: 'dead', last: null, earlyDeaths }])
+    expect(await deadMembers.replace(Promise.resolve())).toBe(givesWay)
+  },
+)

@@ -1,9 +1,10 @@
 import { isUnknownMember } from '../../cluster/failures'
 import { describeError } from '../../errors'
-import { memberDiedLine } from '../../report/log-lines'
+import { crashLoopLine, memberDiedLine } from '../../report/log-lines'
 import { within } from '../../timing'
 import type { Group } from '../membership'
 import type { LastAssignment } from '../subscription'
+import { type DeathRecord, EarlyDeaths, loopDeaths } from './early-deaths'
 import { remedyFor } from './note-folder'
 import { type DeadNote, StateDirectory } from './state-directory'
 
@@ -13,28 +14,39 @@ export const patienceMs = 500
 const removalMs = 2000
 /** How long the removal waits for the new id. A coordinator that issues none makes JoinGroup wait for the dead. */
 const memberIdMs = 1000
+/** How long a process in a crash loop waits to hear that it is alone. A round may be waiting for it meanwhile. */
+const describeMs = 2000
 
 /** What a member leaves behind if its process dies. */
-interface Note {
+interface Note extends DeathRecord {
   readonly memberId: string
   readonly last: LastAssignment | null
 }
 
 type Dead = Note & { readonly file: DeadNote }
 
+/** The ids of the dead that this member has `removed` from the group, and the note that it has taken. */
+interface Succession {
+  readonly removed: readonly string[]
+  readonly predecessor: Note | undefined
+}
+
 /**
  * A member that starts where another one of its group has died removes that one from the group, and claims its
  * partitions. The group would otherwise wait for the dead member's session timeout. Kafka accepts a LeaveGroup for any
  * member id, and `StateDirectory` has the proof of the death. Without a proof, and after any failure, nothing is done.
+ * A process in a crash loop claims nothing, or its partitions would never be read.
  */
 export class DeadMembers {
   private readonly notes: StateDirectory | undefined
+  private readonly earlyDeaths: EarlyDeaths
 
   constructor(
     stateDirectory: string | false,
     private readonly group: Pick<Group, 'coordinator' | 'subscription' | 'reporter'>,
   ) {
     const { coordinator, reporter } = group
+    this.earlyDeaths = new EarlyDeaths(reporter, () => this.leaveNote())
     if (stateDirectory === false) return
     this.notes = new StateDirectory(stateDirectory, coordinator.groupId, error =>
       reporter.warnOnce(
@@ -48,9 +60,11 @@ export class DeadMembers {
   /** Notes this member's id and last assignment for the process that starts here next. Call it whenever one of the two has changed. */
   leaveNote(): void {
     const { memberId, instanceId } = this.group.coordinator
-    const note: Note = { memberId, last: this.group.subscription.last }
+    const note: Note = { memberId, last: this.group.subscription.last, ...this.earlyDeaths.record }
     // A static member needs none: the coordinator itself replaces the member that has its instance id (KIP-345).
-    if (memberId && !instanceId) void this.notes?.keep(note)
+    if (!this.notes || !memberId || instanceId) return
+    this.earlyDeaths.startClock()
+    void this.notes.keep(note)
   }
 
   /**
@@ -58,24 +72,38 @@ export class DeadMembers {
    *
    * @param hasId resolves when this member has its id. A round waits for it from then on, so that the others do not
    * share out the dead member's partitions.
+   * @returns true if this process is in a crash loop. It then has no claims, and has to give way to the other members.
    */
-  async replace(hasId: Promise<unknown>): Promise<void> {
-    if (!this.notes) return
+  async replace(hasId: Promise<unknown>): Promise<boolean> {
+    if (!this.notes) return false
     const found = this.findDead()
     try {
       await within(hasId, memberIdMs)
     } catch {
       // The coordinator cannot be reached. The next attempt to join comes here again.
-      return
+      return false
     }
-    const replacing = found.then(dead => this.removeAndInherit(dead))
+    const replacing = found.then(dead => this.removeAndSucceed(dead))
     // The JoinGroup has to wait for the id in any case, so the limits count from then.
-    await hasId.catch(() => {})
-    if ((await within(found, patienceMs))?.length) await within(replacing, removalMs)
+    const [id] = await Promise.allSettled([hasId])
+    const inTime = (await within(found, patienceMs))?.length ? await within(replacing, removalMs) : undefined
+    if (inTime?.predecessor && id.status === 'fulfilled' && (await this.mustGiveWay())) {
+      const { predecessor, removed } = inTime
+      this.earlyDeaths.resetClock()
+      this.group.reporter.membersDied(
+        crashLoopLine(predecessor.memberId, removed, this.earlyDeaths.count),
+        removed.length,
+      )
+      return true
+    }
+    if (inTime) this.inherit(inTime)
+    else void replacing.then(late => this.inherit(late))
+    return false
   }
 
   /** Deletes the note of a member that has stopped. Never rejects. */
   async deleteNote(): Promise<void> {
+    this.earlyDeaths.resetClock()
     if (this.notes) await within(this.notes.close(), patienceMs)
   }
 
@@ -84,16 +112,35 @@ export class DeadMembers {
     return files.flatMap(file => (isNote(file.content) ? { ...file.content, file } : []))
   }
 
-  private async removeAndInherit(dead: readonly Dead[]): Promise<void> {
-    const { subscription, reporter } = this.group
-    if (dead.length === 0) return
+  private async removeAndSucceed(dead: readonly Dead[]): Promise<Succession> {
+    if (dead.length === 0) return { removed: [], predecessor: undefined }
     // Any dead member would hold up the round, so all of them go, also those that have yet to be restarted.
     const removals = dead.filter(({ file }) => !file.isLabelled).map(each => this.remove(each))
     const removed = (await Promise.all(removals)).flat()
-    const deadMember = await this.inherit()
-    if (removed.length === 0 && !deadMember) return
-    const claimed = subscription.subscribed(deadMember?.last?.partitions ?? [])
-    reporter.membersDied(memberDiedLine(deadMember?.memberId ?? removed[0]!, removed, claimed), removed.length)
+    return { removed, predecessor: await this.takeNote() }
+  }
+
+  /** Makes the predecessor's claims this member's own, unless it has claims by now, and logs what was done. */
+  private inherit({ removed, predecessor }: Succession): void {
+    const { subscription, reporter } = this.group
+    const last = predecessor?.last
+    const claimed = subscription.subscribed(last?.partitions ?? [])
+    if (last && claimed.length > 0 && !subscription.last)
+      subscription.rememberAssignment(last.generation, last.partitions)
+    if (predecessor) this.leaveNote()
+    if (removed.length + claimed.length === 0) return
+    reporter.membersDied(memberDiedLine(predecessor?.memberId ?? removed[0]!, removed, claimed), removed.length)
+  }
+
+  /** Whether this is a crash loop, and others could read instead. In doubt they can: stock kafkajs would wait too. */
+  private async mustGiveWay(): Promise<boolean> {
+    const { coordinator, reporter } = this.group
+    if (this.earlyDeaths.count < loopDeaths) return false
+    const described = coordinator.describeGroup().catch(error => {
+      reporter.featureUnavailable('DescribeGroups', error, 'a process in a crash loop stays out even if it is alone')
+    })
+    const group = await within(described, describeMs)
+    return !group || group.members.some(({ memberId }) => memberId !== coordinator.memberId)
   }
 
   /**
@@ -101,7 +148,7 @@ export class DeadMembers {
    * coordinator's address, and waits for a member to claim it. If the coordinator does not know the id, the note is left alone:
    * it may be from a group of the same name in another cluster.
    */
-  private async remove({ memberId, last, file }: Dead): Promise<string[]> {
+  private async remove({ memberId, last, earlyDeaths, file }: Dead): Promise<string[]> {
     const { coordinator, reporter } = this.group
     try {
       await coordinator.removeMember(memberId)
@@ -110,20 +157,25 @@ export class DeadMembers {
       if (!isUnknownMember(error)) reporter.featureUnavailable('LeaveGroup for a dead member', error, consequence)
       return []
     }
-    await (last?.partitions.length ? file.setLabel(coordinator.address) : file.take())
+    await (last?.partitions.length || earlyDeaths ? file.setLabel(coordinator.address) : file.take())
     return [memberId]
   }
 
-  /** Takes the newest claims that a removed member has left on this member's topics, unless it has claims already. */
-  private async inherit(): Promise<Note | undefined> {
-    const { coordinator, subscription } = this.group
-    const fits = ({ file, last }: Dead) =>
-      file.hasLabel(coordinator.address) && subscription.subscribed(last?.partitions ?? []).length > 0
-    const newestFirst = (await this.findDead()).filter(fits).sort((a, b) => b.last!.generation - a.last!.generation)
-    for (const dead of newestFirst) {
-      if (subscription.last || !(await dead.file.take())) continue
-      if (!subscription.last) subscription.rememberAssignment(dead.last!.generation, dead.last!.partitions)
-      this.leaveNote()
+  /**
+   * Takes the note of a removed member, unless this one has claims already: of those with claims on its topics, one with
+   * its client id, or else the newest. A process can die before it has noted its claims, so any early death will do too.
+   */
+  private async takeNote(): Promise<Note | undefined> {
+    const { coordinator, subscription, reporter } = this.group
+    const hasClaims = ({ last }: Dead) => subscription.subscribed(last?.partitions ?? []).length > 0
+    const fits = (dead: Dead) =>
+      dead.file.hasLabel(coordinator.address) && (dead.last?.partitions.length ? hasClaims(dead) : dead.earlyDeaths)
+    const rank = (dead: Dead) => 2 * Number(hasClaims(dead)) + Number(dead.clientId === reporter.clientId)
+    const generation = ({ last }: Dead) => last?.generation ?? -1
+    const bestFirst = (a: Dead, b: Dead) => rank(b) - rank(a) || generation(b) - generation(a)
+    for (const dead of (await this.findDead()).filter(fits).sort(bestFirst)) {
+      if (subscription.last || !this.earlyDeaths.maySucceed(dead) || !(await dead.file.take())) continue
+      this.earlyDeaths.succeed(dead)
       return dead
     }
     return undefined
@@ -133,8 +185,8 @@ export class DeadMembers {
 const isId = (value: unknown) => typeof value === 'number' && value === (value | 0) && value >= 0
 
 function isNote(value: unknown): value is Note {
-  const { memberId, last } = Object(value)
-  if (typeof memberId !== 'string' || memberId === '') return false
+  const { memberId, last, earlyDeaths = 0 } = Object(value)
+  if (typeof memberId !== 'string' || memberId === '' || !isId(earlyDeaths)) return false
   const isList = (list: unknown) => {
     const { topic, partitions } = Object(list)
     return typeof topic === 'string' && Array.isArray(partitions) && partitions.every(isId)

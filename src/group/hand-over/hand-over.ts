@@ -114,6 +114,11 @@ export class HandOver {
     return Math.min(config.sessionTimeout, Math.max(leavingSessionMs, 2 * longestBlockMs))
   }
 
+  /** Called if the member turns out to be the restart of a crashed process, and so is not new. */
+  crashed(): void {
+    this.isNew = false
+  }
+
   /** Called at each heartbeat. */
   checkHandlers(): void {
     if (this.departure && this.keepsFailing()) this.departure.end('failing')

@@ -7,6 +7,7 @@ import { type Assigner, type RunOptions, Service, type ServiceOptions } from '..
 import { Simulation, type SimulationOptions } from '../driver/simulation'
 import type { BatchOptions } from '../kafka/log'
 import { sleep } from '../runtime/clock'
+import { Host, place } from '../runtime/host'
 import type { Link } from '../runtime/network'
 import type { Deliberate } from './allowed'
 import { type Expected, range, sum, topic } from './helpers'
@@ -43,6 +44,7 @@ export class Testbed extends Simulation {
   /** What the test has measured, and what it expects of that. */
   readonly figures: Record<string, unknown> = {}
   readonly expected = new Map<string, Expected>()
+  private readonly sharedHost = new Host('shared')
 
   constructor(
     readonly setup: Setup,
@@ -166,6 +168,16 @@ export class Testbed extends Simulation {
   /** Creates and starts a consumer service. `run` is passed to `consumer.run()`, and `options` to `new Service()`. */
   start(run?: RunOptions, options?: ServiceOptions) {
     return this.service(options).start(run)
+  }
+  /** Starts a service in its own process, so that it can be killed. All such processes share a host. */
+  spawn(service: Service, run?: RunOptions): Promise<Service> {
+    place(service.process, this.sharedHost)
+    return new Promise(resolve => service.process.run(() => resolve(service.start(run))))
+  }
+  kill(service: Service) {
+    service.process.kill()
+    this.network.processDied(service.process)
+    this.recorder.killed(service)
   }
 
   /** Waits until `holds()` returns true. Resolves to the virtual ms that this took, or to Infinity after `limitMs`. */

@@ -4,6 +4,7 @@ import borrowing from './borrowing'
 import brokers from './brokers'
 import commits from './commits'
 import connections from './connections'
+import crashLoops from './crash-loops'
 import evenTopics from './even-topics'
 import examples from './examples'
 import failures from './failures'
@@ -47,6 +48,7 @@ export const scripts: Scripts = {
   ...rebalances,
   ...membership,
   ...staticMembers,
+  ...crashLoops,
   ...evenTopics,
   ...failures,
   ...connections,

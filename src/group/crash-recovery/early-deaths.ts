@@ -1,0 +1,62 @@
+import { timers } from '../../timing'
+
+/** A crash loop is so many deaths in a row, each within `earlyMs` of the start. */
+export const loopDeaths = 3
+const earlyMs = 60_000
+
+/** What a note says about the deaths before it. */
+export interface DeathRecord {
+  readonly clientId?: string
+  /** The number of early deaths in a row, should the note's process die now. */
+  readonly earlyDeaths?: number
+  /** True if the client id has outlasted a restart in this series, and so tells it from other processes of the host. */
+  readonly keepsClientId?: boolean
+}
+
+/** Counts the processes in a row that have died soon after their start. Each passes the count on in its note. */
+export class EarlyDeaths {
+  private predecessor: DeathRecord | undefined
+  private isYoung = true
+  private timer: NodeJS.Timeout | undefined
+
+  /** @param onChange called when this process has lived for long enough to end the series */
+  constructor(
+    private readonly client: { readonly clientId: string },
+    private readonly onChange: () => void,
+  ) {}
+
+  /** The number of early deaths in a row before this process. */
+  get count(): number {
+    return this.predecessor?.earlyDeaths ?? 0
+  }
+
+  get record(): DeathRecord {
+    const { clientId } = this.client
+    if (!this.isYoung) return { clientId }
+    return { clientId, earlyDeaths: this.count + 1, keepsClientId: this.predecessor?.clientId === clientId }
+  }
+
+  /** Whether this process may be the restart of a dead one. It can be that of only one. */
+  maySucceed({ clientId, keepsClientId }: DeathRecord): boolean {
+    return !this.predecessor && (!keepsClientId || clientId === this.client.clientId)
+  }
+
+  succeed(predecessor: DeathRecord): void {
+    this.predecessor = predecessor
+  }
+
+  /** Begins the time in which a death is early, unless it has begun. */
+  startClock(): void {
+    this.timer ??= timers
+      .setTimeout(() => {
+        this.isYoung = false
+        this.onChange()
+      }, earlyMs)
+      .unref()
+  }
+
+  resetClock(): void {
+    timers.clearTimeout(this.timer)
+    this.timer = undefined
+  }
+}
