@@ -23,7 +23,8 @@ test.each([1, 1000, 100_000, 200_000, million])('both flows are exact for a mill
 
 test('the solver throws rather than compute with rounded prices', () => {
   const network = new MinCostFlow(3, 2)
-  network.surplus.set([1, 0, -1])
+  network.setSurplus(0, 1)
+  network.setSurplus(2, -1)
   network.addEdge(0, { owned: 0, other: 2 ** 53, slope: 0 }, 0, 1)
   network.addEdge(1, { owned: 0, other: 1, slope: 0 }, 1, 2)
   expect(() => runAtOnce(network.solve())).toThrow(/exact/)

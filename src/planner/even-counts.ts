@@ -5,7 +5,7 @@ import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
 /**
- * Returns new counts for `Shares.planned`, with even totals and even topics. Among such counts the goals are, by
+ * Returns a count for each of the `shares`, with even totals and even topics. Among such counts the goals are, by
  * priority: few rack mismatches, few moves, and moving the partitions that are being revoked already.
  *
  * @param members those that get partitions, in ascending order. Each subscribes to all rows of the grid.
@@ -42,7 +42,7 @@ function divideTopics({ topic, start }: Grid, members: number): Topic[] {
   })
 }
 
-/** The cost of an edge that carries no more than its entry in `MinCostFlow.owned`. */
+/** The cost of an edge that carries no more than the `count` with which it is added. */
 const limited = (cost: number): EdgeCost => ({ owned: cost, other: Number.POSITIVE_INFINITY, slope: 0 })
 const free = limited(0)
 
@@ -104,11 +104,10 @@ class EvenNetwork {
   /** Adds the edges row → portion → member. */
   addSplitTopic({ rows, quotient, extras }: Topic): void {
     const { grid, shares, revoking } = this
-    const { surplus } = this.solver
-    for (const row of rows) surplus[row] = grid.start[row + 1]! - grid.start[row]!
+    for (const row of rows) this.solver.setSurplus(row, grid.start[row + 1]! - grid.start[row]!)
     this.members.forEach((m, i) => {
       const portion = this.nextPortion++
-      surplus[portion] = -quotient
+      this.solver.setSurplus(portion, -quotient)
       for (const row of rows) {
         const share = shares.firstShare[m]! + row
         const { keptThenMoved, keptThoughRevoked } = this.ratesOf(row, m)
@@ -123,7 +122,7 @@ class EvenNetwork {
   addWholeTopic({ rows, quotient, extras }: Topic): void {
     const { shares, revoking } = this
     const row = rows[0]!
-    this.solver.surplus[row] = extras
+    this.solver.setSurplus(row, extras)
     this.members.forEach((m, i) => {
       const share = shares.firstShare[m]! + row
       this.counts[share] = quotient
@@ -137,10 +136,9 @@ class EvenNetwork {
 
   /** Adds the edges member → hub. `extras` is the sum over all topics. */
   addMembers(extras: number): void {
-    const { surplus } = this.solver
-    surplus[this.hub] = -(extras % this.members.length)
+    this.solver.setSurplus(this.hub, -(extras % this.members.length))
     for (let member = this.firstMember; member < this.hub; member++) {
-      surplus[member] = -Math.floor(extras / this.members.length)
+      this.solver.setSurplus(member, -Math.floor(extras / this.members.length))
       this.addEdge(member, this.hub, 1, free)
     }
   }
@@ -166,7 +164,6 @@ class EvenNetwork {
   private addEdge(from: number, to: number, count: number, cost: EdgeCost, share = -1): void {
     const edge = this.nextEdge++
     this.shareOfEdge[edge] = share
-    this.solver.owned[edge] = count
-    this.solver.addEdge(edge, cost, from, to)
+    this.solver.addEdge(edge, cost, from, to, count)
   }
 }

@@ -7,6 +7,8 @@ import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
 export interface InitialCounts {
+  /** How many partitions each member takes of each row, with the indexes of `Shares.own`. */
+  readonly planned: Int32Array
   /** For each row (a topic or part of one, see `Grid`), the partitions left. Negative if members took too many. */
   readonly surplus: Int32Array
   /** For each member, 1 if it gets one of the partitions that remain after an even division, and otherwise 0. */
@@ -61,7 +63,7 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
   const offTarget = members.filter(m => owned[m] !== targetOf(m))
   yield* forEach(offTarget, m => counts.reserve(m, targetOf(m)))
   yield* forEach(offTarget, m => counts.choose(m, targetOf(m)))
-  return { surplus, extra, evenShare }
+  return { planned: counts.planned, surplus, extra, evenShare }
 }
 
 const add = (sums: Map<number, number>, key: number, count: number) => sums.set(key, (sums.get(key) ?? 0) + count)

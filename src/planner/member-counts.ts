@@ -11,6 +11,8 @@ import type { Shares } from './shares'
  * gives up partitions where the height is greatest. A member below its target takes them where it is least.
  */
 export class MemberCounts {
+  /** The counts chosen so far, with the indexes of `Shares.own`. */
+  readonly planned: Int32Array
   /** The member last passed to `selectMember` may get the topics from index `from` up to `to - 1` in `Candidates`. */
   private from = 0
   private to = 0
@@ -35,6 +37,7 @@ export class MemberCounts {
      */
     private readonly surplus: Int32Array,
   ) {
+    this.planned = new Int32Array(shares.own.length)
     this.own = new Int32Array(candidates.evenShare.length)
     this.counts = new Int32Array(candidates.evenShare.length)
     this.sortKeys = new Float64Array(surplus.length)
@@ -43,9 +46,9 @@ export class MemberCounts {
 
   /** Lets member `m` keep its previous partitions, as far as `Candidates` allows. Returns how many it keeps. */
   keepAll(m: number): number {
-    const { surplus } = this
+    const { surplus, planned } = this
     const { row } = this.grid
-    const { own, planned, classOf } = this.shares
+    const { own, classOf } = this.shares
     const { start, first, cells } = this.candidates
     const shareOffset = this.shareOffsetOf(m)
     const end = first[start[classOf[m]! + 1]!]!
@@ -182,10 +185,9 @@ export class MemberCounts {
 
   /** Gives the selected member `more` partitions of topic `i`. A negative `more` takes partitions away. */
   private give(i: number, more: number): void {
-    const { surplus, shareOffset } = this
+    const { surplus, planned, shareOffset } = this
     const { cells, first } = this.candidates
     const { row } = this.grid
-    const { planned } = this.shares
     const isWhole = first[i]! + 1 === first[i + 1]
     const sign = Math.sign(more)
     const step = isWhole ? more : sign

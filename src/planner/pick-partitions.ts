@@ -5,29 +5,30 @@ import type { Shares } from './shares'
 import { forEach, type Work } from './work'
 
 /**
- * Turns the planned counts into actual partitions. `shares.planned` says how many partitions each member gets of each
- * row (a topic or part of one), and is modified here. Returns the member index for each partition.
+ * Turns the planned counts into actual partitions. `counts` says how many partitions each member gets of each
+ * row (a topic or part of one). Returns the member index for each partition.
  *
  * Members first keep the partitions that they owned, lowest ids first, up to their planned count. Each remaining
  * partition goes to the least loaded member that still needs one of that row. A tie goes to the smaller member id.
  */
-export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): Work<Int32Array> {
+export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, owner: Int32Array): Work<Int32Array> {
   const { partitions, start, cellsOf } = grid
-  const { planned, ofOwner } = shares
+  const { ofOwner } = shares
+  const lacking = counts.slice()
   const plan = new Int32Array(owner.length).fill(nobody)
   const load = new Int32Array(shares.firstShare.length)
   yield* forEach(cellsOf, (_, r) => {
     for (let i = start[r]!; i < start[r + 1]!; i++) {
       const p = partitions[i]!
       const share = ofOwner[p]!
-      if (share === nobody || planned[share] === 0) continue
-      planned[share]!--
+      if (share === nobody || lacking[share] === 0) continue
+      lacking[share]!--
       plan[p] = owner[p]!
       load[owner[p]!]!++
     }
   })
   yield* forEach(cellsOf, (_, r) => {
-    const turns = turnsOf(grid, shares, r, load)
+    const turns = turnsOf(grid, shares, lacking, r, load)
     for (let i = start[r]!, next = 0; next < turns.length; i++)
       if (plan[partitions[i]!] === nobody) plan[partitions[i]!] = turns[next++]! % load.length
   })
@@ -38,7 +39,7 @@ export function* pickPartitions(grid: Grid, shares: Shares, owner: Int32Array): 
  * Returns the order in which members take the unassigned partitions of row `r` (a topic or part of one). A turn is
  * `load * memberCount + memberIndex`, so a numeric sort puts the member with the fewest partitions (`load`) first.
  */
-function turnsOf(grid: Grid, { firstShare, planned }: Shares, r: number, load: Int32Array) {
+function turnsOf(grid: Grid, { firstShare }: Shares, lacking: Int32Array, r: number, load: Int32Array) {
   const { cellsOf, class: classOf, first, members } = grid
   const turns: number[] = []
   const cells = cellsOf[r]!
@@ -51,7 +52,7 @@ function turnsOf(grid: Grid, { firstShare, planned }: Shares, r: number, load: I
     const classMembers = members[c]!
     for (let k = 0; k < classMembers.length; k++) {
       const m = classMembers[k]!
-      for (let lacks = planned[firstShare[m]! + place]!; lacks > 0; lacks--) {
+      for (let lacks = lacking[firstShare[m]! + place]!; lacks > 0; lacks--) {
         const turn = load[m]!++ * load.length + m
         if (turn < last) isInOrder = false
         last = turn
