@@ -2,14 +2,15 @@ import type { NumberedGroup } from './numbered-group'
 import { forEach, type Work } from './work'
 
 /** Returns the members that get partitions, in a group whose members subscribe to all topics or to none. */
-export const subscribersOf = ({ classes }: NumberedGroup) => classes.find(({ topics }) => topics.length > 0)!.members
+export const membersWithTopics = ({ classes }: NumberedGroup) =>
+  classes.find(({ topics }) => topics.length > 0)!.members
 
 /** Returns the names of the topics of which `plan` gives one subscriber at least two partitions more than another. */
-export function* findUneven(group: NumberedGroup, plan: Int32Array): Work<string[]> {
+export function* findUnevenTopics(group: NumberedGroup, plan: Int32Array): Work<string[]> {
   const { topics, start } = group
   // The shares of a single topic are the members' totals.
   if (topics.length < 2) return []
-  const members = subscribersOf(group)
+  const members = membersWithTopics(group)
   const uneven: string[] = []
   const counts = new Int32Array(group.members.length)
   yield* forEach(topics, (topic, t) => {

@@ -2,7 +2,7 @@ import { StickyAssignorError } from '../errors'
 import { describeValue } from '../option-checks'
 import { type Claims, readClaims } from './claims'
 import { fold, readCoPartitioning, unfold } from './co-partitioning'
-import { findUneven } from './even-topics'
+import { findUnevenTopics } from './even-topics'
 import { affectsHandOvers, planHandOvers } from './hand-over'
 import { type NumberedGroup, numberGroup } from './numbered-group'
 import { NumberedPlan } from './numbered-plan'
@@ -32,7 +32,7 @@ export function unevenTopics(request: PlanRequest): string[] {
   const together = readCoPartitioning(request)
   const { group, claims } = runAtOnce(read(fold(request, together)))
   if (!hasOneSubscription(group)) return []
-  return runAtOnce(findUneven(group, claims.owner)).flatMap(name => together.get(name) ?? name)
+  return runAtOnce(findUnevenTopics(group, claims.owner)).flatMap(name => together.get(name) ?? name)
 }
 
 const hasOneSubscription = ({ classes }: NumberedGroup) => classes.length === 1

@@ -28,7 +28,7 @@ export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, 
     }
   })
   yield* forEach(cellsOf, (_, r) => {
-    const turns = turnsOf(grid, shares, lacking, r, load)
+    const turns = takeTurns(grid, shares, lacking, r, load)
     for (let i = start[r]!, next = 0; next < turns.length; i++)
       if (plan[partitions[i]!] === nobody) plan[partitions[i]!] = turns[next++]! % load.length
   })
@@ -39,7 +39,7 @@ export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, 
  * Returns the order in which members take the unassigned partitions of row `r` (a topic or part of one). A turn is
  * `load * memberCount + memberIndex`, so a numeric sort puts the member with the fewest partitions (`load`) first.
  */
-function turnsOf(grid: Grid, { firstShare }: Shares, lacking: Int32Array, r: number, load: Int32Array) {
+function takeTurns(grid: Grid, { firstShare }: Shares, lacking: Int32Array, r: number, load: Int32Array) {
   const { cellsOf, class: classOf, first, members } = grid
   const turns: number[] = []
   const cells = cellsOf[r]!

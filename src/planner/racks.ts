@@ -34,7 +34,7 @@ export function* readRacks(group: NumberedGroup, specs: PlanRequest['topics']): 
     const spec = specs[group.topics[t]!]!
     const first = group.start[t]!
     for (let p = first; p < group.start[t + 1]!; p++)
-      listOf[p] = indexIn(distinctLists, typeof spec === 'number' ? '' : spec[p - first]!.join('\n'))
+      listOf[p] = intern(distinctLists, typeof spec === 'number' ? '' : spec[p - first]!.join('\n'))
     yield
   }
   // Each key is one partition's replica racks, joined by newlines. In the resulting lists, '' means an unknown rack.
@@ -45,7 +45,7 @@ export function* readRacks(group: NumberedGroup, specs: PlanRequest['topics']): 
   const distinctSets = new Map<string, number>()
   const setOfList = lists.map(list => {
     const local = list.includes('') ? racks : racks.filter(rack => list.includes(rack))
-    return indexIn(distinctSets, JSON.stringify(local))
+    return intern(distinctSets, JSON.stringify(local))
   })
   const localRacks = [...distinctSets.keys()].map(key => new Set<string>(JSON.parse(key)))
   return { rackOf, localRacksOf: listOf.map(list => setOfList[list]!), localRacks }
@@ -60,7 +60,7 @@ export function doRacksMatter(memberRacks: readonly string[], racks: readonly (r
   return memberRacks.some(rack => all.has(rack)) && racks.some(each => each.length < all.size)
 }
 
-function indexIn(indexes: Map<string, number>, key: string): number {
+function intern(indexes: Map<string, number>, key: string): number {
   let index = indexes.get(key)
   if (index === undefined) indexes.set(key, (index = indexes.size))
   return index

@@ -9,7 +9,7 @@ import type { Input } from './report'
  * balance and the number of moves, and adds no rack mismatch. Only the spread of the topics can suffer, unless
  * `swaps` are limited to partitions of the same topic.
  */
-export function standByRevocations(
+export function moveRevokedFirst(
   { group, claims, racks }: Input<Owners>,
   plan: Int32Array,
   swaps: 'any topic' | 'same topic',
