@@ -5,7 +5,7 @@ import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { invalidOption, validateAgainst } from './option-checks'
 import { type AssignorOptions, milliseconds, validateOptions } from './options'
 import { partitionsByTopic } from './partition-lists'
-import { listsOf } from './planner/claims'
+import { listsOf } from './planner/input/claims'
 import type { Strategy } from './planner/types'
 
 /** The argument of `handOver()`. */

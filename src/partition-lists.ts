@@ -1,4 +1,4 @@
-import { listsOf } from './planner/claims'
+import { listsOf } from './planner/input/claims'
 import type { ClaimedPartitions, PartitionList } from './planner/types'
 
 /** Ascending partition ids by topic. It has no prototype, so that a topic may be named `constructor` or `__proto__`. */

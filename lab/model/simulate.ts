@@ -2,7 +2,7 @@
 
 import { StickyAssignorError } from '../../src/errors'
 import { namesOf } from '../../src/partition-lists'
-import { append } from '../../src/planner/numbered-group'
+import { append } from '../../src/planner/input/numbered-group'
 import type { PartitionList, Plan, PlanMember, TopicSpec } from '../../src/planner/types'
 import { canonicalPartitions } from '../../src/protocol/canonical'
 import { fewestMoves, planAny, type ToolRequest } from '../../src/tools/strategies'

@@ -1,12 +1,12 @@
 // A unit is the partitions with one number in topics that are listed together in `coPartitioned`. The planner keeps
-// units together (src/planner/co-partitioning.ts). This file has what a member and a leader check beside that.
+// units together (src/planner/sticky/co-partitioning.ts). This file has what a member and a leader check beside that.
 
 import type { Cluster } from '../cluster/cluster'
 import { nameOf } from '../cluster/requests'
 import { invalidOption } from '../option-checks'
-import { listsOf } from '../planner/claims'
-import { readCoPartitioning, topicsTogether } from '../planner/co-partitioning'
-import { partitionsOf } from '../planner/numbered-group'
+import { listsOf } from '../planner/input/claims'
+import { partitionsOf } from '../planner/input/numbered-group'
+import { readCoPartitioning, topicsTogether } from '../planner/sticky/co-partitioning'
 import type { PartitionList, Plan, PlanRequest } from '../planner/types'
 import type { Reporter } from '../report/reporter'
 import type { Partition } from './partitions'

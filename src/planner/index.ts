@@ -1,16 +1,17 @@
 import { StickyAssignorError } from '../errors'
 import { describeValue } from '../option-checks'
-import { type Claims, readClaims } from './claims'
-import { fold, readCoPartitioning, unfold } from './co-partitioning'
-import { findUnevenTopics } from './even-topics'
-import { affectsHandOvers, planHandOvers } from './hand-over'
-import { type NumberedGroup, numberGroup } from './numbered-group'
-import { NumberedPlan } from './numbered-plan'
-import { type Racks, readRacks } from './racks'
+import { type AnyRequest, type Input, readInput } from './input'
+import type { Claims } from './input/claims'
+import type { NumberedGroup } from './input/numbered-group'
+import type { Racks } from './input/racks'
+import { NumberedPlan } from './output/numbered-plan'
+import { type Outcome, reportOn } from './output/report'
 import { range } from './range'
-import { type Input, type Outcome, reportOn } from './report'
 import { roundRobin } from './roundrobin'
-import { planSticky } from './sticky'
+import { fold, readCoPartitioning, unfold } from './sticky/co-partitioning'
+import { findUnevenTopics } from './sticky/even-topics'
+import { affectsHandOvers, planHandOvers } from './sticky/hand-over'
+import { planSticky } from './sticky/sticky'
 import type { Plan, PlanRequest } from './types'
 import { runAtOnce, runInSlices, type Work } from './work'
 
@@ -30,7 +31,7 @@ export const planInSlices = (request: PlanRequest, pause: () => Promise<void>): 
 /** Returns the topics that the members' claims share out less evenly than `PlanRequest.evenTopics` demands. */
 export function unevenTopics(request: PlanRequest): string[] {
   const together = readCoPartitioning(request)
-  const { group, claims } = runAtOnce(read(fold(request, together)))
+  const { group, claims } = runAtOnce(readInput(fold(request, together)))
   if (!hasOneSubscription(group)) return []
   return runAtOnce(findUnevenTopics(group, claims.owner)).flatMap(name => together.get(name) ?? name)
 }
@@ -64,37 +65,29 @@ function planning(request: PlanRequest): Work<NumberedPlan> {
   }
 }
 
-type AnyRequest = Omit<PlanRequest, 'strategy'> & { readonly strategy: string }
 /** A strategy. It returns each partition's new owner, as an index into `group.members`. */
 type Assign = (group: NumberedGroup, claims: Claims, racks: Racks | undefined) => Work<Int32Array>
 
 /** Builds a plan and its report, with `assign` as the strategy. */
 export function* planBy(request: AnyRequest, assign: Assign): Work<NumberedPlan> {
-  const input = yield* read(request)
+  const input = yield* readInput(request)
   const outcome = { ...input, owners: yield* assign(input.group, input.claims, input.racks) }
   return new NumberedPlan(yield* reportOn(request.strategy, outcome, false), outcome)
 }
 
 function* planStickily(request: PlanRequest): Work<NumberedPlan> {
   const together = readCoPartitioning(request)
-  const input = yield* read(together.size > 0 ? fold(request, together) : request)
+  const input = yield* readInput(together.size > 0 ? fold(request, together) : request)
   const evenTopics = request.evenTopics !== false && hasOneSubscription(input.group)
   let outcome: Outcome =
     request.strategy === 'cooperative-sticky' && input.group.members.some(affectsHandOvers)
       ? yield* planHandOvers(input, evenTopics)
       : yield* planWithoutHandOvers(input, evenTopics)
-  if (together.size > 0) outcome = unfold(outcome, yield* read(request), together)
+  if (together.size > 0) outcome = unfold(outcome, yield* readInput(request), together)
   return new NumberedPlan(yield* reportOn(request.strategy, outcome, true), outcome)
 }
 
 function* planWithoutHandOvers(input: Input, evenTopics: boolean): Work<Outcome> {
   const { owners, evened } = yield* planSticky(input, evenTopics)
   return { group: input.group, claims: input.claims, racks: input.racks, owners, evened: () => evened }
-}
-
-function* read(request: AnyRequest): Work<Input> {
-  const group = numberGroup(request)
-  yield
-  const claims = yield* readClaims(group, request.topics, request.strategy === 'cooperative-sticky')
-  return { group, claims, racks: yield* readRacks(group, request.topics) }
 }

@@ -1,6 +1,6 @@
-import { nobody } from './claims'
-import { append, type NumberedGroup, subscribersOf } from './numbered-group'
-import { doRacksMatter } from './racks'
+import { nobody } from './input/claims'
+import { append, type NumberedGroup, subscribersOf } from './input/numbered-group'
+import { doRacksMatter } from './input/racks'
 import type { PlanRequest, TopicSpec } from './types'
 import { forEach, type Work } from './work'
 

@@ -1,4 +1,4 @@
-import { type NumberedGroup, subscribersOf } from './numbered-group'
+import { type NumberedGroup, subscribersOf } from './input/numbered-group'
 import type { Work } from './work'
 
 /**

@@ -1,4 +1,4 @@
-import { listsOf } from '../planner/claims'
+import { listsOf } from '../planner/input/claims'
 import type { ClaimedPartitions } from '../planner/types'
 
 /** Formats a count with its noun: `1 partition`, `2 partitions`. */

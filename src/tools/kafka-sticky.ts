@@ -3,9 +3,9 @@
  * subscriptions, without racks and without conflicting claims, and is tested against assignments recorded from Kafka.
  */
 import { StickyAssignorError } from '../errors'
-import { type Claims, nobody } from '../planner/claims'
-import { type NumberedGroup, topicsByPartition } from '../planner/numbered-group'
-import type { Racks } from '../planner/racks'
+import { type Claims, nobody } from '../planner/input/claims'
+import { type NumberedGroup, topicsByPartition } from '../planner/input/numbered-group'
+import type { Racks } from '../planner/input/racks'
 import { forEach, type Work } from '../planner/work'
 
 /**

@@ -55,8 +55,8 @@ interface Departure {
 
 /**
  * A member's part in hand-overs: as a new member it waits for an old one to stop and warms up, and as a stopping member
- * it waits for its successors. The leader pairs them (src/planner/hand-over.ts). Every timer is the member's own, so
- * that the leader can change at any moment.
+ * it waits for its successors. The leader pairs them (src/planner/sticky/hand-over.ts). Every timer is the member's
+ * own, so that the leader can change at any moment.
  */
 export class HandOver {
   private readonly warmUps: WarmUps

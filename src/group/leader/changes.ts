@@ -1,4 +1,4 @@
-import { partitionsOf } from '../../planner/numbered-group'
+import { partitionsOf } from '../../planner/input/numbered-group'
 import type { PlanRequest } from '../../planner/types'
 import { isOfInstance } from '../coordinator'
 

@@ -10,7 +10,7 @@ import { Leader, maxAbsenceMs } from './leader'
 
 // `jest.mock()` must be hoisted above the imports. That works only with the global `jest`, not with an imported one.
 declare const jest: typeof import('@jest/globals').jest
-jest.mock('../../planner/sticky', () => ({
+jest.mock('../../planner/sticky/sticky', () => ({
   planSticky: () => {
     throw new Error('a bug')
   },

@@ -1,5 +1,5 @@
 import { subtract } from '../../partition-lists'
-import { listsOf } from '../../planner/claims'
+import { listsOf } from '../../planner/input/claims'
 import type { ClaimedPartitions, Plan, PlanMember } from '../../planner/types'
 import type { Work } from '../../planner/work'
 import type { OwnerChanges } from '../../report/rebalance-report'

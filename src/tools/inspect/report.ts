@@ -1,6 +1,6 @@
 import { partitionsByTopic, partitionsWhere, sizeOf, subtract } from '../../partition-lists'
 import { plan, unevenTopics } from '../../planner'
-import { readCoPartitioning, topicsTogether } from '../../planner/co-partitioning'
+import { readCoPartitioning, topicsTogether } from '../../planner/sticky/co-partitioning'
 import { canonicalPartitions, describeProblem, stockName } from '../../protocol'
 import type { LiveGroup, LiveMember } from '../cluster/live-group'
 import { strategies } from '../strategies'

@@ -1,6 +1,6 @@
 import { groupBy } from '../../cluster/requests'
 import { partitionsByTopic, subtract } from '../../partition-lists'
-import { listsOf } from '../../planner/claims'
+import { listsOf } from '../../planner/input/claims'
 import type { ClaimedPartitions, PlanMember } from '../../planner/types'
 import { canonicalPartitions, canonicalTopics } from '../../protocol/canonical'
 import { counted } from '../../report/wording'

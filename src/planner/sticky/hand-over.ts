@@ -1,12 +1,13 @@
-import { type Claims, listsOf, nobody } from './claims'
-import { makeGrid } from './grid'
-import { finderOf, generationOf, type NumberedGroup, topicsByPartition } from './numbered-group'
-import { restoreFormerOwners } from './pick-partitions'
-import { isOffRack, type Racks } from './racks'
-import type { Input, Outcome } from './report'
+import type { Input } from '../input'
+import { type Claims, listsOf, nobody } from '../input/claims'
+import { finderOf, generationOf, type NumberedGroup, topicsByPartition } from '../input/numbered-group'
+import { isOffRack, type Racks } from '../input/racks'
+import type { Outcome } from '../output/report'
+import type { ClaimedPartitions, PlanMember } from '../types'
+import { runAtOnce, type Work } from '../work'
+import { makeGrid } from './model/grid'
+import { restoreFormerOwners } from './steps/pick-partitions'
 import { planAmong } from './sticky'
-import type { ClaimedPartitions, PlanMember } from './types'
-import { runAtOnce, type Work } from './work'
 
 /** Whether a member's subscription can make the plan differ from the plain sticky one. */
 export const affectsHandOvers = ({ leaving, waiting, version, warmsUp, incoming }: PlanMember): boolean =>

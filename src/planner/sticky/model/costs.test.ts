@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals'
+import { plan } from '../../index'
+import { group } from '../../testing/notation'
+import { times } from '../../testing/random-requests'
+import { runAtOnce } from '../../work'
 import { costsFor, evenCostsFor } from './costs'
-import { plan } from './index'
 import { MinCostFlow, staysExact } from './min-cost-flow'
-import { group } from './testing/notation'
-import { times } from './testing/random-requests'
-import { runAtOnce } from './work'
 
 const million = 1_000_000
 

@@ -1,10 +1,10 @@
+import { forEach, type Work } from '../../../work'
+import type { Costs } from '../../model/costs'
+import type { Grid } from '../../model/grid'
+import type { Shares } from '../../model/shares'
+import type { Levels } from '../levels'
 import { findCandidates } from './candidates'
-import type { Costs } from './costs'
-import type { Grid } from './grid'
-import type { Levels } from './levels'
 import { MemberCounts } from './member-counts'
-import type { Shares } from './shares'
-import { forEach, type Work } from './work'
 
 export interface InitialCounts {
   /** How many partitions each member takes of each row, with the indexes of `Shares.own`. */

@@ -1,4 +1,4 @@
-import type { PlanMember, PlanRequest } from './types'
+import type { PlanMember, PlanRequest } from '../types'
 
 /** Members that subscribe to the same topics. Both lists hold ascending indexes into the lists of `NumberedGroup`. */
 export interface Class {

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
-import { plan } from './index'
-import { group, oneLine } from './testing/notation'
-import type { PlanRequest } from './types'
+import { plan } from '../index'
+import { group, oneLine } from '../testing/notation'
+import type { PlanRequest } from '../types'
 
 const reasons = (request: PlanRequest) => plan(request).reasons()
 

@@ -1,5 +1,5 @@
-import type { Grid } from './grid'
-import type { Levels } from './levels'
+import type { Grid } from '../../model/grid'
+import type { Levels } from '../levels'
 
 /**
  * The topics from which `initialCounts` lets members take partitions. The terms (see also `Grid`):

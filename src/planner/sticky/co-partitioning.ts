@@ -1,7 +1,8 @@
-import { isWithheld, listsOf } from './claims'
-import { append, partitionsOf } from './numbered-group'
-import type { Input, Outcome } from './report'
-import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, TopicSpec } from './types'
+import type { Input } from '../input'
+import { isWithheld, listsOf } from '../input/claims'
+import { append, partitionsOf } from '../input/numbered-group'
+import type { Outcome } from '../output/report'
+import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, TopicSpec } from '../types'
 
 /**
  * Co-partitioned topics are planned as one topic, under the first of their names. Its partition n stands for a *unit*:

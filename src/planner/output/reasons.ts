@@ -1,6 +1,6 @@
-import { isWithheld, nobody } from './claims'
-import { append, countByMember, topicsByPartition } from './numbered-group'
-import { isOffRack } from './racks'
+import { isWithheld, nobody } from '../input/claims'
+import { append, countByMember, topicsByPartition } from '../input/numbered-group'
+import { isOffRack } from '../input/racks'
 import type { Outcome } from './report'
 
 /** In an explanation (see `reasonsFor`), a chain with more moves than this shows only its first two and last two. */

@@ -1,8 +1,8 @@
-import { type EvenCosts, evenCostsFor } from './costs'
-import type { Grid } from './grid'
-import { type EdgeCost, MinCostFlow } from './min-cost-flow'
-import type { Shares } from './shares'
-import { forEach, type Work } from './work'
+import { forEach, type Work } from '../../work'
+import { type EvenCosts, evenCostsFor } from '../model/costs'
+import type { Grid } from '../model/grid'
+import { type EdgeCost, MinCostFlow } from '../model/min-cost-flow'
+import type { Shares } from '../model/shares'
 
 /**
  * Returns a count for each of the `shares`, with even totals and even topics. Among such counts the goals are, by

@@ -1,4 +1,4 @@
-import type { PlanMember, RejectedClaimReason, RejectedClaims } from './types'
+import type { PlanMember, RejectedClaimReason, RejectedClaims } from '../types'
 
 const exampleLimit = 5
 

@@ -1,6 +1,6 @@
+import type { PlanRequest } from '../types'
+import type { Work } from '../work'
 import type { NumberedGroup } from './numbered-group'
-import type { PlanRequest } from './types'
-import type { Work } from './work'
 
 /** The racks of members and replicas, for rack-aware assignment (KIP-881). */
 export interface Racks {

@@ -1,7 +1,7 @@
+import type { ClaimedPartitions, PartitionList, PlanRequest, RejectedClaims } from '../types'
+import { forEach, type Work } from '../work'
 import { finderOf, generationOf, mark, type NumberedGroup, partitionsOf } from './numbered-group'
 import { Rejections } from './rejections'
-import type { ClaimedPartitions, PartitionList, PlanRequest, RejectedClaims } from './types'
-import { forEach, type Work } from './work'
 
 /** The member index that means "no member". */
 export const nobody = -1

@@ -1,14 +1,14 @@
 /** Properties of `evenTopics`. The oracle tries every assignment of a small group, and shares no code with the planner. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { expect, test } from '@jest/globals'
-import type { Random } from '../../test/simulation/runtime/random'
-import { plan, unevenTopics } from './index'
-import { expectValid } from './testing/expect-best-plan'
-import { assignments, group, namesOf, nextRequest, oneLine } from './testing/notation'
-import { type Solution, scoreOf } from './testing/oracle'
-import { isMismatch, type OracleGroup, type OracleMember, readOracleGroup } from './testing/oracle-group'
-import { forAllRequests, seededRandom, times } from './testing/random-requests'
-import type { PlanMember, PlanRequest } from './types'
+import type { Random } from '../../../test/simulation/runtime/random'
+import { plan, unevenTopics } from '../index'
+import { expectValid } from '../testing/expect-best-plan'
+import { assignments, group, namesOf, nextRequest, oneLine } from '../testing/notation'
+import { type Solution, scoreOf } from '../testing/oracle'
+import { isMismatch, type OracleGroup, type OracleMember, readOracleGroup } from '../testing/oracle-group'
+import { forAllRequests, seededRandom, times } from '../testing/random-requests'
+import type { PlanMember, PlanRequest } from '../types'
 
 const runs = Number(process.env.ORACLE_GROUPS ?? 600)
 const isEven = (counts: readonly number[]) => Math.max(...counts) - Math.min(...counts) <= 1

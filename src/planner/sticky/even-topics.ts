@@ -1,5 +1,5 @@
-import type { NumberedGroup } from './numbered-group'
-import { forEach, type Work } from './work'
+import type { NumberedGroup } from '../input/numbered-group'
+import { forEach, type Work } from '../work'
 
 /** Returns the members that get partitions, in a group whose members subscribe to all topics or to none. */
 export const membersWithTopics = ({ classes }: NumberedGroup) =>

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { plan } from './index'
-import type { PlanMember, PlanRequest } from './types'
+import { plan } from '../index'
+import type { PlanMember, PlanRequest } from '../types'
 
 /** Plans for `a`, which holds everything and is revoking t-2 and u-0, and two new members. Returns what `a` keeps. */
 function kept(newMember: Partial<PlanMember> = {}, more: Partial<PlanRequest> = {}, a: Partial<PlanMember> = {}) {

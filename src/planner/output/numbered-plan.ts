@@ -1,9 +1,9 @@
-import { isWithheld, nobody } from './claims'
-import { type NumberedGroup, topicsByPartition } from './numbered-group'
+import { isWithheld, nobody } from '../input/claims'
+import { type NumberedGroup, topicsByPartition } from '../input/numbered-group'
+import type { IncomingPartitions, PartitionList, Plan, PlanReport } from '../types'
+import { forEach, runAtOnce, type Work } from '../work'
 import { reasonsFor } from './reasons'
 import type { Outcome } from './report'
-import type { IncomingPartitions, PartitionList, Plan, PlanReport } from './types'
-import { forEach, runAtOnce, type Work } from './work'
 
 /** A plan stored as one member index per partition. A member's list with topic names is built only when requested. */
 export class NumberedPlan implements Plan {

@@ -1,6 +1,6 @@
+import type { Grid } from '../../model/grid'
+import type { Shares } from '../../model/shares'
 import type { Candidates } from './candidates'
-import type { Grid } from './grid'
-import type { Shares } from './shares'
 
 /**
  * Chooses how many partitions of each topic a member gets, one member at a time. Together the members may take more

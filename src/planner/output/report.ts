@@ -1,15 +1,9 @@
-import { type Claims, isWithheld, nobody } from './claims'
-import { countByMember, type NumberedGroup } from './numbered-group'
-import { isOffRack, type Racks } from './racks'
-import type { PlanReport } from './types'
-import { forEach, type Work } from './work'
-
-/** A request in the planner's own numbers. */
-export interface Input<Claimed = Claims> {
-  readonly group: NumberedGroup
-  readonly claims: Claimed
-  readonly racks: Racks | undefined
-}
+import type { Input } from '../input'
+import { isWithheld, nobody } from '../input/claims'
+import { countByMember, type NumberedGroup } from '../input/numbered-group'
+import { isOffRack } from '../input/racks'
+import type { PlanReport } from '../types'
+import { forEach, type Work } from '../work'
 
 /** A plan, with the input that it was made from. */
 export interface Outcome extends Input {

@@ -1,7 +1,7 @@
-import type { Owners } from './claims'
-import { append, topicsByPartition } from './numbered-group'
-import { isOffRack } from './racks'
-import type { Input } from './report'
+import type { Input } from '../input'
+import type { Owners } from '../input/claims'
+import { append, topicsByPartition } from '../input/numbered-group'
+import { isOffRack } from '../input/racks'
 
 /**
  * Changes `plan` so that a member which has to give up partitions gives up those that it is revoking already. Their

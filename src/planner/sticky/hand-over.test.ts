@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals'
-import { plan } from './index'
-import { expectValid } from './testing/expect-best-plan'
-import { assignments, group, type Members, namesOf, readClaim, type Topics, text } from './testing/notation'
-import { readOracleGroup } from './testing/oracle-group'
-import { forAllRequests, seededRandom, times } from './testing/random-requests'
-import type { PartitionList, PlanMember } from './types'
+import { plan } from '../index'
+import { expectValid } from '../testing/expect-best-plan'
+import { assignments, group, type Members, namesOf, readClaim, type Topics, text } from '../testing/notation'
+import { readOracleGroup } from '../testing/oracle-group'
+import { forAllRequests, seededRandom, times } from '../testing/random-requests'
+import type { PartitionList, PlanMember } from '../types'
 
 const claims = (names: string) => names.split(' ').map(readClaim)
 const old = (owned: string, more: Partial<PlanMember> = {}) => ({ version: '1', owned: claims(owned), ...more })

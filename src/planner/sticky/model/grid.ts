@@ -1,5 +1,5 @@
-import { append, type Class, type NumberedGroup } from './numbered-group'
-import { isOffRack, type Racks } from './racks'
+import { append, type Class, type NumberedGroup } from '../../input/numbered-group'
+import { isOffRack, type Racks } from '../../input/racks'
 
 /**
  * The sticky strategy's input: a table of partitions against members. Grouping interchangeable ones keeps it small.

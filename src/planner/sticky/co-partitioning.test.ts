@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
+import { plan } from '../index'
+import { assignments, oneLine, readClaim } from '../testing/notation'
 import { topicsTogether } from './co-partitioning'
-import { plan } from './index'
-import { assignments, oneLine, readClaim } from './testing/notation'
 
 test.each([
   ['units are balanced', 't=3 u=3 | A: *: | B: *:', { A: 't-0,2 u-0,2', B: 't-1 u-1' }],

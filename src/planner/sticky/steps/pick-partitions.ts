@@ -1,8 +1,8 @@
-import { nobody, type Owners } from './claims'
-import type { Grid } from './grid'
-import { append } from './numbered-group'
-import type { Shares } from './shares'
-import { forEach, type Work } from './work'
+import { nobody, type Owners } from '../../input/claims'
+import { append } from '../../input/numbered-group'
+import { forEach, type Work } from '../../work'
+import type { Grid } from '../model/grid'
+import type { Shares } from '../model/shares'
 
 /**
  * Turns the planned counts into actual partitions. `counts` says how many partitions each member gets of each

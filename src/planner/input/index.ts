@@ -1,0 +1,21 @@
+import type { PlanRequest } from '../types'
+import type { Work } from '../work'
+import { type Claims, readClaims } from './claims'
+import { type NumberedGroup, numberGroup } from './numbered-group'
+import { type Racks, readRacks } from './racks'
+
+/** A request in the planner's own numbers. */
+export interface Input<Claimed = Claims> {
+  readonly group: NumberedGroup
+  readonly claims: Claimed
+  readonly racks: Racks | undefined
+}
+
+export type AnyRequest = Omit<PlanRequest, 'strategy'> & { readonly strategy: string }
+
+export function* readInput(request: AnyRequest): Work<Input> {
+  const group = numberGroup(request)
+  yield
+  const claims = yield* readClaims(group, request.topics, request.strategy === 'cooperative-sticky')
+  return { group, claims, racks: yield* readRacks(group, request.topics) }
+}
