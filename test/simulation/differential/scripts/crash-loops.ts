@@ -38,10 +38,11 @@ function supervisor(sim: Testbed, usual: ServiceOptions = {}) {
 }
 
 /** Beside two healthy members, a process dies at its first record, and is restarted 2 s later. */
-const diesAtFirstRecord = ({ partitions = 6, describesGroups = true }) =>
+const diesAtFirstRecord = ({ partitions = 6, describesGroups = true, issuesIds = true }) =>
   withoutStock(async testbed => {
     const sim = testbed({ partitions })
     sim.cluster.describesGroups = describesGroups
+    sim.group.issuesIds = issuesIds
     const { start } = supervisor(sim)
     let isBroken = true
     const supervise = async () => {
@@ -102,6 +103,7 @@ export default {
   'a crash loop starves no partition': diesAtFirstRecord({}),
   'a crash loop does not starve the only partition': diesAtFirstRecord({ partitions: 1 }),
   'a crash loop starves no partition without DescribeGroups': diesAtFirstRecord({ describesGroups: false }),
+  'a crash loop starves no partition if the coordinator issues no ids': diesAtFirstRecord({ issuesIds: false }),
 
   'a crash loop goes on after a wait of two minutes': staysOutAfter([...short(3), 130_000, 0], [3, 4], {
     options: { sessionTimeout: 120_000 },
