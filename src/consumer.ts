@@ -59,9 +59,7 @@ export class Consumer {
     })
     void onCrashEvent(kafkajs, error => this.fallback && this.callbackCrashes.delayRestart(error))
     this.plansOnlyMember = new PlansOnlyMember(this.group, () => this.warnOfFallback())
-    void clientIdOf(kafkajs).then(clientId => {
-      reporter.clientId = clientId
-    })
+    void clientIdOf(kafkajs).then(clientId => reporter.setClientId(clientId))
     if (options.plansOnly) this.fallBack(null)
     else if (/^(1|true)$/i.test(environment(plansOnlyVariable) ?? '')) this.fallBack(plansOnlyVariable)
     else this.takeOver(kafkajs)
@@ -97,16 +95,14 @@ export class Consumer {
     this.options = mergeOptions(this.options, options)
     reporter.configure(this.options)
     callbacks.configure(this.options)
-    leader.evenTopics = this.options.evenTopics
-    subscription.rackId = this.options.rackId ?? null
-    subscription.coPartitioned = this.options.coPartitioned ?? []
-    subscription.strategies = [...subscription.strategies, name]
+    leader.configure(this.options)
+    subscription.configure([...subscription.strategies, name], this.options)
     return {
       name,
       // The version of Kafka's ConsumerProtocolSubscription format in which `protocol` below encodes the subscription.
       version: 3,
       protocol: ({ topics }) => {
-        subscription.topics = topics
+        subscription.subscribe(topics)
         return subscription.encodeFor(name)
       },
       assign: ({ members }) => this.plansOnlyMember.assign(members),

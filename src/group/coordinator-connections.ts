@@ -61,6 +61,15 @@ export class CoordinatorConnections {
     this.instanceId = instanceId
   }
 
+  suspectReload(): void {
+    this.mayHaveReloaded = true
+  }
+
+  /** Called when every member has sent all its protocols, so that an earlier reload no longer matters. */
+  noteProtocolsSent(): void {
+    this.mayHaveReloaded = false
+  }
+
   /** Closes both connections. The requests in flight are rejected, and so is every new one until `open()` is called. */
   close(): void {
     this.isClosed = true

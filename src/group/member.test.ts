@@ -47,7 +47,7 @@ test.each<[string, number, Step[]]>([
   ['has partitions, after onPartitionsAssigned', 70, [slowCallback]],
   ['may get partitions in a second round', secondRoundMs, [gets([])]],
   ['waits for a hand-over', 0, [gets([], { waiting: true })]],
-  ['subscribes to nothing', 0, [({ subscription }) => (subscription.topics = [])]],
+  ['subscribes to nothing', 0, [({ subscription }) => subscription.subscribe([])]],
   ['fails', 0, [({ broker }) => broker.joinGroup.mockRejectedValue(kafkaError('INVALID_GROUP_ID'))]],
   ['leads, and knows that none will come', 0, [leads([]), gets([])]],
   ['leads, and has withheld partitions', secondRoundMs, [leads(t(0, 1, 2, 3)), gets([])]],
@@ -230,7 +230,7 @@ test.each([
   ['sticky', 1],
 ])('a %s member that is asked to rejoin while a handler is busy has joined %d times', async (strategy, joins) => {
   const { membership, subscription, busy, reasons } = await started()
-  subscription.strategies = [strategy]
+  subscription.configure([strategy])
   await pass(100)
   busy.add(0)
   membership.rejoin('asked')

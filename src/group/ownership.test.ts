@@ -44,7 +44,7 @@ test('each revoked partition is committed and released when its own handler has 
 
 test('co-partitioned partitions wait for each other, and an event has the latest generation of its partitions', async () => {
   const { ownership, partitions, subscription, consumer, calls } = await start()
-  subscription.coPartitioned = [['x'], ['u', 't']]
+  subscription.configure(subscription.strategies, { coPartitioned: [['x'], ['u', 't']] })
   partitions.assign([...t(1), { topic: 'u', partitions: [0] }, { topic: 'v', partitions: [0] }], 2)
   consumer.isBusy = ({ topic }) => topic === 'u'
   partitions.revokeAll()

@@ -8,7 +8,7 @@ const claims = (subscription: Subscription, name: string) => claimsOf(sent(subsc
 
 test("a member offers its assignors and then stock kafkajs', and speaks of hand-overs only in the cooperative one", () => {
   const { subscription } = fakeGroup()
-  subscription.strategies = ['cooperative-sticky', 'range', 'range']
+  subscription.configure(['cooperative-sticky', 'range', 'range'])
   const offered = subscription.protocols({ ...noHandOver, version: '2' })
   expect(offered.map(({ name, metadata }) => [name, claimsOf(decodeSubscription(metadata), name).version])).toEqual([
     ['cooperative-sticky', '2'],
@@ -29,7 +29,7 @@ test('a member claims no partition that has vanished, but one that its metadata 
   const { subscription, partitions, cluster } = fakeGroup()
   const held = partitions.assign([...t(0, 4, 5), { topic: 'other', partitions: [0] }], 3)
   subscription.rememberAssignment(3, t(0, 4, 5))
-  subscription.rackId = 'east'
+  subscription.configure(subscription.strategies, { rackId: 'east' })
   for (const partition of held.slice(0, 2)) partition.wasInMetadata = true
   expect(sent(subscription, 'range')).toMatchObject({
     ownedPartitions: t(0, 5),
@@ -45,13 +45,15 @@ test('a member claims no partition that has vanished, but one that its metadata 
 
 test('a member names its revoked partitions and the co-partitioned lists that it subscribes to in full', () => {
   const { subscription, partitions } = fakeMember()
-  subscription.topics = ['t', 'u']
+  subscription.subscribe(['t', 'u'])
   subscription.rememberRevoked(t(2))
   expect(['cooperative-sticky', 'sticky'].map(name => claims(subscription, name).revoked)).toEqual([t(2), undefined])
-  subscription.coPartitioned = [
-    ['t', 'u'],
-    ['u', 'v'],
-  ]
+  subscription.configure(subscription.strategies, {
+    coPartitioned: [
+      ['t', 'u'],
+      ['u', 'v'],
+    ],
+  })
   const noRole = { version: null, waiting: false, leaving: false, warmsUp: false, incoming: [], warming: [] }
   expect(claims(subscription, 'cooperative-sticky')).toMatchObject({ ...noRole, coPartitioned: [['t', 'u']] })
   // Other clients read the bytes before the extension: a generation, or an empty list of previous partitions.

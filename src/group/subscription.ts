@@ -1,5 +1,6 @@
 import type { Cluster } from '../cluster/cluster'
 import { type GroupMember, type GroupProtocol, nameOf } from '../cluster/requests'
+import type { AssignorOptions } from '../options'
 import type { Strategy } from '../planner/types'
 import {
   cooperativeName,
@@ -35,13 +36,13 @@ export interface LastAssignment {
   readonly partitions: readonly PartitionList[]
 }
 
+type SubscriptionOptions = Pick<AssignorOptions, 'rackId' | 'coPartitioned'>
+
 /** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions it asks to keep). */
 export class Subscription {
-  rackId: string | null = null
-  topics: readonly string[] = []
-  coPartitioned: readonly (readonly string[])[] = []
-  /** The names of the consumer's `partitionAssigners`, in their order. */
-  strategies: readonly string[] = []
+  #options: SubscriptionOptions = {}
+  #topics: readonly string[] = []
+  #strategies: readonly string[] = []
   #last: LastAssignment | null = null
   /** The partitions that this member has held of `last`. None if that is from a crashed process. */
   #lastHeld: readonly Partition[] = []
@@ -51,6 +52,28 @@ export class Subscription {
     private readonly partitions: Partitions,
     private readonly cluster: Cluster,
   ) {}
+
+  configure(strategies: readonly string[], options: SubscriptionOptions = {}): void {
+    this.#strategies = strategies
+    this.#options = options
+  }
+
+  subscribe(topics: readonly string[]): void {
+    this.#topics = topics
+  }
+
+  get topics(): readonly string[] {
+    return this.#topics
+  }
+
+  /** The names of this package's assignors in the consumer's `partitionAssigners`, in their order. */
+  get strategies(): readonly string[] {
+    return this.#strategies
+  }
+
+  get coPartitioned(): readonly (readonly string[])[] {
+    return this.#options.coPartitioned ?? []
+  }
 
   /** The last assignment, which the member reports when it rejoins. */
   get last(): LastAssignment | null {
@@ -113,7 +136,7 @@ export class Subscription {
       topics,
       ownedPartitions: this.subscribed(listOf(claimed)),
       generationId: isStaticStart ? null : generationId,
-      rackId: this.rackId,
+      rackId: this.#options.rackId ?? null,
       userData: extension ? extendUserData(standard, extension) : withoutExtension,
     })
     return { name, metadata: toBuffer(metadata) }

@@ -1,21 +1,27 @@
 import { channel } from 'node:diagnostics_channel'
 import { isFenced, isUnknownMember, kindOf } from '../cluster/failures'
 import { describeError } from '../errors'
-import type { AssignorOptions } from '../options'
 import { partitionsByTopic, subtract } from '../partition-lists'
 import type { PartitionList } from '../protocol'
 import { stockName } from '../protocol'
 import { now } from '../timing'
 import { type PlannedRound, RebalanceCauses } from './finished-rebalance'
-import type { Arrival, LogFields, LogLine } from './log-lines'
+import type { Arrival, FieldsFirstLogger, LogFields, LogLine } from './log-lines'
 import { assignmentLine, handOverLine, leaveFailedLine, leftLine, rebalanceLine, roundLine } from './log-lines'
 import type { ConsumerLabels, HandOverWait, RebalanceMetrics, RebalanceReport } from './rebalance-report'
-import { StormWatch } from './storm-watch'
+import { type StormLimits, StormWatch } from './storm-watch'
 
 const stateChannel = channel('kafkajs-sticky-assignor:state')
 const rebalanceChannel = channel('kafkajs-sticky-assignor:rebalance')
 
 type Level = 'debug' | 'info' | 'warn' | 'error'
+
+/** The options of an assignor that say where its reports go. */
+interface ReportOptions {
+  readonly logger?: FieldsFirstLogger | undefined
+  readonly metrics?: RebalanceMetrics | undefined
+  readonly stormWatch?: StormLimits | false | undefined
+}
 
 /** A round whose SyncGroup has succeeded. */
 export interface SyncedRound extends PlannedRound, Pick<RebalanceReport, 'generation' | 'finished'> {
@@ -43,9 +49,8 @@ export interface Round extends SyncedRound, Pick<RebalanceReport, 'memberId' | '
 
 /** Sends a consumer's events to the log, metrics and diagnostics channels. Never throws. */
 export class Reporter {
-  private options: AssignorOptions = {}
-  /** The `client_id` label of metrics. `Consumer` sets it later, as kafkajs reveals it only asynchronously. */
-  clientId = ''
+  private options: ReportOptions = {}
+  #clientId = ''
   private causes = new RebalanceCauses()
   private lastStrategy = ''
   private readonly storms = new StormWatch()
@@ -56,8 +61,17 @@ export class Reporter {
     private readonly kafkajsLogger: Record<Level, (message: string, fields: object) => void>,
   ) {}
 
-  configure(options: AssignorOptions): void {
+  configure(options: ReportOptions): void {
     this.options = options
+  }
+
+  /** Sets the `client_id` label of metrics, which kafkajs reveals only asynchronously. */
+  setClientId(clientId: string): void {
+    this.#clientId = clientId
+  }
+
+  get clientId(): string {
+    return this.#clientId
   }
 
   /** Never rejects, so that a faulty logger cannot break a rebalance. */

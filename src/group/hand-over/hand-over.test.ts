@@ -144,7 +144,7 @@ test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => un
   ['stopped', ({ membership }) => membership.enter('stuck')],
   ['disabled', ({ membership }) => Object.assign(membership.options, { takeOverTimeoutMs: 0 })],
   ['static-member', ({ coordinator }) => coordinator.open('pod')],
-  ['eager', ({ subscription }) => (subscription.strategies = ['sticky'])],
+  ['eager', ({ subscription }) => subscription.configure(['sticky'])],
   ['eager', ({ membership }) => Object.assign(membership.lastRound!, { isCooperative: false })],
   ['unsupported-leader', ({ membership }) => Object.assign(membership.lastRound!, { leaderId: '' })],
   ['no-version', ({ membership }) => Object.assign(membership.options, { version: null })],

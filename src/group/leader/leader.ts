@@ -3,6 +3,7 @@ import type { Cluster } from '../../cluster/cluster'
 import { kindOf } from '../../cluster/failures'
 import { type GroupMember, type MemberAssignment, topicErrors } from '../../cluster/requests'
 import { describeError } from '../../errors'
+import type { AssignorOptions } from '../../options'
 import { partitionsWhere } from '../../partition-lists'
 import { planBy, planInSlices } from '../../planner'
 import { roundRobin } from '../../planner/roundrobin'
@@ -59,8 +60,7 @@ interface Remembered {
 
 /** Plans for the whole group while this consumer is its leader. */
 export class Leader {
-  /** This member's option `evenTopics`. */
-  evenTopics: boolean | undefined
+  private options: AssignorOptions = {}
   /** The members and topics of the last plan that took effect; null if none has since this member became the leader. */
   private last: PlannedGroup | null = null
   private owners = new Owners()
@@ -86,6 +86,14 @@ export class Leader {
     private readonly gains: Pick<Gains, 'isNew'>,
   ) {
     this.unitWarnings = new UnitWarnings(reporter)
+  }
+
+  configure(options: AssignorOptions): void {
+    this.options = options
+  }
+
+  get evenTopics(): boolean | undefined {
+    return this.options.evenTopics
   }
 
   /**

@@ -95,7 +95,8 @@ export function fakeGroup(options: AssignorOptions = {}) {
   const config = { groupId: reporter.groupId, sessionTimeout: 30_000, rebalanceTimeout: 60_000 }
   const settings = memberOptions({ stateDirectory: false, ...options }, { ...config, heartbeatInterval: 3000 })
   const membership = new Membership(group, config, settings)
-  Object.assign(group.subscription, { topics: ['t'], strategies: ['cooperative-sticky'] })
+  group.subscription.configure(['cooperative-sticky'])
+  group.subscription.subscribe(['t'])
   group.callbacks.configure(options)
   group.cluster.open(['t'])
   group.cluster.update(metadata({ t: 4 }))

@@ -27,7 +27,7 @@ export class ReportedGroup {
       void this.lines.push({ level, fields, message })
     const logger = { debug: write('debug'), info: write('info'), warn: write('warn'), error: write('error') }
     this.reporter = new Reporter('orders-service', console)
-    this.reporter.clientId = 'orders-1'
+    this.reporter.setClientId('orders-1')
     this.reporter.configure({ logger, ...options })
   }
 

@@ -89,7 +89,7 @@ export class Run {
       const { metadata } = consumerGroup.cluster.brokerPool
       if (metadata && !isConnected) group.cluster.update(metadata)
       group.cluster.open(consumerGroup.topicsSubscribed, { refreshed: () => this.records.wake(), failed: this.failed })
-      group.subscription.topics = consumerGroup.topicsSubscribed
+      group.subscription.subscribe(consumerGroup.topicsSubscribed)
       await this.member.start()
       await loop.awaitStartOffsets()
       if (membership.failure) throw membership.failure

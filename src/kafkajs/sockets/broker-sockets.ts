@@ -22,7 +22,7 @@ export class BrokerSockets {
   readonly changed = new Condition()
   failures: Failures | undefined
   /** True from a Fetch or a round here until `disconnect()`. Other brokers have only served lookups, as all can. */
-  isNeeded = false
+  private isNeeded = false
   private readonly sockets = new Set<Socket>()
   private readonly senders = new Set<Sender>()
 
@@ -98,6 +98,10 @@ export class BrokerSockets {
     this.senders.delete(sender)
     for (const socket of this.sockets) socket.abandon(sender)
     this.closeSpare()
+  }
+
+  markNeeded(): void {
+    this.isNeeded = true
   }
 
   /** Gives up the socket that is kept for borrowers. As in stock kafkajs it outlasts `stop()`, for the next `run()`. */

@@ -71,7 +71,7 @@ class BrokerConnection implements Connection {
 
   send<Response>(request: Request<Response>, kind?: RequestKind): Promise<Response> {
     if (this.isClosed) return Promise.reject(closed())
-    if (kind === 'fetch' || kind === 'round') this.sockets.isNeeded = true
+    if (kind === 'fetch' || kind === 'round') this.sockets.markNeeded()
     if (!this.queue && this.isOwnFit(kind)) return this.own!.send(this, request, kind)
     const { failures } = this.sockets
     return new Promise((resolve, reject) => {
@@ -91,7 +91,7 @@ class BrokerConnection implements Connection {
   close(): void {
     this.isClosed = true
     this.opening?.close()
-    if (this.own) this.own.isReleased = true
+    this.own?.release()
     this.sockets.abandon(this)
   }
 
@@ -154,7 +154,7 @@ class BrokerConnection implements Connection {
     const socket = (this.opening = this.sockets.create(this))
     socket.opened.then(
       () => {
-        if (this.own) this.own.isReleased = true
+        this.own?.release()
         this.own = socket
         this.opening = undefined
       },

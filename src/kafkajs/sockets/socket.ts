@@ -42,8 +42,7 @@ export class Socket {
   readonly createdAt = now()
   /** When a request last succeeded, by `now()`. */
   respondedAt = Number.NEGATIVE_INFINITY
-  /** True once its owner has been closed, or has another socket. */
-  isReleased = false
+  private isReleased = false
   private connection: KafkaJSConnection | undefined
   /**
    * `stale` follows an authorization error, or a `Misdirection`. The next request reconnects, which resolves the
@@ -137,6 +136,11 @@ export class Socket {
           },
         )
     })
+  }
+
+  /** Called once its owner has been closed, or has another socket. */
+  release(): void {
+    this.isReleased = true
   }
 
   /** Rejects the requests of one connection without waiting for their responses. Those of others go on. */
