@@ -52,6 +52,10 @@ export const notStarted: ConsumerStatus = {
   reason: 'out',
 }
 
+/** Whether a crash makes a consumer unhealthy until it has joined again: no restart follows, or access is denied. */
+export const needsAttention = (error: unknown, willRestart: boolean): boolean =>
+  !willRestart || [error, (error as Error).cause].some(each => kindOf(each) === 'denied')
+
 interface Watched {
   readonly membership: Membership
   readonly records: Pick<RunState, 'handledAt'>
@@ -92,8 +96,7 @@ export class Health {
   }
 
   crashed(error: unknown, willRestart: boolean): void {
-    const isDenied = [error, (error as Error).cause].some(each => kindOf(each) === 'denied')
-    if (!willRestart || isDenied) this.failure = error
+    if (needsAttention(error, willRestart)) this.failure = error
   }
 
   status(): ConsumerStatus {

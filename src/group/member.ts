@@ -19,6 +19,7 @@ import { JoinBackoff } from './join-backoff'
 import { leaveGroup, sendLeaveGroup } from './leave'
 import type { Group, MemberListener, Membership, PartitionConsumer } from './membership'
 import { commitTimeoutMs, Ownership, secondRound } from './ownership'
+import { reportRound } from './round-end'
 import { Rounds } from './rounds'
 import { TopicWatch } from './topic-watch'
 import { Waits } from './waits'
@@ -224,7 +225,7 @@ export class Member {
     membership.enter('consuming')
     membership.heartbeatDue.notify()
     this.consumer.assigned(gained)
-    this.group.callbacks.rebalanced(this.group.reporter.rebalanced(round))
+    reportRound(this.group, round)
     listener.joined(round, assignedTopics)
     // The group has fallen back to an eager protocol, and nobody gets partitions until this member holds none.
     if (!round.isCooperative && this.group.partitions.draining.length > 0) membership.rejoin(secondRound)

@@ -11,6 +11,8 @@ export type TopicRacks = readonly (readonly (string | null)[])[]
 
 export const withoutRacks = (partitions: number): TopicRacks => Array.from({ length: partitions }, () => [])
 
+export type MetadataSource = Pick<Broker, 'metadata'>
+
 export interface TopicStates {
   /** The requested topics that exist and have partitions, with the replica racks of each partition. */
   readonly found: ReadonlyMap<string, TopicRacks>
@@ -25,16 +27,16 @@ export class Topics {
    * cache the racks of its replicas would seem to change, and partitions could move for that reason alone.
    */
   private readonly racks = new Map<number, { readonly rack: string | null; namedAt: number }>()
-  /** Under `plansOnly`: kafkajs' own connection to the coordinator. Another one is opened only if that breaks. */
-  shared: Pick<Broker, 'metadata'> | undefined
 
   constructor(private readonly coordinator: Coordinator) {}
 
   /**
    * Requests the metadata of `topics` from the coordinator, and retries transient failures. Illegal topic names are
    * reported in `failed` without being sent, so that one member's bad subscription cannot make the whole request fail.
+   *
+   * @param via a connection to the coordinator to try first. Another one is opened only if that breaks.
    */
-  async read(topics: Iterable<string>): Promise<TopicStates & { response?: MetadataResponse }> {
+  async read(topics: Iterable<string>, via?: MetadataSource): Promise<TopicStates & { response?: MetadataResponse }> {
     const found = new Map<string, TopicRacks>()
     const failed = new Map<string, number>()
     const legal: string[] = []
@@ -43,7 +45,7 @@ export class Topics {
       else failed.set(topic, topicErrors.invalid)
     // Without a legal topic name nothing is sent, as a Metadata request with an empty list would return all topics.
     if (legal.length === 0) return { found, failed }
-    const response = await this.request(legal)
+    const response = await this.request(legal, via)
     this.updateRacks(response)
     for (const { topic, topicErrorCode, partitionMetadata } of response.topicMetadata)
       if (partitionMetadata.length > 0) found.set(topic, this.racksOf(partitionMetadata))
@@ -52,9 +54,9 @@ export class Topics {
     return { found, failed, response }
   }
 
-  private request(topics: string[]): Promise<MetadataResponse> {
+  private request(topics: string[], via?: MetadataSource): Promise<MetadataResponse> {
     const send = () => this.coordinator.sendWithRetries(broker => broker.metadata(topics))
-    return this.shared?.metadata(topics).catch(error => (isTransient(error) ? send() : Promise.reject(error))) ?? send()
+    return via?.metadata(topics).catch(error => (isTransient(error) ? send() : Promise.reject(error))) ?? send()
   }
 
   private updateRacks({ brokers, topicMetadata }: MetadataResponse): void {

@@ -11,8 +11,8 @@ export interface AssignerConfig {
 }
 
 /**
- * What a function in `partitionAssigners` returns to kafkajs. `assign()` and `protocol()` never throw while the
- * consumer runs, because kafkajs would then stop the consumer without a restart.
+ * What a function in `partitionAssigners` returns to kafkajs. No subscription makes `assign()` or `protocol()` throw
+ * an error with which kafkajs would stop the consumer without a restart.
  */
 export interface Assigner {
   name: string

@@ -52,6 +52,12 @@ export interface ConsumerGroup
   resume(partitions: PartitionList[]): void
 }
 
+/** The payload of the CRASH event. */
+export interface CrashEvent {
+  readonly error: unknown
+  readonly restart: boolean
+}
+
 export interface KafkaJSBatch extends Batch {
   rawMessages: Batch['messages']
   messagesWithinOffset: Batch['messages']
@@ -132,13 +138,13 @@ export interface KafkaJSConnection {
   logger?: { namespace?(name: string): KafkaJSLogger }
   send(request: ProtocolRequest): Promise<unknown>
   requestQueue: {
-    instrumentationEmitter?: {
-      addListener(name: string, listener: (event: { payload: { error: unknown } }) => void): void
-    }
     throttledUntil: number
     /** Requests that are not sent yet. */
     pending: readonly unknown[]
     scheduleCheckPendingRequests(): void
+    instrumentationEmitter?: {
+      emitter?: { prependListener(name: 'consumer.crash', listener: (event: { payload: CrashEvent }) => void): void }
+    }
   }
   /** The very object that the service passed to `new Kafka()` as `sasl`. The service owns it, so do not modify it. */
   sasl: {

@@ -241,10 +241,15 @@ export class Reporter {
    * `error` is set if its LeaveGroup has failed.
    */
   left(gaveUp: number, { remains = false, error }: { remains?: boolean; error?: unknown } = {}): void {
-    this.causes = new RebalanceCauses()
     const wasOutAlready = isUnknownMember(error) || isFenced(error)
     if (error && !wasOutAlready) this.log('warn', leaveFailedLine(gaveUp, describeError(error)))
     else this.log('info', leftLine(gaveUp, remains))
+    this.ended()
+  }
+
+  /** Takes a consumer that has stopped out of the metrics, and forgets its unfinished rebalance. */
+  ended(): void {
+    this.causes = new RebalanceCauses()
     this.measure(metrics => metrics.ended(this, this.labels))
   }
 

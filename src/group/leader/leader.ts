@@ -17,7 +17,7 @@ import { now, timers, yieldToEventLoop } from '../../timing'
 import type { Coordinator } from '../coordinator'
 import type { Gains } from '../gains'
 import { toBuffer } from '../subscription'
-import { type TopicRacks, type TopicStates, withoutRacks } from '../topics'
+import { type MetadataSource, type TopicRacks, type TopicStates, withoutRacks } from '../topics'
 import { UnitWarnings } from '../units'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
 import { type MemberHistory, Owners } from './owners'
@@ -79,7 +79,7 @@ export class Leader {
   private readonly remembered = new Map<string, Remembered>()
 
   constructor(
-    private readonly topics: { read(topics: Iterable<string>): Promise<TopicStates> },
+    private readonly topics: { read(topics: Iterable<string>, via?: MetadataSource): Promise<TopicStates> },
     private readonly coordinator: Pick<Coordinator, 'groupId' | 'generation'>,
     private readonly reporter: Pick<Reporter, 'warn' | 'warnOnce' | 'forget' | 'error'>,
     private readonly cluster: Pick<Cluster, 'wasAdded'>,
@@ -102,11 +102,13 @@ export class Leader {
    * other error the result is null, and the caller has to start another round.
    *
    * @param previous the leader and the protocol of this member's previous round, as far as they are known
+   * @param round its generation and its connection, if kafkajs has joined the round and not `Coordinator`
    */
   async plan(
     strategy: Strategy,
     members: readonly GroupMember[],
     previous: { readonly leaderId?: string; readonly protocol: string } = { protocol: strategy },
+    round?: { readonly generation: number; readonly via: MetadataSource | undefined },
   ): Promise<GroupPlan | null> {
     const start = timers.now()
     const logFailure = (error: unknown, consequence: string) =>
@@ -114,7 +116,7 @@ export class Leader {
     try {
       const group = await runInSlices(this.readGroup(members, strategy), yieldToEventLoop)
       this.warnOfMembers(group.unreadable)
-      const topics = new Map(await this.readTopics(group.topics))
+      const topics = new Map(await this.readTopics(group.topics, round?.via))
       const racksMatter = group.members.some(({ rackId }) => rackId)
       const specs = Object.create(null) as Record<string, TopicSpec>
       for (const [topic, racks] of topics) {
@@ -134,7 +136,7 @@ export class Leader {
         return runInSlices(planBy(request, roundRobin), yieldToEventLoop)
       })
       if (isSticky(strategy)) this.unitWarnings.check(request, plan, !isSticky(previous.protocol))
-      const { generation } = this.coordinator
+      const { generation } = round ?? this.coordinator
       const counting = this.owners.after(plan, generation, group.members, current.topics, this.gains.isNew)
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
       const { moved: _, ...planReport } = plan.report
@@ -233,8 +235,8 @@ export class Leader {
     return entries
   }
 
-  private async readTopics(names: ReadonlySet<string>): Promise<GroupPlan['topics']> {
-    const { found, failed } = await this.topics.read(names)
+  private async readTopics(names: ReadonlySet<string>, via?: MetadataSource): Promise<GroupPlan['topics']> {
+    const { found, failed } = await this.topics.read(names, via)
     const before = this.knownTopics
     const olderOf = (topic: string) => (failed.get(topic) === topicErrors.unknown ? null : before.get(topic))
     this.knownTopics = new Map([...names].map(topic => [topic, found.get(topic) ?? olderOf(topic) ?? null]))

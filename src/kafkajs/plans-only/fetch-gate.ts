@@ -1,6 +1,7 @@
 import { connectionClosed } from '../../cluster/failures'
 import { Condition, timers } from '../../timing'
 import type { KafkaJSCluster } from '../internals'
+import type { Step } from '../steps'
 
 /** How long a fetch waits at the gate. Only between two fetches does kafkajs send a heartbeat, or notice a stop. */
 const waitMs = 100
@@ -21,12 +22,9 @@ export class FetchGate {
   private readonly changed = new Condition()
 
   /** Each fetch of kafkajs begins with this method of its cluster, before it applies seeks or looks offsets up. */
-  install(cluster: KafkaJSCluster): void {
-    const refresh = cluster.refreshMetadataIfNecessary
-    cluster.refreshMetadataIfNecessary = async () => {
-      if (this.call) await this.pass()
-      return refresh.call(cluster)
-    }
+  readonly refreshMetadataIfNecessary: Step<KafkaJSCluster['refreshMetadataIfNecessary']> = async refresh => {
+    if (this.call) await this.pass()
+    return refresh()
   }
 
   closeUntil(makeCall: () => Promise<void>): void {

@@ -2,6 +2,7 @@ import { expect, jest, test } from '@jest/globals'
 import type { Broker, JoinGroupRequest, SyncGroupRequest } from '../../cluster/requests'
 import { fakeGroup, groupMember, joined, kafkaError, synced, t } from '../../group/testing/fake-group'
 import type { RebalanceReport } from '../../report/rebalance-report'
+import { FetchGate } from './fetch-gate'
 import { PlansOnlyMember } from './plans-only-member'
 
 /** The member `a` under kafkajs' own loop. `roundLedBy()` sends the requests of a round, and returns its report. */
@@ -10,7 +11,7 @@ function start() {
   const onPartitionsAssigned = jest.fn()
   const { group, broker } = fakeGroup({ onRebalance: report => reports.push(report), onPartitionsAssigned })
   broker.syncGroup.mockResolvedValue(synced(t(0)))
-  const member = new PlansOnlyMember(group, () => {})
+  const member = new PlansOnlyMember(group, new FetchGate(), { joining() {}, started() {} })
   const coordinator = member.observe(broker as unknown as Broker)
   async function roundLedBy(leaderId: string) {
     broker.joinGroup.mockResolvedValue({ ...joined, leaderId })

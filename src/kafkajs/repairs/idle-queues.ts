@@ -1,13 +1,13 @@
 import type { KafkaJSConnection } from '../internals'
+import type { Step } from '../steps'
 
 /**
  * Works around a bug of kafkajs: after its first response, each connection checks a thousand times a second for
  * requests that wait to be sent. That costs CPU in every idle service, and Node 24 warns that the timer's delay is
  * negative. With this repair, a connection schedules the check only while requests are waiting.
  */
-export function stopIdlePolling({ requestQueue }: KafkaJSConnection): void {
-  const schedule = requestQueue.scheduleCheckPendingRequests.bind(requestQueue)
-  requestQueue.scheduleCheckPendingRequests = () => {
+export function stopIdlePolling({ requestQueue }: KafkaJSConnection): Step<() => void> {
+  return schedule => {
     if (requestQueue.pending.length > 0) schedule()
   }
 }

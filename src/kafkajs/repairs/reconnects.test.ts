@@ -1,6 +1,7 @@
 import { Socket } from 'node:net'
 import { expect, test } from '@jest/globals'
 import type { KafkaJSConnection } from '../internals'
+import { wrap } from '../steps'
 import { resetOnReconnect } from './reconnects'
 
 // The describeGroup() scenarios in test/simulation/differential/scripts/failures.ts test the rest of
@@ -10,7 +11,7 @@ test('a dead connection that kafkajs ends again and again causes no MaxListeners
   const logger = { namespace: () => logger, debug() {} }
   const socket = new Socket().destroy()
   const connection: KafkaJSConnection = Object.assign(new Connection({ logger }), { socket })
-  resetOnReconnect(connection)
+  wrap(connection, 'disconnect', [resetOnReconnect(connection).disconnect])
   for (let i = 0; i < 20; i++) await connection.disconnect()
   expect(socket.listenerCount('connect')).toBe(0)
 })

@@ -1,5 +1,6 @@
 import { connectionClosed } from '../../cluster/failures'
 import type { KafkaJSConnection } from '../internals'
+import type { Steps } from '../steps'
 
 /** Each Kafka response begins with a 4-byte size field, so a fresh connection first waits for that many bytes. */
 const sizeBytes = 4
@@ -11,9 +12,7 @@ const sizeBytes = 4
  * - Each attempt to end a dead socket adds a listener to it, until Node prints a MaxListenersExceededWarning.
  * - A socket that connects after its timeout marks the connection open, and the next request crashes the consumer.
  */
-export function resetOnReconnect(connection: KafkaJSConnection): void {
-  const connect = connection.connect.bind(connection)
-  const disconnect = connection.disconnect.bind(connection)
+export function resetOnReconnect(connection: KafkaJSConnection): Steps<KafkaJSConnection> {
   let opening: Promise<unknown> | null = null
   /** Replaces a destroyed socket, which would leak a listener each time kafkajs calls `end()` on it. */
   const closed = {
@@ -26,7 +25,7 @@ export function resetOnReconnect(connection: KafkaJSConnection): void {
       connection.rejectRequests(connectionClosed('Closed connection'))
     },
   }
-  const openAfresh = () => {
+  const openAfresh = (connect: KafkaJSConnection['connect']) => {
     // The old socket is destroyed first, so its late `data` and `end` events cannot disturb the reopened connection.
     connection.socket?.destroy()
     connection.chunks = []
@@ -40,15 +39,17 @@ export function resetOnReconnect(connection: KafkaJSConnection): void {
       throw error
     })
   }
-  connection.connect = () => {
-    if (connection.isConnected()) return connect()
-    opening ??= openAfresh().finally(() => {
-      opening = null
-    })
-    return opening
-  }
-  connection.disconnect = () => {
-    if (connection.socket?.destroyed) connection.socket = closed
-    return disconnect()
+  return {
+    connect(connect) {
+      if (connection.isConnected()) return connect()
+      opening ??= openAfresh(connect).finally(() => {
+        opening = null
+      })
+      return opening
+    },
+    disconnect(disconnect) {
+      if (connection.socket?.destroyed) connection.socket = closed
+      return disconnect()
+    },
   }
 }

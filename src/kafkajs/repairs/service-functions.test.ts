@@ -4,8 +4,8 @@ import type { KafkaJSConnection } from '../internals'
 import { ServiceFunctions } from './service-functions'
 
 function guarded(sasl: object) {
-  const connection: Pick<KafkaJSConnection, 'connect' | 'sasl'> = { sasl, connect: async () => {} }
-  new ServiceFunctions(() => true, { warn() {} }).guard(connection)
+  const connection: Pick<KafkaJSConnection, 'sasl'> = { sasl }
+  new ServiceFunctions(() => true, { warn() {} }).guardSasl(connection)
   return connection.sasl!
 }
 

@@ -3,6 +3,7 @@ import { describeError } from '../../errors'
 import type { Reporter } from '../../report/reporter'
 import { now, timers } from '../../timing'
 import type { KafkaJSConnection } from '../internals'
+import type { Step } from '../steps'
 
 /** How long a function of the service may take, unless it took long before. Equals kafkajs' `authenticationTimeout`. */
 const usualLimitMs = 10_000
@@ -59,9 +60,9 @@ export class ServiceFunctions {
     }
   }
 
-  readonly guard = (connection: Pick<KafkaJSConnection, 'connect' | 'sasl'>): void => {
-    const connect = connection.connect.bind(connection)
-    connection.connect = () => this.call('socketFactory', connect)
+  readonly connect: Step<KafkaJSConnection['connect']> = connect => this.call('socketFactory', connect)
+
+  guardSasl(connection: Pick<KafkaJSConnection, 'sasl'>): void {
     const { sasl } = connection
     if (!sasl) return
     // The application may change the password in its `sasl` object later, so it is proxied instead of copied. kafkajs

@@ -1,5 +1,7 @@
+import type { HandOverResult } from '../../group/hand-over/hand-over'
 import type { KafkaJSLogger } from '../assigner-types'
-import type { KafkaJSCluster, Runner } from '../internals'
+import type { CrashEvent, Runner } from '../internals'
+import type { ModeSteps } from '../patches'
 import type { Run } from './run'
 
 /** kafkajs schedules its restart just after it has emitted CRASH. Throwing this from `emit` keeps it from doing so. */
@@ -8,7 +10,7 @@ const noRestart = new Error('The restart is cancelled')
 /**
  * A consumer has one run at a time, and its methods always reach that run. kafkajs restarts a crashed consumer without
  * looking at what the service has done since; here that restart is dropped if the service has called `run()`,
- * `stop()` or `disconnect()`. A `connect()` takes the last two back.
+ * `handOver()`, `stop()` or `disconnect()`. If `connect()` follows a stop or a disconnect, the restart does take place.
  */
 export class RunSupervisor {
   /** The newest run, which may have ended; null before the first. */
@@ -17,6 +19,10 @@ export class RunSupervisor {
   private crash: { readonly error: unknown; stops: number; disconnects: number } | null = null
   /** True if the consumer has disconnected since the newest run began. */
   private hasDisconnected = false
+  /** True from `handOver()` until the service calls `run()` again. */
+  private hasHandedOver = false
+  /** kafkajs makes one `onCrash` for each call of `run()`, and reuses it in restarts. That tells the two apart. */
+  private readonly crashHandlers = new WeakSet<object>()
 
   /** @param logger is the logger of kafkajs' consumer object. */
   constructor(
@@ -31,10 +37,17 @@ export class RunSupervisor {
 
   /** Starts the run that `create` makes for `runner`, unless there is a live run, which then serves `runner` too. */
   start(runner: Runner, create: () => Run): Promise<void> {
+    const isRestart = this.crashHandlers.has(runner.onCrash)
+    this.crashHandlers.add(runner.onCrash)
     if (this.live) return Promise.resolve(this.live.takeOverCalls(runner))
+    this.hasHandedOver &&= isRestart
+    if (this.hasHandedOver) {
+      this.logger.warn('The consumer is not restarted, because the application has called handOver()')
+      return Promise.resolve()
+    }
     const run = create()
     if (!this.latest) {
-      this.watchCalls(runner.consumerGroup.cluster)
+      this.watchStops()
       this.watchCrashEvent(runner.instrumentationEmitter)
     }
     const isConnected = Boolean(this.latest?.membership.lastRound) && !this.hasDisconnected
@@ -52,25 +65,32 @@ export class RunSupervisor {
     })
   }
 
-  private watchCalls(cluster: KafkaJSCluster): void {
-    const connect = cluster.connect.bind(cluster)
-    const disconnect = cluster.disconnect.bind(cluster)
+  /** Hands the newest run's partitions over. kafkajs' restarts are dropped from now on, as they would take new ones. */
+  handOver(timeoutMs: number): Promise<HandOverResult> | undefined {
+    this.hasHandedOver = true
+    return this.latest?.handOver(timeoutMs)
+  }
+
+  readonly steps: ModeSteps = {
+    connect: connect => {
+      const { crash } = this
+      if (crash?.disconnects) crash.stops = crash.disconnects = 1
+      return connect()
+    },
+    disconnect: disconnect => {
+      if (this.crash) this.crash.disconnects++
+      this.hasDisconnected = true
+      return disconnect()
+    },
+    needsConnections: () => this.live !== null,
+  }
+
+  private watchStops(): void {
     const info = this.logger.info.bind(this.logger)
     // After a crash kafkajs has no runner, and this log line is all that its `stop()` does.
     this.logger.info = (message, extra) => {
       if (this.crash && message === 'Stopped') this.crash.stops++
       info(message, extra)
-    }
-    cluster.connect = () => {
-      const { crash } = this
-      if (crash?.disconnects) crash.stops = crash.disconnects = 1
-      return connect()
-    }
-    cluster.disconnect = async () => {
-      if (this.crash) this.crash.disconnects++
-      this.hasDisconnected = true
-      // kafkajs stops the consumer before it disconnects. So a live run is newer, and needs the connections.
-      if (!this.live) await disconnect()
     }
   }
 
@@ -85,7 +105,7 @@ export class RunSupervisor {
         delayed = payload
         this.latest?.events.emit('crash', payload)
       })
-      const { error, restart } = payload as { error: unknown; restart: boolean }
+      const { error, restart } = payload as CrashEvent
       const { crash } = this
       if (!crash || crash.error !== error) throw noRestart
       this.onCrash(error, restart)

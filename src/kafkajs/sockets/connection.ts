@@ -6,7 +6,7 @@ import type { KafkaJSCluster } from '../internals'
 import { BrokerSockets } from './broker-sockets'
 import { Misdirection } from './misdirection'
 import { closeSilentConnections } from './silent-connections'
-import { closed, type Socket } from './socket'
+import { type BuildPool, closed, type Socket } from './socket'
 
 /** How long a request waits for its socket to open before it borrows one. Equals kafkajs' `connectionTimeout`. */
 const borrowAfterMs = 1000
@@ -15,37 +15,28 @@ const giveUpAfterMs = 5000
 
 /**
  * Makes connections with the kafkajs consumer's own TLS, SASL, timeouts, socket factory and instrumentation events.
- * The last socket to a broker closes when `cluster` disconnects.
+ * The last socket to a broker closes at `disconnect()`.
  *
  * @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown
  */
-export function connectionsOf(cluster: KafkaJSCluster, sessionMs: () => number, reporter?: Reporter): Connect {
+export function connectionsOf(
+  cluster: KafkaJSCluster,
+  buildPool: BuildPool,
+  sessionMs: () => number,
+  reporter?: Reporter,
+) {
   const closeIfSilent = closeSilentConnections(sessionMs)
   const brokers = new Map<string, BrokerSockets>()
-  const disconnect = cluster.disconnect.bind(cluster)
-  cluster.disconnect = () => {
-    for (const sockets of brokers.values()) sockets.disconnect()
-    return disconnect()
-  }
-  return (address, options = {}) => {
+  const connect: Connect = (address, options = {}) => {
     for (const [key, sockets] of brokers) if (sockets.isUnused) brokers.delete(key)
     const key = address ? keyOf(address) : 'bootstrap'
-    if (!brokers.has(key)) brokers.set(key, new BrokerSockets({ cluster, address, closeIfSilent }, reporter))
+    if (!brokers.has(key)) brokers.set(key, new BrokerSockets({ cluster, address, buildPool, closeIfSilent }, reporter))
     return new BrokerConnection(brokers.get(key)!, options)
   }
-}
-
-/** Returns the consumer's client id. kafkajs exposes it only on connection pools, so this builds one, unconnected. */
-export async function clientIdOf({ connectionPoolBuilder }: KafkaJSCluster): Promise<string> {
-  return (await connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 }))?.clientId ?? ''
-}
-
-/** Listens to the consumer's CRASH event. Under kafkajs' own loop, its emitter can be reached only through a pool. */
-export async function onCrashEvent(cluster: KafkaJSCluster, listener: (error: unknown) => void): Promise<void> {
-  const pool = await cluster.connectionPoolBuilder?.build?.({ host: 'localhost', port: 1 })
-  pool?.pool?.[0]?.requestQueue?.instrumentationEmitter?.addListener('consumer.crash', ({ payload }) =>
-    listener(payload.error),
-  )
+  const disconnect = () => {
+    for (const sockets of brokers.values()) sockets.disconnect()
+  }
+  return { connect, disconnect }
 }
 
 /**

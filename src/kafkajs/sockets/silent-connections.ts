@@ -1,5 +1,6 @@
 import { maxDelayMs, now, timers } from '../../timing'
 import type { KafkaJSConnection, ProtocolRequest } from '../internals'
+import type { Step } from '../steps'
 
 /** How long a response may take to begin before its connection is closed. Capped at a third of the session timeout. */
 const silenceMs = 5000
@@ -44,7 +45,9 @@ class LearnedTimeouts {
  * few seconds overdue and no bytes arrive. The next request then opens a new socket. It is only for this package's own
  * connections, whose requests are retried.
  */
-export function closeSilentConnections(sessionMs: () => number): (connection: KafkaJSConnection) => void {
+export function closeSilentConnections(
+  sessionMs: () => number,
+): (connection: KafkaJSConnection) => Step<KafkaJSConnection['send']> {
   const byBroker = new Map<string, LearnedTimeouts>()
   const usualMs = () => Math.min(silenceMs, sessionMs() / 3 || silenceMs)
   const learnedOf = (broker: string) => {
@@ -55,7 +58,6 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
   return connection => {
     // A timeout that has just expired still applies to the requests that were sent before.
     for (const [broker, timeouts] of byBroker) if (timeouts.longestAt(now() - rememberMs) === 0) byBroker.delete(broker)
-    const send = connection.send.bind(connection)
     /** Oldest first. A broker responds in the order of the requests, so only the oldest request is timed. */
     const inFlight: ProtocolRequest[] = []
     let timer: NodeJS.Timeout | undefined
@@ -99,7 +101,7 @@ export function closeSilentConnections(sessionMs: () => number): (connection: Ka
       timer = thisTimer
     }
 
-    connection.send = async request => {
+    return async (send, request) => {
       if (inFlight.push(request) === 1) {
         oldestSince = now()
         watchOldest()

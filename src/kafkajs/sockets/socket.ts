@@ -1,9 +1,9 @@
 import { connectionClosed, isMisdirected, isUnauthorized, kindOf } from '../../cluster/failures'
 import type { Address, Broker, ConnectionOptions, PartitionResults, Request, RequestKind } from '../../cluster/requests'
 import { now, timers } from '../../timing'
-import { failedAssumptions } from '../assumptions'
 import { epochEndsOf } from '../decoding/epoch-ends'
-import type { KafkaJSBroker, KafkaJSCluster, KafkaJSConnection } from '../internals'
+import type { ConnectionPool, KafkaJSBroker, KafkaJSCluster, KafkaJSConnection } from '../internals'
+import type { Step } from '../steps'
 import type { Misdirection } from './misdirection'
 import { adapt, keepMemberId, withOptions } from './request-adapters'
 
@@ -20,11 +20,25 @@ export interface Sender {
   readonly misdirection: Misdirection
 }
 
+/** What a socket adds to the methods of its kafkajs connection. */
+export interface SocketSteps {
+  readonly refuseIfClosed: Step<KafkaJSConnection['connect']>
+  readonly muteWhileOpening: Step<KafkaJSConnection['send']>
+  readonly closeIfSilent: Step<KafkaJSConnection['send']>
+}
+
+/** Builds an unconnected kafkajs pool. A socket uses only its first connection, which gets `stepsOfSocket`. */
+export type BuildPool = (
+  address?: Pick<Address, 'host' | 'port'>,
+  stepsOfSocket?: (connection: KafkaJSConnection) => SocketSteps,
+) => Promise<ConnectionPool>
+
 /** What it takes to open a socket. A null address means a bootstrap broker. */
 export interface Endpoint {
   readonly cluster: KafkaJSCluster
   readonly address: Address | null
-  closeIfSilent(connection: KafkaJSConnection): void
+  readonly buildPool: BuildPool
+  closeIfSilent(connection: KafkaJSConnection): SocketSteps['closeIfSilent']
 }
 
 interface InFlight {
@@ -189,8 +203,6 @@ export class Socket {
    * socket finds rejected get one warning from `BrokerSockets` instead.
    */
   private muteAuthentication(connection: KafkaJSConnection): void {
-    const send = connection.send.bind(connection)
-    connection.send = request => send(this.state === 'opening' ? { ...request, logResponseError: false } : request)
     const isDenial = (message: string) => kindOf({ name: 'KafkaJSSASLAuthenticationError', message }) === 'denied'
     const isMuted = (message: string) => this.isClosed || (this.state === 'opening' && isDenial(message))
     const { logger } = connection
@@ -202,13 +214,15 @@ export class Socket {
     }
   }
 
-  private async open({ cluster, address, closeIfSilent }: Endpoint): Promise<KafkaJSBroker> {
-    const connectionPool = await cluster.connectionPoolBuilder.build(address ?? undefined)
+  private async open({ cluster, address, buildPool, closeIfSilent }: Endpoint): Promise<KafkaJSBroker> {
+    const connectionPool = await buildPool(address ?? undefined, connection => ({
+      refuseIfClosed: connect => (this.isClosed ? Promise.reject(closed()) : connect()),
+      muteWhileOpening: (send, request) =>
+        send(this.state === 'opening' ? { ...request, logResponseError: false } : request),
+      closeIfSilent: closeIfSilent(connection),
+    }))
     const connection = connectionPool.pool[0]!
-    if (failedAssumptions({ connection }).length === 0) closeIfSilent(connection)
     this.muteAuthentication(connection)
-    const connect = connection.connect.bind(connection)
-    connection.connect = () => (this.state === 'closed' ? Promise.reject(closed()) : connect())
     connectionPool.send = request => connection.send(adapt(request)).then(this.notePartitionErrors, keepMemberId)
     this.connection = connection
     const broker = cluster.brokerPool.createBroker({

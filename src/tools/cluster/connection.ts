@@ -3,7 +3,7 @@ import { Cluster } from '../../cluster/cluster'
 import { kindOf } from '../../cluster/failures'
 import { Coordinator } from '../../group/coordinator'
 import type { KafkaJSCluster } from '../../kafkajs/internals'
-import { repair } from '../../kafkajs/repairs'
+import { patchCluster, patchPools, repairsFor } from '../../kafkajs/patches'
 import { connectionsOf } from '../../kafkajs/sockets/connection'
 import { within } from '../../timing'
 import { CommandError } from '../command'
@@ -24,11 +24,12 @@ export class GroupConnection {
   /** @throws CommandError if the kafkajs package is not installed. */
   constructor(readonly settings: ConnectionSettings) {
     const kafkajs = clusterOf(settings)
-    repair(kafkajs)
+    const repairs = repairsFor(kafkajs)
     // A connection is closed if it is silent for a third of the session timeout. A tool has no session. The value
     // passed here drops a hung broker after a sixth of `--timeout`, which leaves time to try the other brokers.
-    const connect = connectionsOf(kafkajs, () => settings.timeoutMs / 2)
-    this.cluster = new Cluster(connect, settings.timeoutMs)
+    const connections = connectionsOf(kafkajs, patchPools(kafkajs, repairs), () => settings.timeoutMs / 2)
+    patchCluster(kafkajs, repairs, connections)
+    this.cluster = new Cluster(connections.connect, settings.timeoutMs)
     this.cluster.open([offsetsTopic])
     this.coordinator = new Coordinator(this.cluster, settings.groupId)
     this.coordinator.open(null)

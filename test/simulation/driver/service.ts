@@ -25,6 +25,8 @@ export interface ServiceOptions extends Partial<kafkajs.ConsumerConfig> {
   client?: Partial<kafkajs.KafkaConfig>
   /** Options for the package's assignor factory. */
   assignor?: AssignorOptions | undefined
+  /** Further entries of `partitionAssigners`. */
+  alsoLists?: Assigner[]
   /** Wraps each entry of `partitionAssigners`. */
   wrap?(assigner: kafkajs.PartitionAssigner): kafkajs.PartitionAssigner
   fromBeginning?: boolean
@@ -63,7 +65,15 @@ export class Service {
     readonly sim: Simulation,
     index: number,
     assigners: Assigner[],
-    { client, assignor, wrap, fromBeginning = true, plansOnly = false, ...options }: ServiceOptions = {},
+    {
+      client,
+      assignor,
+      alsoLists = [],
+      wrap,
+      fromBeginning = true,
+      plansOnly = false,
+      ...options
+    }: ServiceOptions = {},
   ) {
     this.name = `m${index}`
     this.fromBeginning = fromBeginning
@@ -83,7 +93,9 @@ export class Service {
       ...client,
     })
     if (plansOnly) process.env[plansOnlyVariable] = '1'
-    const partitionAssigners = assigners.map(name => this.assigner(name, assignor)).map(each => wrap?.(each) ?? each)
+    const partitionAssigners = [...assigners, ...alsoLists]
+      .map(name => this.assigner(name, assignor))
+      .map(each => wrap?.(each) ?? each)
     this.consumer = this.kafka.consumer({ groupId: 'group', partitionAssigners, ...options })
     delete process.env[plansOnlyVariable]
     this.seekInVain = this.consumer.seek

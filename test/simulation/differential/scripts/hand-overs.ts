@@ -80,7 +80,26 @@ const afterPoison = (meanwhile?: (sim: Testbed) => unknown) =>
     sim.check('outcome', (await old.assignor!.handOver()).outcome, 'complete')
   })
 
+/** The handler fails until the consumer crashes. `isDue` says when the service calls handOver(). */
+const aroundCrash = (isDue: (service: Service) => boolean) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ records: 1 })
+    const options = { retry: { retries: 1, initialRetryTime: 2000 }, assignor: { version: '1' } }
+    const service = await sim.start({ eachMessage: () => sim.crashes === 0 && fail('no database') }, options)
+    await sim.until(() => isDue(service))
+    await service.assignor!.handOver()
+    await sleep(30_000)
+    sim.check('afterHandOver', [sim.crashes, sim.members, service.status!.partitions], [1, 0, 0])
+    await service.consumer.disconnect()
+    await service.start()
+    await sleep(5000)
+    sim.expect({ unhandled: 0 })
+  })
+
 export default {
+  'a handOver() in the back-off after a crash cancels the restart': aroundCrash(each => each.hasLogged(/Restarting/)),
+  'a handOver() just before a crash cancels the restart': aroundCrash(each => each.hasLogged(/no database/)),
+
   'handOver() after a seek past a poison record': afterPoison(),
   'handOver() during the first record after a poison one': afterPoison(sim => sim.send()),
   'killed in handOver(), an hour after one long block': withoutStock(killedLongAfterABlock(14_000)),

@@ -17,6 +17,7 @@ import liveness from './liveness'
 import loadingState from './loading-state'
 import logs from './logs'
 import membership from './membership'
+import modes from './modes'
 import openConnections from './open-connections'
 import positions from './positions'
 import rebalances from './rebalances'
@@ -56,5 +57,6 @@ export const scripts: Scripts = {
   ...borrowing,
   ...brokers,
   ...lifecycle,
+  ...modes,
   ...surroundings,
 }

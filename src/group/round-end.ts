@@ -1,0 +1,81 @@
+// What a member does once its SyncGroup has succeeded, whether this package's loop runs (rounds.ts) or kafkajs'
+// (kafkajs/plans-only/). Both call these steps in this order, and change their own state in between.
+
+import type { JoinGroupResponse } from '../cluster/requests'
+import { decodeAssignment, describeProblem, noAssignmentExtension, stockName } from '../protocol'
+import type { Round, SyncedRound } from '../report/reporter'
+import { now } from '../timing'
+import type { GroupPlan } from './leader/leader'
+import type { Group } from './membership'
+import type { LastAssignment } from './subscription'
+import { reportSplitUnit } from './units'
+
+/** A JoinGroup response, and what the member knows of its request. */
+export interface JoinedRound extends JoinGroupResponse, Pick<Round, 'reason' | 'startedAt' | 'joinMs'> {
+  /** The assignment that the member has claimed in that request. */
+  readonly claimed: LastAssignment | null
+}
+
+/** Remembers and logs the plan, if this member has made it. It is in effect even if the member stops right now. */
+export function acceptPlan(
+  { reporter }: Pick<Group, 'reporter'>,
+  { generationId: generation, groupProtocol: protocol, reason, startedAt }: JoinedRound,
+  plan: GroupPlan | null,
+  stableAt: number,
+): SyncedRound {
+  plan?.accepted()
+  return reporter.synced({ generation, protocol, reason, stableAt, startedAt, plan: plan?.report ?? null })
+}
+
+/** Decodes an assignment. `assigned` is what was `received`, less the topics that the member has not subscribed to. */
+export function readAssignment({ subscription, reporter }: Pick<Group, 'subscription' | 'reporter'>, bytes: Buffer) {
+  const { partitions: received, extension = noAssignmentExtension, problem } = decodeAssignment(bytes)
+  // Zero bytes need no warning: a stock kafkajs leader sends them to a member that gets no partitions.
+  if (problem && problem.reason !== 'empty')
+    reporter.warnOnce(
+      'assignment-unreadable',
+      { reason: describeProblem(problem) },
+      'The leader of the group sent an assignment that cannot be read in full; the rest of it is used',
+    )
+  return { received, assigned: subscription.subscribed(received), extension }
+}
+
+interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'afterLoss'> {
+  readonly joined: JoinedRound
+  readonly synced: SyncedRound
+  /** The member's round before this one, in the same `run()`. */
+  readonly previous: Round | null
+}
+
+/** Counts the moves to this member, and keeps its assignment as the claim for the next round. */
+export function keepAssignment(
+  group: Pick<Group, 'subscription' | 'gains' | 'leader' | 'callbacks' | 'cluster' | 'reporter'>,
+  { joined, synced, previous, assigned, isCooperative, afterLoss }: Outcome,
+): Round {
+  const { subscription, leader, callbacks } = group
+  const { memberId, leaderId, joinMs } = joined
+  const gains = group.gains.count(synced.protocol, assigned, joined.claimed)
+  // An empty assignment under stock kafkajs' protocol may only mean "release everything and rejoin" (see
+  // `Rounds.plan`). The member then claims its previous one again.
+  if (assigned.length > 0 || synced.protocol !== stockName) subscription.rememberAssignment(synced.generation, assigned)
+  if (leaderId !== memberId) leader.follow()
+  return {
+    ...synced,
+    memberId,
+    leaderId,
+    isCooperative,
+    durationMs: now() - joined.startedAt,
+    joinMs,
+    callbackMs: callbacks.takeSpentMs(),
+    afterLoss,
+    before: previous?.assigned ?? [],
+    assigned,
+    gains,
+    splitUnit: reportSplitUnit(subscription.coPartitioned, assigned, group),
+  }
+}
+
+/** Tells the log, the metrics and `onRebalance`. By now `status()` has to show the new assignment. */
+export function reportRound({ reporter, callbacks }: Pick<Group, 'reporter' | 'callbacks'>, round: Round): void {
+  callbacks.rebalanced(reporter.rebalanced(round))
+}

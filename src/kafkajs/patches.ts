@@ -1,0 +1,89 @@
+// Wraps the methods of one consumer's cluster object and of its connections. Each method is wrapped once, here, with
+// its steps in the order in which a call passes them. docs/design.md says why each is needed.
+
+import { failedAssumptions } from './assumptions'
+import type { KafkaJSCluster, KafkaJSConnection } from './internals'
+import { tolerateGoneTopics } from './repairs/gone-topics'
+import { stopIdlePolling } from './repairs/idle-queues'
+import { closeLateConnections } from './repairs/late-connections'
+import { resetOnReconnect } from './repairs/reconnects'
+import type { ServiceFunctions } from './repairs/service-functions'
+import type { BuildPool, SocketSteps } from './sockets/socket'
+import { type Step, type Steps, wrap } from './steps'
+
+/** What a consumer's mode adds to the methods of kafkajs' cluster object. */
+export interface ModeSteps
+  extends Steps<
+    Pick<KafkaJSCluster, 'connect' | 'disconnect' | 'findGroupCoordinator' | 'refreshMetadataIfNecessary'>
+  > {
+  /** Whether a run is using the connections. kafkajs stops a consumer before it disconnects, so that run is newer. */
+  needsConnections?(): boolean
+}
+
+/** Creates the workarounds of `repairs/` that keep state for one cluster object. */
+export const repairsFor = (cluster: KafkaJSCluster, functions?: ServiceFunctions) => ({
+  late: closeLateConnections(cluster),
+  goneTopics: tolerateGoneTopics(),
+  functions,
+})
+
+/** Undefined for a consumer that has left its loop to kafkajs from the start. */
+type Repairs = ReturnType<typeof repairsFor> | undefined
+
+/** @param mode is asked at each call, because a consumer can fall back to kafkajs' loop later */
+export function patchCluster(
+  cluster: KafkaJSCluster,
+  repairs: Repairs,
+  sockets: { disconnect(): void },
+  mode: () => ModeSteps = () => ({}),
+): void {
+  const { late, goneTopics } = repairs ?? {}
+  const closeSockets: Step<KafkaJSCluster['disconnect']> = next => {
+    sockets.disconnect()
+    return next()
+  }
+  wrap(cluster, 'connect', [next => mode().connect?.(next) ?? next(), late?.connect])
+  wrap(cluster, 'disconnect', [
+    next => mode().disconnect?.(next) ?? next(),
+    // This is the only step that can end the call early.
+    async next => (mode().needsConnections?.() ? undefined : next()),
+    late?.disconnect,
+    closeSockets,
+  ])
+  wrap(cluster, 'findGroupCoordinator', [
+    (next, options) => mode().findGroupCoordinator?.(next, options) ?? next(options),
+    late?.findGroupCoordinator,
+  ])
+  wrap(cluster, 'refreshMetadataIfNecessary', [
+    next => mode().refreshMetadataIfNecessary?.(next) ?? next(),
+    late?.refreshMetadataIfNecessary,
+  ])
+  wrap(cluster, 'addMultipleTargetTopics', [goneTopics?.addMultipleTargetTopics, late?.addMultipleTargetTopics])
+  wrap(cluster.brokerPool, 'retrier', [late?.retrier])
+}
+
+/** Patches each connection that kafkajs builds from now on. Returns how this package builds those of its own sockets. */
+export function patchPools({ connectionPoolBuilder: builder }: KafkaJSCluster, repairs: Repairs): BuildPool {
+  const build = builder?.build?.bind(builder)
+  const functions = repairs?.functions
+  const buildPool: BuildPool = async (address, stepsOfSocket) => {
+    const built = await (address || !functions ? build(address) : functions.call('brokers', build))
+    for (const [i, connection] of built.pool.entries())
+      patchConnection(connection, repairs, i === 0 ? stepsOfSocket?.(connection) : undefined)
+    return built
+  }
+  if (repairs) builder.build = address => buildPool(address)
+  return buildPool
+}
+
+function patchConnection(connection: KafkaJSConnection, allRepairs: Repairs, socket: SocketSteps | undefined): void {
+  const isAsAssumed = failedAssumptions({ connection }).length === 0
+  const repairs = isAsAssumed ? allRepairs : undefined
+  const closeIfSilent = isAsAssumed ? socket?.closeIfSilent : undefined
+  const reconnects = repairs && resetOnReconnect(connection)
+  wrap(connection, 'connect', [socket?.refuseIfClosed, reconnects?.connect, repairs?.functions?.connect])
+  wrap(connection, 'disconnect', [reconnects?.disconnect])
+  wrap(connection, 'send', [socket?.muteWhileOpening, closeIfSilent, repairs?.goneTopics.send])
+  wrap(connection.requestQueue, 'scheduleCheckPendingRequests', [repairs && stopIdlePolling(connection)])
+  repairs?.functions?.guardSasl(connection)
+}

@@ -1,0 +1,46 @@
+import { isMembershipLost, isRebalancing, typeOf } from '../../cluster/failures'
+import type { MemberIdentity } from '../../cluster/requests'
+import { now } from '../../timing'
+
+/** Why a member has lost its membership, in words for the log. */
+export const refusedWith = (type: unknown): string => `the coordinator responded with ${type}`
+
+/** Tells from kafkajs' heartbeats and commits whether a member is still in the generation of its last round. */
+export class Session {
+  #stableAt = now()
+  /** When the last request was sent for which the coordinator has renewed the session. */
+  #renewedAt = now()
+  #refusal: string | null = null
+
+  constructor(
+    private readonly generation: number,
+    private readonly timeoutMs: number,
+  ) {}
+
+  /** When the last successful heartbeat was sent, by `now()`. Any later round began after that. */
+  get stableAt(): number {
+    return this.#stableAt
+  }
+
+  /** Why other members may own this member's partitions by now; null if they cannot. */
+  get loss(): string | null {
+    const hasExpired = now() - this.#renewedAt > this.timeoutMs
+    return this.#refusal ?? (hasExpired ? 'no heartbeat was acknowledged within sessionTimeout' : null)
+  }
+
+  /** Settles as `response` does. A handler that outlasts a round may still commit in the generation before. */
+  async watch<Response>(kind: 'heartbeat' | 'commit', request: MemberIdentity, response: Promise<Response>) {
+    if (request.groupGenerationId !== this.generation) return response
+    const sentAt = now()
+    try {
+      const result = await response
+      this.#renewedAt = sentAt
+      if (kind === 'heartbeat') this.#stableAt = sentAt
+      return result
+    } catch (error) {
+      if (isRebalancing(error)) this.#renewedAt = sentAt
+      if (isMembershipLost(error)) this.#refusal = refusedWith(typeOf(error))
+      throw error
+    }
+  }
+}

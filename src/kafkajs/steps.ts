@@ -1,0 +1,21 @@
+/** One step around a method of kafkajs, as in middleware: `next` runs the later steps, and then kafkajs' own method. */
+export type Step<Method> = Method extends (...args: infer Args) => infer Result
+  ? (next: (...args: Args) => Result, ...args: Args) => Result
+  : never
+
+/** The steps that one part of this package adds to the methods of an object. `patches.ts` puts them in order. */
+export type Steps<Target> = { readonly [Name in keyof Target]?: Step<Target[Name]> }
+
+type AnyMethod = (...args: unknown[]) => unknown
+
+/** Replaces a method of one object by `steps`, of which the first is called first. Undefined steps are left out. */
+export function wrap<Target, Name extends keyof Target>(
+  target: Target,
+  name: Name,
+  steps: readonly (Step<Target[Name]> | undefined)[],
+): void {
+  const present = steps.filter(Boolean) as AnyMethod[]
+  if (present.length === 0 || !target[name]) return
+  const original = (target[name] as AnyMethod).bind(target)
+  target[name] = present.reduceRight((next, step) => step.bind(undefined, next), original) as Target[Name]
+}

@@ -1,0 +1,49 @@
+import type { AssignorOptions } from '../options'
+import { environment } from '../permissions'
+import type { Reporter } from '../report/reporter'
+
+/** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
+const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
+
+/** Why kafkajs runs its own consume loop. The last two reasons may show only when the consumer runs. */
+export type Fallback =
+  | { readonly reason: 'option' }
+  | { readonly reason: 'environment' }
+  | { readonly reason: 'custom-assigner'; readonly assigner: string }
+  | { readonly reason: 'internals'; readonly missing: string }
+
+/** The fallback that the service asks for, if any. */
+export function requestedFallback({ plansOnly }: AssignorOptions): Fallback | undefined {
+  if (plansOnly) return { reason: 'option' }
+  return /^(1|true)$/i.test(environment(plansOnlyVariable) ?? '') ? { reason: 'environment' } : undefined
+}
+
+/** Calls `useInternals`, and returns the fallback that is due if it throws. */
+export function fallbackUnless(useInternals: () => void): Fallback | undefined {
+  try {
+    return void useInternals()
+  } catch (error) {
+    return { reason: 'internals', missing: (error as Error).message }
+  }
+}
+
+/** Warns once of a fallback, unless the service's own code has asked for it. */
+export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'warnOnce'>): void {
+  if (fallback.reason === 'option') return
+  reporter.warnOnce(
+    'eager-instead',
+    fallback,
+    `kafkajs runs its own consume loop, and this package only computes assignments: all partitions pause in a rebalance, there are no hand-overs, and groupInstanceId has no effect. ${explain(fallback)}`,
+  )
+}
+
+function explain(fallback: Exclude<Fallback, { reason: 'option' }>): string {
+  switch (fallback.reason) {
+    case 'environment':
+      return `${plansOnlyVariable} is set`
+    case 'custom-assigner':
+      return `partitionAssigners lists the custom assigner ${fallback.assigner}. Remove it, or set plansOnly to silence this warning`
+    case 'internals':
+      return `Missing kafkajs internals: ${fallback.missing}. Use kafkajs 2.2, bundle it together with this package or bundle neither, and do not mangle property names`
+  }
+}

@@ -1,0 +1,118 @@
+import type { Broker } from '../cluster/requests'
+import { StickyAssignorError } from '../errors'
+import type { HandOverResult } from '../group/hand-over/hand-over'
+import type { Group } from '../group/membership'
+import { listOf } from '../group/partitions'
+import { checkSubscription } from '../group/units'
+import { type ConsumerStatus, Health } from '../health'
+import type { KafkaJSLogger } from '../kafkajs/assigner-types'
+import { assume } from '../kafkajs/assumptions'
+import { CallbackCrashes } from '../kafkajs/callback-crashes'
+import type { Modules, Runner } from '../kafkajs/internals'
+import type { ModeSteps } from '../kafkajs/patches'
+import { Run } from '../kafkajs/run/run'
+import { RunSupervisor } from '../kafkajs/run/supervisor'
+import { settingsOf } from '../kafkajs/settings'
+import { type AssignorOptions, memberOptions } from '../options'
+import { partitionsByTopic } from '../partition-lists'
+import { type PartitionList, stockName } from '../protocol'
+import type { Fallback } from './fallback'
+import type { Mode } from './mode'
+
+/** The mode in which this package's member and consume loop replace those of kafkajs. */
+export class OwnLoopMode implements Mode {
+  readonly steps: ModeSteps
+  private readonly health: Health
+  private readonly supervisor: RunSupervisor
+
+  /** @param onBypassed called if kafkajs joins by itself after all. Returns the coordinator that it has to use then. */
+  constructor(
+    private readonly group: Group,
+    logger: KafkaJSLogger,
+    private readonly onBypassed: (coordinator: Broker) => Broker,
+  ) {
+    this.health = new Health(group.partitions, group.reporter)
+    const callbackCrashes = new CallbackCrashes(group.assignedCalls)
+    this.supervisor = new RunSupervisor(logger, (error, willRestart) => {
+      this.health.crashed(error, willRestart)
+      callbackCrashes.delayRestart(error)
+    })
+    this.steps = {
+      ...this.supervisor.steps,
+      findGroupCoordinator: async (find, options) => this.ownCoordinator() ?? this.watchForJoin(await find(options)),
+    }
+  }
+
+  get assigned(): readonly PartitionList[] {
+    return listOf(this.group.partitions.assigned)
+  }
+
+  get isRunning(): boolean {
+    return this.supervisor.live !== null
+  }
+
+  /** The session timeout of the newest run in ms; 0 before the first. */
+  get sessionMs(): number {
+    return this.supervisor.latest?.membership.sessionMs ?? 0
+  }
+
+  status(): ConsumerStatus {
+    return this.health.status()
+  }
+
+  async handOver(timeoutMs: number): Promise<HandOverResult> {
+    const none = partitionsByTopic([])
+    return this.supervisor.handOver(timeoutMs) ?? { outcome: 'complete', handedOver: none, remaining: none }
+  }
+
+  /**
+   * Runs the consumer in place of kafkajs' `runner`, or returns why it cannot.
+   *
+   * @throws StickyAssignorError for an invalid option.
+   */
+  start(runner: Runner, modules: Modules, options: AssignorOptions): Promise<void> | Fallback {
+    try {
+      assume({ runner, consumerGroup: runner.consumerGroup })
+      // The coordinator might choose a third-party assigner that the consumer lists, and only kafkajs can call that.
+      const ours = [...this.group.subscription.strategies, stockName]
+      const custom = runner.consumerGroup.assigners.find(({ name }) => !ours.includes(name))
+      if (custom) return { reason: 'custom-assigner', assigner: custom.name }
+      return this.supervisor.start(runner, () => this.createRun(runner, modules, options))
+    } catch (error) {
+      if (error instanceof StickyAssignorError) throw error
+      return { reason: 'internals', missing: (error as Error).message }
+    }
+  }
+
+  private createRun(runner: Runner, modules: Modules, assignorOptions: AssignorOptions): Run {
+    const settings = settingsOf(runner)
+    checkSubscription(this.group.subscription.coPartitioned, runner.consumerGroup.topicsSubscribed)
+    const options = memberOptions(assignorOptions, { ...settings.group, heartbeatInterval: settings.heartbeatInterval })
+    const run = new Run(runner, settings, modules, this.group, options, {
+      started: () => this.health.started(),
+      crashed: error => this.supervisor.crashed(runner, error),
+    })
+    const { progress, commits } = run.loop
+    this.health.watch({ membership: run.membership, records: run.records, progress, commits })
+    return run
+  }
+
+  /**
+   * Lets `consumer.describeGroup()` use this package's connection to the coordinator, because kafkajs stops refreshing
+   * its own broker list after the takeover. Returns null if this package is not running the consumer.
+   */
+  private ownCoordinator(): Broker | null {
+    if (!this.supervisor.live?.membership.isAlive) return null
+    return {
+      describeGroups: request => this.group.coordinator.send(broker => broker.describeGroups(request)),
+    } as Broker
+  }
+
+  /** kafkajs sends a JoinGroup only if it has not called the hook, as when another library has replaced that. */
+  private watchForJoin(coordinator: Broker): Broker {
+    const view: Broker = Object.create(coordinator)
+    // kafkajs keeps this object for the other requests of the round, so it gets all methods of the new coordinator.
+    view.joinGroup = request => Object.assign(view, this.onBypassed(coordinator)).joinGroup(request)
+    return view
+  }
+}

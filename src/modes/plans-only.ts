@@ -1,0 +1,86 @@
+import type { Broker, GroupMember, MemberAssignment } from '../cluster/requests'
+import { describeError } from '../errors'
+import type { HandOverResult } from '../group/hand-over/hand-over'
+import type { Group } from '../group/membership'
+import { type ConsumerStatus, needsAttention, notStarted } from '../health'
+import { CallbackCrashes } from '../kafkajs/callback-crashes'
+import { onCrashEvent } from '../kafkajs/client'
+import type { KafkaJSCluster } from '../kafkajs/internals'
+import type { ModeSteps } from '../kafkajs/patches'
+import { FetchGate } from '../kafkajs/plans-only/fetch-gate'
+import { PlansOnlyMember } from '../kafkajs/plans-only/plans-only-member'
+import { partitionsByTopic, sizeOf } from '../partition-lists'
+import type { PartitionList } from '../protocol'
+import { dateOf } from '../timing'
+import { type Fallback, warnOfFallback } from './fallback'
+import type { Mode } from './mode'
+
+/** The mode in which kafkajs joins, fetches and commits by itself, and this package plans, observes and reports. */
+export class PlansOnlyMode implements Mode {
+  readonly steps: ModeSteps
+  private readonly member: PlansOnlyMember
+  /** Describes the crash that makes the consumer unhealthy until it has joined again; null if there is none. */
+  private failure: string | null = null
+  private handOverResult: HandOverResult | null = null
+
+  constructor(
+    private readonly group: Group,
+    private readonly kafkajs: KafkaJSCluster,
+    fallback: Fallback,
+  ) {
+    const gate = new FetchGate()
+    this.member = new PlansOnlyMember(group, gate, {
+      joining: () => warnOfFallback(fallback, group.reporter),
+      started: () => (this.failure = this.handOverResult = null),
+    })
+    this.steps = {
+      findGroupCoordinator: async (find, options) => this.observe(await find(options)),
+      refreshMetadataIfNecessary: gate.refreshMetadataIfNecessary,
+      disconnect: async disconnect => {
+        if (this.member.state !== 'out') await this.member.disconnect()
+        await disconnect()
+      },
+    }
+    const callbackCrashes = new CallbackCrashes(group.assignedCalls)
+    void onCrashEvent(kafkajs, ({ error, restart }) => {
+      callbackCrashes.delayRestart(error)
+      // The event waits for `restartOnFailure`. By then the service may have run the consumer again.
+      if (!this.member.lastRound && needsAttention(error, restart)) this.failure = describeError(error)
+    })
+  }
+
+  get assigned(): readonly PartitionList[] {
+    return this.member.assigned
+  }
+
+  /** The fields about handlers and hand-overs keep their initial values, because this mode sees neither. */
+  status(): ConsumerStatus {
+    const { state, since, lastRound } = this.member
+    const problem = this.failure ?? lastRound?.splitUnit
+    return {
+      ...notStarted,
+      state,
+      since: dateOf(since),
+      partitions: sizeOf(this.assigned),
+      ready: lastRound !== null,
+      healthy: !problem,
+      reason: problem ?? state,
+    }
+  }
+
+  async handOver(): Promise<HandOverResult> {
+    const remaining = partitionsByTopic(this.assigned)
+    return (this.handOverResult ??= { outcome: 'eager', handedOver: partitionsByTopic([]), remaining })
+  }
+
+  assign(members: readonly GroupMember[]): Promise<MemberAssignment[]> {
+    return this.member.assign(members)
+  }
+
+  /** kafkajs looks its coordinator up before each round. Returns the view of it that kafkajs has to use. */
+  observe(coordinator: Broker): Broker {
+    const metadata = this.kafkajs.brokerPool?.metadata
+    if (metadata) this.group.cluster.update(metadata)
+    return this.member.observe(coordinator)
+  }
+}
