@@ -68,7 +68,7 @@ export class Ownership {
     // The service does not hear of a partition that has been taken away again by the time of the call.
     const announce = () => {
       const kept = gained.filter(isKept)
-      for (const partition of kept) partition.isAnnounced = true
+      for (const partition of kept) partition.markAnnounced(true)
       return { ...change, partitions: listOf(kept) }
     }
     // `onPartitionsLost` may discard all that the service has buffered. So no record is handled until it has finished,
@@ -107,7 +107,7 @@ export class Ownership {
   /** Commits, calls `onPartitionsRevoked`, gives the partitions up, and asks for the round in which they can move. */
   private async release(revoked: readonly Partition[]): Promise<void> {
     this.releasedAt = now()
-    for (const partition of revoked) partition.isReleasing = true
+    for (const partition of revoked) partition.markReleasing()
     const committed = this.listener.releasing().then(() => this.commit(revoked))
     // A partition that was never active may have a callback before it in the queue, and must not overtake that.
     const isDue = committed.then(() => this.awaitingCallback.push(...revoked.filter(each => each.wasActivated)))
@@ -175,7 +175,7 @@ export class Ownership {
   /** The event that ends the service's ownership. Each partition that it was told of is in exactly one such event. */
   private endOf(partitions: readonly Partition[]): PartitionsChange {
     const announced = partitions.filter(({ isAnnounced }) => isAnnounced)
-    for (const partition of announced) partition.isAnnounced = false
+    for (const partition of announced) partition.markAnnounced(false)
     return this.changeOf(announced)
   }
 

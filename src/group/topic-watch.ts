@@ -76,7 +76,7 @@ export class TopicWatch {
     const missing = new Set<string>()
     for (const partition of partitions.active) {
       const known = cluster.partitions(partition.topic)
-      partition.wasInMetadata ||= partition.id in known
+      if (partition.id in known) partition.markInMetadata()
       if (partition.wasInMetadata && known.length === 0) missing.add(partition.topic)
     }
     if (missing.size === 0 || this.isCheckingDeleted) return
