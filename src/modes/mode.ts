@@ -1,7 +1,7 @@
 import type { HandOverResult } from '../group/hand-over/hand-over'
-import type { ConsumerStatus } from '../health'
 import type { ModeSteps } from '../kafkajs/patches'
 import type { PartitionList } from '../protocol'
+import type { ConsumerStatus } from './status'
 
 /** Who runs a consumer: this package's loop (`own-loop.ts`) or kafkajs' (`plans-only.ts`). */
 export interface Mode {

@@ -4,7 +4,6 @@ import type { HandOverResult } from '../group/hand-over/hand-over'
 import type { Group } from '../group/membership'
 import { listOf } from '../group/partitions'
 import { checkSubscription } from '../group/units'
-import { type ConsumerStatus, Health } from '../health'
 import type { KafkaJSLogger } from '../kafkajs/assigner-types'
 import { assume } from '../kafkajs/assumptions'
 import { CallbackCrashes } from '../kafkajs/callback-crashes'
@@ -17,7 +16,9 @@ import { type AssignorOptions, memberOptions } from '../options'
 import { partitionsByTopic } from '../partition-lists'
 import { type PartitionList, stockName } from '../protocol'
 import type { Fallback } from './fallback'
+import { Health } from './health'
 import type { Mode } from './mode'
+import type { ConsumerStatus } from './status'
 
 /** The mode in which this package's member and consume loop replace those of kafkajs. */
 export class OwnLoopMode implements Mode {

@@ -2,7 +2,6 @@ import type { Broker, GroupMember, MemberAssignment } from '../cluster/requests'
 import { describeError } from '../errors'
 import type { HandOverResult } from '../group/hand-over/hand-over'
 import type { Group } from '../group/membership'
-import { type ConsumerStatus, needsAttention, notStarted } from '../health'
 import { CallbackCrashes } from '../kafkajs/callback-crashes'
 import { onCrashEvent } from '../kafkajs/client'
 import type { KafkaJSCluster } from '../kafkajs/internals'
@@ -14,6 +13,7 @@ import type { PartitionList } from '../protocol'
 import { dateOf } from '../timing'
 import { type Fallback, warnOfFallback } from './fallback'
 import type { Mode } from './mode'
+import { type ConsumerStatus, needsAttention, notStarted } from './status'
 
 /** The mode in which kafkajs joins, fetches and commits by itself, and this package plans, observes and reports. */
 export class PlansOnlyMode implements Mode {

@@ -1,8 +1,8 @@
 import { expect, jest, test } from '@jest/globals'
-import { cooperativeStickyAssignor } from './assignors'
-import { fakeGroup } from './group/testing/fake-group'
+import { cooperativeStickyAssignor } from '../assignors'
+import { fakeGroup } from '../group/testing/fake-group'
+import type { Obstacle } from '../records/progress'
 import { checkEveryMs, Health } from './health'
-import type { Obstacle } from './records/progress'
 
 /** Starts a `Health` for a member with one partition and a 10 s session timeout. `obstacleOf` says why it stalls. */
 function start(obstacleOf: () => Obstacle | null) {

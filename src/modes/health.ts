@@ -1,60 +1,16 @@
-import { kindOf } from './cluster/failures'
-import { describeError } from './errors'
-import type { MemberState, Membership } from './group/membership'
-import type { Partition, Partitions } from './group/partitions'
-import type { Commits } from './records/commits'
-import type { Obstacle, Progress } from './records/progress'
-import type { RunState } from './records/state'
-import type { HandOverState } from './report/rebalance-report'
-import type { Reporter } from './report/reporter'
-import { dateOf, now, timers } from './timing'
+import { describeError } from '../errors'
+import type { Membership } from '../group/membership'
+import type { Partition, Partitions } from '../group/partitions'
+import type { Commits } from '../records/commits'
+import type { Obstacle, Progress } from '../records/progress'
+import type { RunState } from '../records/state'
+import type { Reporter } from '../report/reporter'
+import { dateOf, now, timers } from '../timing'
+import { type ConsumerStatus, needsAttention, notStarted } from './status'
 
 export const checkEveryMs = 1000
 /** The minimum time between two warnings with the same reason. */
 const warnEveryMs = 600_000
-
-/** The result of `status()`. See docs/api.md. */
-export interface ConsumerStatus {
-  readonly state: MemberState
-  /** When the consumer entered `state`; null if it was never started. */
-  readonly since: Date | null
-  /** The consumer's part in a hand-over, if it has one. It stays `ready` and `healthy` meanwhile. */
-  readonly handOver: HandOverState | null
-  /** The number of partitions assigned to the consumer. */
-  readonly partitions: number
-  /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
-  readonly lastHandledAt: Date | null
-  /**
-   * How long, in ms, a partition has been stalled so far, for example by a hanging handler or a missing leader. If
-   * several are stalled, this is the longest of their times; if none is, 0. Partitions are checked once a second.
-   */
-  readonly standstillMs: number
-  /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
-  readonly ready: boolean
-  /**
-   * For a liveness probe: false if the consumer crashed without a restart, is denied access, has a stuck handler,
-   * or is assigned only a part of the partitions that `coPartitioned` keeps together.
-   */
-  readonly healthy: boolean
-  /** A human-readable description of the consumer's problem. If there is no problem, it is the value of `state`. */
-  readonly reason: string
-}
-
-export const notStarted: ConsumerStatus = {
-  state: 'out',
-  since: null,
-  handOver: null,
-  partitions: 0,
-  lastHandledAt: null,
-  standstillMs: 0,
-  ready: false,
-  healthy: true,
-  reason: 'out',
-}
-
-/** Whether a crash makes a consumer unhealthy until it has joined again: no restart follows, or access is denied. */
-export const needsAttention = (error: unknown, willRestart: boolean): boolean =>
-  !willRestart || [error, (error as Error).cause].some(each => kindOf(each) === 'denied')
 
 interface Watched {
   readonly membership: Membership
@@ -68,7 +24,7 @@ interface Standstill extends Obstacle {
   readonly since: number
 }
 
-/** Computes an assigner's `status()`. Checks every second for stalled partitions, and logs why they are stalled. */
+/** Computes `status()` for this package's loop. Checks every second for stalled partitions, and logs why they stall. */
 export class Health {
   private run: Watched | null = null
   /**

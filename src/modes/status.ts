@@ -1,0 +1,46 @@
+import { kindOf } from '../cluster/failures'
+import type { MemberState } from '../group/membership'
+import type { HandOverState } from '../report/rebalance-report'
+
+/** The result of `status()`. See docs/api.md. */
+export interface ConsumerStatus {
+  readonly state: MemberState
+  /** When the consumer entered `state`; null if it was never started. */
+  readonly since: Date | null
+  /** The consumer's part in a hand-over, if it has one. It stays `ready` and `healthy` meanwhile. */
+  readonly handOver: HandOverState | null
+  /** The number of partitions assigned to the consumer. */
+  readonly partitions: number
+  /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
+  readonly lastHandledAt: Date | null
+  /**
+   * How long, in ms, a partition has been stalled so far, for example by a hanging handler or a missing leader. If
+   * several are stalled, this is the longest of their times; if none is, 0. Partitions are checked once a second.
+   */
+  readonly standstillMs: number
+  /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
+  readonly ready: boolean
+  /**
+   * For a liveness probe: false if the consumer crashed without a restart, is denied access, has a stuck handler,
+   * or is assigned only a part of the partitions that `coPartitioned` keeps together.
+   */
+  readonly healthy: boolean
+  /** A human-readable description of the consumer's problem. If there is no problem, it is the value of `state`. */
+  readonly reason: string
+}
+
+export const notStarted: ConsumerStatus = {
+  state: 'out',
+  since: null,
+  handOver: null,
+  partitions: 0,
+  lastHandledAt: null,
+  standstillMs: 0,
+  ready: false,
+  healthy: true,
+  reason: 'out',
+}
+
+/** Whether a crash makes a consumer unhealthy until it has joined again: no restart follows, or access is denied. */
+export const needsAttention = (error: unknown, willRestart: boolean): boolean =>
+  !willRestart || [error, (error as Error).cause].some(each => kindOf(each) === 'denied')
