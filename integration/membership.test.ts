@@ -31,6 +31,28 @@ test.each(['sticky', 'cooperative-sticky'] as const)(
   },
 )
 
+test('plansOnly: each member that is added or killed moves the fewest partitions, and the log says so', async () => {
+  const group = await startGroup({ topics: { 'membership-plans-only': 12 }, options: { plansOnly: true } })
+  async function expectMoved(moved: number): Promise<void> {
+    const rebalance = { members: group.running.length, moved, kept: 12 - moved }
+    expect(await group.settled()).toMatchObject({ moved, rebalance })
+  }
+  const [leader] = await group.add('a')
+  await group.settled()
+  const [follower] = await group.add('b')
+  await expectMoved(6)
+  await group.add('c')
+  await expectMoved(4)
+  await group.add('d')
+  await expectMoved(3)
+  await follower!.kill()
+  await expectMoved(3)
+  await leader!.kill()
+  await expectMoved(4)
+  await group.add('e')
+  await expectMoved(4)
+})
+
 test('a group changes from stock kafkajs to this package and back, one member at a time', async () => {
   const group = await startGroup({ topics: { changeover: 12 } })
   await changeOverAndBack(group)
