@@ -153,6 +153,8 @@ export interface AssignorOptions {
 
 export type MemberOptions = Readonly<ReturnType<typeof memberOptions>>
 
+export const defaultMaxPollIntervalMs = 300_000
+
 /** Fills in the assignor's default options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
 export const memberOptions = (
   options: AssignorOptions,
@@ -160,7 +162,7 @@ export const memberOptions = (
 ) => ({
   instanceId: () => instanceIdOf(options),
   heartbeatIntervalMs: options.heartbeatIntervalMs ?? Math.min(1000, heartbeatInterval),
-  maxPollIntervalMs: options.maxPollIntervalMs ?? Math.max(300_000, sessionTimeout),
+  maxPollIntervalMs: options.maxPollIntervalMs ?? Math.max(defaultMaxPollIntervalMs, sessionTimeout),
   isMaxPollIntervalSet: options.maxPollIntervalMs !== undefined,
   drainTimeoutMs: options.drainTimeoutMs ?? 500,
   serviceKeepsUncommittedRecords: options.serviceKeepsUncommittedRecords ?? false,

@@ -100,6 +100,11 @@ export class AssignedCalls {
     return result
   }
 
+  /** Whether the running code belongs to a call that has not succeeded. */
+  get isInCall(): boolean {
+    return this.traced.has(this.context.getStore() ?? [])
+  }
+
   /**
    * Whether the running code belongs to a call that this partition no longer waits for, because the member has given it
    * up, or a retry has succeeded. For a partition that the call was not told of, that must hold for all of the call's.

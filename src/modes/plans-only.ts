@@ -8,6 +8,7 @@ import type { KafkaJSCluster } from '../kafkajs/internals'
 import type { ModeSteps } from '../kafkajs/patches'
 import { FetchGate } from '../kafkajs/plans-only/fetch-gate'
 import { PlansOnlyMember } from '../kafkajs/plans-only/plans-only-member'
+import { defaultMaxPollIntervalMs } from '../options'
 import { partitionsByTopic, sizeOf } from '../partition-lists'
 import type { PartitionList } from '../protocol'
 import { dateOf } from '../timing'
@@ -32,6 +33,7 @@ export class PlansOnlyMode implements Mode {
     this.member = new PlansOnlyMember(group, gate, {
       joining: () => warnOfFallback(fallback, group.reporter),
       started: () => (this.failure = this.handOverResult = null),
+      ended: () => group.assignedCalls.runEnded(defaultMaxPollIntervalMs),
     })
     this.steps = {
       findGroupCoordinator: async (find, options) => this.observe(await find(options)),
@@ -56,7 +58,7 @@ export class PlansOnlyMode implements Mode {
   /** The fields about handlers and hand-overs keep their initial values, because this mode sees neither. */
   status(): ConsumerStatus {
     const { state, since, lastRound } = this.member
-    const problem = this.failure ?? lastRound?.splitUnit
+    const problem = this.failure ?? this.stuckCall ?? lastRound?.splitUnit
     return {
       ...notStarted,
       state,
@@ -66,6 +68,14 @@ export class PlansOnlyMode implements Mode {
       healthy: !problem,
       reason: problem ?? state,
     }
+  }
+
+  /** kafkajs goes on sending heartbeats while `onPartitionsAssigned` hangs, so no other probe would notice that. */
+  private get stuckCall(): string | null {
+    const ms = this.group.assignedCalls.longestMs
+    return ms > defaultMaxPollIntervalMs
+      ? `onPartitionsAssigned has made no progress for ${Math.round(ms / 1000)} s`
+      : null
   }
 
   async handOver(): Promise<HandOverResult> {

@@ -129,7 +129,9 @@ export class ConsumeLoop implements PartitionConsumer {
   }
 
   flush(partitions: readonly Partition[]): Promise<void> {
-    return this.commits.flush(partitions.flatMap(({ name }) => this.run.partitions.get(name) ?? []))
+    const states = partitions.flatMap(({ name }) => this.run.partitions.get(name) ?? [])
+    for (const state of states) this.seeks.releasing(state)
+    return this.commits.flush(states)
   }
 
   keepsFailing(): boolean {

@@ -9,6 +9,8 @@ export class Seeks {
   /** The names of the partitions that were sought since `Rewinds` last cleared this set. */
   readonly recent = new Set<string>()
   private readonly pending = new Map<string, bigint>()
+  /** The partitions whose latest seek came from `onPartitionsAssigned`. It counts only once a call has succeeded. */
+  private readonly fromCallback = new Set<string>()
   /** Each partition's `lastTurn` when its last seek was applied. If that is unchanged, no handler has run since. */
   private readonly appliedAfterTurn = new WeakMap<PartitionState, number>()
   /** By partition name, the target of a seek undone by giving up the partition. `roundEnded()` repeats the seek. */
@@ -17,7 +19,7 @@ export class Seeks {
   constructor(
     private readonly run: RunState,
     private readonly commits: Commits,
-    private readonly assignedCalls: Pick<AssignedCalls, 'isCallerGivenUp'>,
+    private readonly assignedCalls: Pick<AssignedCalls, 'isInCall' | 'isCallerGivenUp'>,
   ) {}
 
   /** Registers a `consumer.seek()` on the partition `name` (`topic-partition`). `update()` carries it out. */
@@ -29,6 +31,8 @@ export class Seeks {
     }
     this.wasCalled = true
     this.recent.add(name)
+    if (this.assignedCalls.isInCall) this.fromCallback.add(name)
+    else this.fromCallback.delete(name)
     this.pending.set(name, offset)
     const state = this.run.partitions.get(name)
     if (state) this.run.wake(state)
@@ -65,7 +69,21 @@ export class Seeks {
     const offset = this.pending.get(name)
     if (offset === undefined || partition.phase === 'gone') return
     if (state.isStarting || this.run.turns.has(name)) return
-    this.pending.delete(name)
+    this.apply(state, offset)
+  }
+
+  /**
+   * Called before a partition's last commit. Stock kafkajs commits a seek whether or not the handler then succeeds, so
+   * one that still waits for `onPartitionsAssigned` is carried out now. The next owner would not know of it otherwise.
+   */
+  releasing(state: PartitionState): void {
+    if (state.partition.wasActivated || this.fromCallback.has(state.name)) return
+    const offset = this.pending.get(state.name) ?? -1n
+    if (offset >= 0n && this.run.service.autoCommit) this.apply(state, offset)
+  }
+
+  private apply(state: PartitionState, offset: bigint): void {
+    this.pending.delete(state.name)
     state.moveTo(offset)
     state.retryAt = 0
     this.appliedAfterTurn.set(state, state.lastTurn)

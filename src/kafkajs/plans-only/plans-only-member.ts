@@ -20,6 +20,8 @@ export interface PlansOnlyListener {
   joining(): void
   /** Called when the consumer has joined its group for the first time since it was started or restarted. */
   started(): void
+  /** Called when the consumer stops or crashes. */
+  ended(): void
 }
 
 /**
@@ -156,6 +158,7 @@ export class PlansOnlyMember {
 
   private end(): Promise<void> {
     this.closeConnections()
+    this.listener.ended()
     const released = this.release('out')
     this.lastRound = this.session = this.loss = null
     return released

@@ -121,14 +121,16 @@ const hangWithLimit =
   }
 
 /** Without maxPollIntervalMs, either the records are read or the liveness probe fails, as with a handler that hangs. */
-const hangWithoutLimit: Script = async testbed => {
-  const sim = testbed({ partitions: 4, breaks: { lost: 'the pod waits for its restart' } })
-  const { service } = await hangsOnce(sim)
-  const end = sim.stream(1000)
-  await sleep(420_000).then(end)
-  await sleep(10_000)
-  sim.check('unreadWhileHealthy', isHealthy(service) ? sim.unhandled : 0, 0)
-}
+const hangWithoutLimit =
+  (options: ServiceOptions = {}): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 4, breaks: { lost: 'the pod waits for its restart' } })
+    const { service } = await hangsOnce(sim, options)
+    const end = sim.stream(1000)
+    await sleep(420_000).then(end)
+    await sleep(10_000)
+    sim.check('unreadWhileHealthy', isHealthy(service) ? sim.unhandled : 0, 0)
+  }
 
 /** Long after maxPollIntervalMs, the service restarts its consumer within the process. */
 const hangAndNewRun: Script = async testbed => {
@@ -139,6 +141,19 @@ const hangAndNewRun: Script = async testbed => {
   await sleep(180_000)
   await pod.service.consumer.disconnect()
   await pod.start()
+  await sleep(60_000)
+  sim.expect({ unhandled: 0 })
+  sim.check('healthy', isHealthy(pod.service), true)
+}
+
+const hangAndNewRunOfKafkaJS: Script = async testbed => {
+  const sim = testbed({ partitions: 2, records: 5 })
+  let loads = 0
+  const pod = stateful(sim, () => loads++ === 0 && forever(), { plansOnly: true })
+  await pod.start()
+  await sleep(360_000)
+  await pod.service.consumer.stop()
+  await pod.service.run(pod.run)
   await sleep(60_000)
   sim.expect({ unhandled: 0 })
   sim.check('healthy', isHealthy(pod.service), true)
@@ -254,6 +269,29 @@ const throwsFor = (ms: number): Load => {
   return () => Date.now() < backAt && Promise.reject(away)
 }
 
+// ---- A seek after run(), on a partition that is given up before its load has succeeded
+
+const seekAndCrash: Script = async testbed => {
+  const sim = testbed({ records: 10 })
+  sim.commit(0, 10)
+  const { consumer } = await stateful(sim, () => sim.crashes === 0 && Promise.reject(away), quick).start()
+  consumer.seek(at(7))
+  await sleep(70_000)
+  sim.expect({ offsets: [7, 8, 9], crashes: 1 })
+}
+
+const seekAndMove: Script = async testbed => {
+  const sim = testbed({ records: 10 })
+  const options = { ...quick, fromBeginning: false }
+  const { consumer } = await stateful(sim, () => Promise.reject(away), options).start()
+  consumer.seek(at(7))
+  await sleep(3000)
+  await consumer.disconnect()
+  await stateful(sim, () => {}, options).start()
+  await sleep(10_000)
+  sim.expect({ offsets: [7, 8, 9] })
+}
+
 export default {
   'the store is away for 3 s while a pod stops': storeOutage(3000),
   'the store is away for 3 s, and restartOnFailure says no': storeOutage(3000, noRestart),
@@ -273,8 +311,10 @@ export default {
   'a stop waits for one retry of a load at most': withoutStock(stopDuringRetries),
 
   'a load hangs beyond maxPollIntervalMs': hangWithLimit(60_000),
-  'a load hangs, and there is no maxPollIntervalMs': withoutStock(hangWithoutLimit),
+  'a load hangs, and there is no maxPollIntervalMs': withoutStock(hangWithoutLimit()),
+  'a load hangs under plansOnly': withoutStock(hangWithoutLimit({ plansOnly: true })),
   'a load hangs, and the consumer is run again': withoutStock(hangAndNewRun),
+  'a load hangs under plansOnly, and the consumer is run again': withoutStock(hangAndNewRunOfKafkaJS),
   'a load hangs, and the HEARTBEAT events end': heartbeatEvents,
   'a load takes eight minutes': withoutStock(longLoad),
   'records arrive during the first load': recordsDuringTheLoad(() => () => sleep(3000)),
@@ -292,4 +332,7 @@ export default {
   'a part of a failed load seeks after the retry': withoutStock(
     lateSeek(seeking => Promise.all([seeking, Promise.reject(away)])),
   ),
+
+  'a seek outlasts the crash after a failed load': seekAndCrash,
+  'a seek during a failing load holds for the next owner': seekAndMove,
 } satisfies Scripts
