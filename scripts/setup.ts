@@ -1,5 +1,6 @@
 // Sets up what the tests need besides npm packages: Chromium, Prometheus, Docker, Java and Maven. System packages are
-// installed only when this runs as root on Debian. Elsewhere, the tests that need a missing program are skipped.
+// installed only when this runs as root on Debian, and without `--no-system-setup`. Otherwise, the tests that need a
+// missing program are skipped.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '../test/support/root'
@@ -7,10 +8,13 @@ import { output, run } from './run'
 
 const has = (command: string) => output('sh', ['-c', `command -v ${command}`]) !== undefined
 const hasEngine = () => output('docker', ['info']) !== undefined
-const mayInstall = process.getuid?.() === 0 && has('apt-get')
+const prometheusFolder = '.cache/prometheus'
+const hasPrometheus = () =>
+  [join(root, prometheusFolder), ''].some(prefix => existsSync(`${prefix}/usr/bin/prometheus`))
+const mayInstall = process.getuid?.() === 0 && has('apt-get') && !process.argv.includes('--no-system-setup')
 
 /**
- * Whether `setUp` installs everything that the tests need, so that no test may be skipped. False if this process cannot
+ * Whether `setUp` installs everything that the tests need, so that no test may be skipped. False if this process may not
  * install packages, or if the user has chosen where Kafka runs with KAFKA_BROKER or DOCKER_HOST.
  */
 export const setsUpEverything = mayInstall && !process.env.KAFKA_BROKER && !process.env.DOCKER_HOST
@@ -26,6 +30,7 @@ export async function setUp() {
     if (process.env.FULL && !has('docker-compose') && !output('docker', ['compose', 'version']))
       missing.push('docker-compose')
   }
+  if (mayInstall) announce(missing, needsEngine)
   if (missing.length > 0) await install(missing)
   await Promise.all([ensurePrometheus(), needsEngine && startEngine()])
   if (process.env.KAFKA_BROKER === 'process' || !hasEngine()) return
@@ -33,6 +38,18 @@ export async function setUp() {
     ensureImage('KAFKA_IMAGE', 'apache/kafka:4.3.1', 'kafka'),
     ensureImage('NODE_IMAGE', 'node:20-bookworm-slim', 'node'),
   ])
+}
+
+/** Says what is about to change outside the clone. */
+function announce(packages: string[], needsEngine: boolean) {
+  const changes = [
+    (packages.length > 0 || !hasPrometheus()) && "update apt's package lists",
+    packages.length > 0 && `install the system packages ${packages.join(', ')}`,
+    needsEngine && 'start Docker, and stop it at the end',
+  ].filter(Boolean)
+  if (changes.length === 0) return
+  console.log(`As root, this run will:\n${changes.map(change => `  - ${change}`).join('\n')}`)
+  console.log('`npm run verify -- --no-system-setup` does none of that, and skips the tests whose tools are missing.')
 }
 
 /** Starts Docker for as long as this process runs. */
@@ -48,7 +65,6 @@ const updatePackageLists = () => (updated ??= run('apt-get', ['update', '-qq']))
 
 async function install(packages: string[]) {
   if (!mayInstall) return console.log(`Some tests need what is missing here: ${packages.join(' ')}`)
-  console.log(`apt-get install ${packages.join(' ')}`)
   await updatePackageLists()
   const env = { DEBIAN_FRONTEND: 'noninteractive' }
   await run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...packages], { env })
@@ -56,14 +72,13 @@ async function install(packages: string[]) {
 
 /** Downloads Debian's Prometheus package and unpacks it into `.cache/`. Installing it would start a system service. */
 async function ensurePrometheus() {
-  const folder = '.cache/prometheus'
-  if ([join(root, folder), ''].some(prefix => existsSync(`${prefix}/usr/bin/prometheus`)) || !has('apt-get')) return
-  console.log(`apt-get download prometheus into ${folder}, for the test of the metrics`)
+  if (hasPrometheus() || !has('apt-get')) return
+  console.log(`apt-get download prometheus into ${prometheusFolder}, for the test of the metrics`)
   if (mayInstall) await updatePackageLists()
   // Some distributions have promtool in a package of its own.
   const packages = output('apt-cache', ['show', 'promtool']) ? 'prometheus promtool' : 'prometheus'
   const unpack = `apt-get download -qq ${packages} && for file in *.deb; do dpkg-deb -x $file . && rm $file; done`
-  await run('sh', ['-c', `mkdir -p ${folder} && cd ${folder} && ${unpack}`])
+  await run('sh', ['-c', `mkdir -p ${prometheusFolder} && cd ${prometheusFolder} && ${unpack}`])
 }
 
 /**

@@ -3,7 +3,7 @@
 # container registry. It is made of the machine's own programs, and is rebuilt only if its inputs have changed.
 #
 #   build.sh kafka IMAGE   for apache/kafka: a broker that KAFKA_* variables configure
-#   build.sh node IMAGE    for node:20-bookworm-slim; its npm installs from a copy of this machine's npm cache
+#   build.sh node IMAGE    for node:20-bookworm-slim; its npm installs the packages of package-lock.json offline
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kind=$1 image=$2
@@ -74,7 +74,7 @@ build_node() {
     printf '#!/bin/sh\nexec node /opt/npm/bin/%s-cli.js "$@"\n' "$name" | install /dev/stdin "$root/usr/bin/$name"
   done
   # The cache has the project's packages, because `npm ci` has run on this machine.
-  add "$(npm config get cache)/_cacache" /root/.npm/_cacache
+  node .ci/images/copy-npm-cache.mjs "$(npm config get cache)/_cacache" "$root/root/.npm/_cacache"
   import_root -c "LABEL $label=$key" -c "ENV npm_config_offline=true npm_config_registry=$(npm config get registry)"
 }
 
