@@ -1,38 +1,71 @@
 /**
  * Measures throughput, CPU, latency and memory of a single consumer, with this package and with stock kafkajs.
  *
- *     npm run bench:consumer -- [--only ROW,ROW] [--runs 3]
+ *     npm run bench:consumer -- [--only ROW,ROW] [--runs 3] [--other-clients [--sides SIDE,SIDE]]
  */
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
+import { installNode, versions } from '../../test/support/other-clients'
 import { routesOf, startProxies } from '../../test/support/proxy'
 import { runMain } from '../../test/support/run-main'
 import { createTopics } from '../../test/support/topics'
 import { type Broker, ensureBacklog, startBroker, withTraffic } from '../live/broker'
 import { startChild } from '../live/child'
-import { compare, comparisonOptions, comparisonTable } from '../live/compare'
-import type { Contender } from '../live/measured'
-import { type Cell, origin, select } from '../live/page'
-import { type Figures, type Row, rows, steady, units } from './rows'
+import { compare, comparisonOptions, comparisonTable, inTurns, otherClientsOptions } from '../live/compare'
+import { type Cell, figure, medianAndRange, origin, select, table } from '../live/page'
+import { type Figures, type Row, rows, rowsOfAllClients, steady, units } from './rows'
 import type { ServiceCommands } from './service'
+import { allSides, type Client } from './sides'
+
+const parse = (args: string[]) => parseArgs({ args, options: { ...comparisonOptions, ...otherClientsOptions } }).values
+type Options = ReturnType<typeof parse>
 
 async function main(argv: string[]): Promise<number> {
-  const { values } = parseArgs({ args: argv, options: comparisonOptions })
-  const chosen = select(rows, values.only?.split(','))
-  const lines: Cell[][] = []
-  const broker = await startBroker()
-  // A discarded run warms up the broker's JVM, because a cold broker would slow down the first client.
-  await measure(broker, chosen[0]![1], 'stock')
-  for (const [name, row] of chosen) {
-    const cells = await compare(name, Number(values.runs), contender => measure(broker, row, contender))
-    for (const metric of row.shows) lines.push([`\`${name}\`: ${units[metric]}`, ...cells(each => each[metric]!)])
-  }
-  console.log(`${origin('bench:consumer', argv)}\n\n${comparisonTable(values.runs, lines)}`)
+  const options = parse(argv)
+  console.log(await (options['other-clients'] ? besideOtherClients : besideStock)(argv, options))
   return 0
 }
 
+async function besideStock(argv: string[], { only, runs }: Options): Promise<string> {
+  const chosen = select(rows, only?.split(','))
+  const lines: Cell[][] = []
+  const broker = await warmBroker(chosen[0]![1])
+  for (const [name, row] of chosen) {
+    const cells = await compare(name, Number(runs), contender => measure(broker, row, contender))
+    for (const metric of row.shows) lines.push([`\`${name}\`: ${units[metric]}`, ...cells(each => each[metric]!)])
+  }
+  return `${origin('bench:consumer', argv)}\n\n${comparisonTable(runs, lines)}`
+}
+
+async function besideOtherClients(argv: string[], { only, runs, sides: names }: Options): Promise<string> {
+  const chosen = select(rowsOfAllClients, only?.split(','))
+  const node = await installNode()
+  const sides = Object.fromEntries(select(await allSides(), names?.split(',')))
+  const lines: Cell[][] = []
+  const broker = await warmBroker(chosen[0]![1])
+  for (const [name, row] of chosen) {
+    const measureSide = (side: string) => measure(broker, row, sides[side]!.client, node)
+    const results = Object.values(await inTurns(name, Object.keys(sides), Number(runs), measureSide))
+    for (const metric of row.shows) {
+      const values = results.map(side => side.map(run => run[metric]!))
+      lines.push([`\`${name}\`: ${units[metric]}`, ...values.map(side => medianAndRange(side, figure))])
+    }
+  }
+  return `${origin('bench:consumer', argv, versions.node)}
+@confluentinc/kafka-javascript ${versions.confluent}, @platformatic/kafka ${versions.platformatic}.
+
+${table([`median (range) of ${runs}`, ...Object.values(sides).map(({ title }) => title)], lines)}`
+}
+
+async function warmBroker(row: Row): Promise<Broker> {
+  const broker = await startBroker()
+  // A discarded run warms up the broker's JVM, because a cold broker would slow down the first client.
+  await measure(broker, row, 'stock')
+  return broker
+}
+
 /** Measures one row once, in a new process and a new group. */
-async function measure(broker: Broker, row: Row, contender: Contender): Promise<Figures> {
+async function measure(broker: Broker, row: Row, client: Client, node?: string): Promise<Figures> {
   const { load, roundTripMs = 0 } = row
   const groupId = randomUUID()
   const topic = typeof load === 'string' ? groupId : load.topic
@@ -41,12 +74,14 @@ async function measure(broker: Broker, row: Row, contender: Contender): Promise<
 
   const proxies = await startProxies(roundTripMs ? [broker.address] : [])
   for (const proxy of proxies) proxy.impairment = { delayMs: roundTripMs / 2 }
-  const target = { contender, broker: broker.address, groupId, ...(roundTripMs && { routes: routesOf(proxies) }) }
-  const child = startChild<ServiceCommands>('bench/consumer/service.ts')
+  const target = { client, broker: broker.address, groupId, ...(roundTripMs && { routes: routesOf(proxies) }) }
+  const child = startChild<ServiceCommands>('bench/consumer/service.ts', node)
   try {
     await child.call('start', { ...target, topic, row })
     const figures = () => child.call(load === 'idle' ? 'countRequests' : 'figures')
-    return await (load === 'steady' ? withTraffic(broker, { ...steady, topics: [topic] }, figures) : figures())
+    return await (load === 'steady'
+      ? withTraffic(broker, { ...steady, ...row.traffic, topics: [topic] }, figures)
+      : figures())
   } finally {
     await child.kill()
     for (const proxy of proxies) proxy.close()

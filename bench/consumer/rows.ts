@@ -16,6 +16,8 @@ export type Figures = Partial<Record<keyof typeof units, number>>
 export interface Row {
   load: Backlog | 'steady' | 'idle'
   shows: (keyof Figures)[]
+  /** How a `steady` load differs from the default. */
+  traffic?: Partial<Omit<typeof steady, 'partitions'>>
   roundTripMs?: number
   consumer?: Partial<ConsumerConfig>
   run?: ConsumerRunConfig
@@ -75,4 +77,16 @@ export const rows: Record<string, Row> = {
   'partitions-12': spread(12),
   'partitions-500': spread(500),
   'partitions-5000': spread(5000),
+}
+
+/** The rows of `--other-clients`. They set no option that only kafkajs has. */
+export const rowsOfAllClients: Record<string, Row> = {
+  backlog: { load: deep, shows: ['recordsPerSecond', 'cpuPerRecord', 'peakMemory'] },
+  batches: { load: deep, eachBatch: true, shows: ['recordsPerSecond'] },
+  // Ten seconds include two commits of a client that commits every 5 s.
+  trickle: {
+    load: 'steady',
+    traffic: { perSecond: 50, warmUpSeconds: 3, seconds: 10 },
+    shows: ['cpuPerRecord', 'p99Wait'],
+  },
 }

@@ -1,27 +1,35 @@
 /** The child process that `npm run bench:consumer` measures. It runs one consumer, configured by a row of rows.ts. */
+import { createRequire } from 'node:module'
+import type { Readable } from 'node:stream'
 import type { Consumer, ConsumerRunConfig, KafkaMessage } from 'kafkajs'
 import { percentile } from '../../test/support/figures'
 import { now, sleep } from '../../test/support/wait'
-import { consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
+import { type Contender, consumerOf, cpuSeconds, peakMegabytes, serve, type Target } from '../live/measured'
 import { type Figures, idle, type Row, steady } from './rows'
+import type { Client, OtherClient } from './sides'
 
 let consumer: Consumer
 let finish: (figures: Figures) => void
 const figures = new Promise<Figures>(resolve => (finish = resolve))
 
-function handlerFor({ delay, load }: Row) {
+let start: { ms: number; cpu: number }
+function startClock() {
+  start = { ms: now(), cpu: cpuSeconds() }
+}
+
+function handlerFor({ delay, load, traffic }: Row) {
+  const { perSecond, warmUpSeconds, seconds } = { ...steady, ...traffic }
   // The consumer is measured for `records` records after the first `warmUp`.
-  const records = typeof load === 'string' ? steady.perSecond * steady.seconds : load.records
-  const warmUp = load === 'steady' ? steady.perSecond * steady.warmUpSeconds : 0
-  const snapshot = () => ({ ms: now(), cpu: cpuSeconds() })
+  const records = typeof load === 'string' ? perSecond * seconds : load.records
+  const warmUp = load === 'steady' ? perSecond * warmUpSeconds : 0
   const waits: number[] = []
-  let start = snapshot()
+  startClock()
   let handled = -warmUp
   let calls = 0
-  return async (partition: number, messages: KafkaMessage[]) => {
+  return async (partition: number, messages: Pick<KafkaMessage, 'value'>[]) => {
     if (handled >= records) return
     const isSlow = delay && (delay.partition ?? partition) === partition
-    if (handled < 0) start = snapshot()
+    if (handled < 0) startClock()
     else if (load === 'steady' && !isSlow) for (const { value } of messages) waits.push(now() - Number(value))
     if (isSlow && ++calls % delay.everyCalls === 0) await sleep(delay.ms)
     handled += messages.length
@@ -36,18 +44,47 @@ function handlerFor({ delay, load }: Row) {
   }
 }
 
+function runConfigFor(row: Row): ConsumerRunConfig {
+  const handle = handlerFor(row)
+  return row.eachBatch
+    ? { ...row.run, eachBatch: ({ batch }) => handle(batch.partition, batch.messages) }
+    : { ...row.run, eachMessage: ({ partition, message }) => handle(partition, [message]) }
+}
+
+type Job = Omit<Target, 'contender'> & { topic: string; row: Row }
+
+async function startKafkajs(contender: Contender, { topic, row, ...target }: Job) {
+  consumer = consumerOf({ ...target, contender }, row.consumer)
+  consumer.on(consumer.events.CRASH, ({ payload }) => console.error(`${contender} crashed: ${payload.error}`))
+  if (row.hasListener) consumer.on(consumer.events.GROUP_JOIN, () => {})
+  await consumer.connect()
+  await consumer.subscribe({ topic, fromBeginning: true })
+  await consumer.run(runConfigFor(row))
+}
+
+async function startConfluent({ folder, settings }: OtherClient, { broker, groupId, topic, row }: Job) {
+  const { Kafka, logLevel } = require(folder).KafkaJS
+  const kafka = new Kafka({ kafkaJS: { brokers: [broker], logLevel: logLevel.ERROR } })
+  // The clock starts at the assignment, so that the time to join does not count against this client.
+  consumer = kafka.consumer({ kafkaJS: { groupId, fromBeginning: true }, rebalance_cb: startClock, ...settings })
+  await consumer.connect()
+  await consumer.subscribe({ topic })
+  await consumer.run(runConfigFor(row))
+}
+
+async function startPlatformatic({ folder, settings }: OtherClient, { broker, groupId, topic, row }: Job) {
+  const { Consumer } = createRequire(`${folder}/`)('@platformatic/kafka')
+  const client = new Consumer({ clientId: 'platformatic', bootstrapBrokers: [broker], groupId, ...settings })
+  const stream: Readable = await client.consume({ topics: [topic], mode: 'earliest' })
+  const handle = handlerFor(row)
+  // This client has no batches. A `data` listener is the fastest way to read it, and the one in its own benchmark.
+  stream.on('data', message => handle(message.partition, [message]))
+}
+
 const commands = {
-  async start({ topic, row, ...target }: Target & { topic: string; row: Row }) {
-    consumer = consumerOf(target, row.consumer)
-    consumer.on(consumer.events.CRASH, ({ payload }) => console.error(`${target.contender} crashed: ${payload.error}`))
-    if (row.hasListener) consumer.on(consumer.events.GROUP_JOIN, () => {})
-    await consumer.connect()
-    await consumer.subscribe({ topic, fromBeginning: true })
-    const handle = handlerFor(row)
-    const handler: ConsumerRunConfig = row.eachBatch
-      ? { eachBatch: ({ batch }) => handle(batch.partition, batch.messages) }
-      : { eachMessage: ({ partition, message }) => handle(partition, [message]) }
-    await consumer.run({ ...row.run, ...handler })
+  start({ client, ...job }: Job & { client: Client }) {
+    if (typeof client === 'string') return startKafkajs(client, job)
+    return client.name === 'confluent' ? startConfluent(client, job) : startPlatformatic(client, job)
   },
   figures: () => figures,
   async countRequests(): Promise<Figures> {

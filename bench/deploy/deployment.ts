@@ -4,7 +4,6 @@ import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { GroupDriver } from '../../test/support/driver'
-import { kafkajsMember } from '../../test/support/member-process'
 import { root } from '../../test/support/root'
 import { createTopics } from '../../test/support/topics'
 import { sleep, Unrecoverable, until } from '../../test/support/wait'
@@ -53,6 +52,8 @@ export class Deployment {
     private readonly kubernetes: Api,
     readonly group: GroupDriver,
     private readonly rollout: Rollout,
+    /** The command line of a pod. */
+    private readonly command: string[],
   ) {}
 
   /** Creates the Deployment of examples/deployment.yaml, named after the group and with no pods yet. */
@@ -176,7 +177,7 @@ export class Deployment {
     // The path of a socket is limited to about 100 bytes, so only the pod's random suffix is used.
     const stateDirectory = join(this.directory, name.slice(-5))
     mkdirSync(stateDirectory, { recursive: true })
-    const command = ['env', `HOSTNAME=${name}`, 'KUBERNETES_SERVICE_HOST=127.0.0.1', process.execPath, kafkajsMember()]
+    const command = ['env', `HOSTNAME=${name}`, 'KUBERNETES_SERVICE_HOST=127.0.0.1', ...this.command]
     const topics = [...Object.keys(this.group.options.topics), ...this.addedTopics]
     return this.group.addWith(name, { topics, options: { stateDirectory } }, command)
   }

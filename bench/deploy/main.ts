@@ -6,13 +6,14 @@ import { GroupDriver } from '../../test/support/driver'
 import { countMoves, percentile, waitsOf } from '../../test/support/figures'
 import { partitionKey } from '../../test/support/history'
 import { type KafkaAddress, startKafka } from '../../test/support/kafka'
-import type { MemberConfig } from '../../test/support/member/protocol'
+import { versions } from '../../test/support/other-clients'
 import { runMain } from '../../test/support/run-main'
 import { now, say, seconds, until } from '../../test/support/wait'
-import { comparisonOptions } from '../live/compare'
-import { origin, select, table, whole } from '../live/page'
+import { comparisonOptions, otherClientsOptions } from '../live/compare'
+import { medianAndRange, origin, select, table, whole } from '../live/page'
 import { howToInstall, isInstalled, startControlPlane } from './control-plane'
 import { Deployment, type Rollout } from './deployment'
+import { allSides, brokerProperties, kafkajsSides, type Side } from './sides'
 
 const pods = 8
 const partitions = 72
@@ -61,6 +62,7 @@ async function main(argv: string[]): Promise<number> {
     args: argv,
     options: {
       ...comparisonOptions,
+      ...otherClientsOptions,
       runs: { type: 'string' },
       bin: { type: 'string' },
       'state-seconds': { type: 'string', default: '3' },
@@ -71,32 +73,74 @@ async function main(argv: string[]): Promise<number> {
     console.error(howToInstall)
     return 1
   }
-  const chosen = select(scenarios, values.only?.split(','))
-  const [kafka, api] = await Promise.all([startKafka({ asProcesses: true }), startControlPlane()])
-  const cells: string[][] = []
+  const hasOthers = values['other-clients']
+  const chosen = select(scenarios, values.only?.split(',') ?? (hasOthers ? ['probe'] : undefined))
+  const sides = hasOthers ? select(await allSides(), values.sides?.split(',')) : select(kafkajsSides())
+  const [kafka, api] = await Promise.all([
+    startKafka({ asProcesses: true, properties: brokerProperties }),
+    startControlPlane(),
+  ])
+  const results: Result[] = []
   for (const loadMs of values['state-seconds'].split(',').map(state => Number(state) * 1000))
     for (const [name, scenario] of chosen) {
+      const { title, withoutWarmUp = false } = scenario
       const runs = Number(values.runs ?? scenario.runs ?? 3)
-      const runsOf = async (side: 'stock' | 'ours') => {
-        const group = await startGroup(kafka, `${name}-${loadMs}-${side}`, {
-          loadMs,
-          withoutWarmUp: scenario.withoutWarmUp ?? false,
-          assigner: side === 'stock' ? 'stock' : 'cooperative-sticky',
-        })
-        return measure(new Deployment(api, group, scenario), scenario, runs)
+      const bySide: Figures[][] = []
+      for (const [side, { command, config }] of sides) {
+        const group = await startGroup(kafka, `${name}-${loadMs}-${side}`, { loadMs, withoutWarmUp, ...config })
+        bySide.push(await measure(new Deployment(api, group, scenario, command), scenario, runs))
       }
-      const [stock, ours] = [await runsOf('stock'), await runsOf('ours')]
-      const pairs = columns.map(([, key, format]) => {
-        const medians = [median(stock, key), median(ours, key)]
-        return medians.some(Number.isNaN) ? '–' : medians.map(format).join(' / ')
-      })
-      cells.push([scenario.title, String(runs), loadMs ? seconds(loadMs) : '–', whole(median(ours, 'least')), ...pairs])
+      results.push({ title, runs, loadMs, bySide })
     }
-  console.log(`${origin('bench:deploy', argv)}
+  const titles = sides.map(([, { title }]) => title)
+  console.log(hasOthers ? pageOfClients(argv, results, titles) : pageOfPairs(argv, results))
+  return 0
+}
+
+/** A measured scenario. `bySide` has the figures of each run, for each side. */
+interface Result {
+  title: string
+  runs: number
+  loadMs: number
+  bySide: Figures[][]
+}
+
+/** Makes one table, with a row for each scenario. */
+function pageOfPairs(argv: string[], results: Result[]): string {
+  const cells = results.map(({ title, runs, loadMs, bySide }) => {
+    const pairs = columns.map(([, key, format]) => {
+      const medians = bySide.map(side => median(side, key))
+      return medians.some(Number.isNaN) ? '–' : medians.map(format).join(' / ')
+    })
+    return [title, runs, loadMs ? seconds(loadMs) : '–', whole(median(bySide.at(-1)!, 'least')), ...pairs]
+  })
+  return `${origin('bench:deploy', argv)}
 ${pods} pods, ${partitions} partitions. Each cell reads kafkajs' default / this package, as the median of its runs. No record was lost.
 
-${table(['', 'runs', 'state loads in', 'least possible moves', ...columns.map(([head]) => head)], cells)}`)
-  return 0
+${table(['', 'runs', 'state loads in', 'least possible moves', ...columns.map(([head]) => head)], cells)}`
+}
+
+/** Makes a table for each scenario, with a row for each side. */
+function pageOfClients(argv: string[], results: Result[], sides: string[]): string {
+  const tables = results.map(({ title, runs, loadMs, bySide }) => {
+    const shown = columns.filter(([, key]) => !Number.isNaN(median(bySide.flat(), key)))
+    const cellsOf = (side: Figures[]) =>
+      shown.map(([, key, format]) =>
+        medianAndRange(
+          side.map(run => run[key]),
+          format,
+        ),
+      )
+    const corner = `${title}, state loads in ${seconds(loadMs)}: median (range) of ${runs}`
+    return table(
+      [corner, ...shown.map(([head]) => head)],
+      bySide.map((side, i) => [sides[i]!, ...cellsOf(side)]),
+    )
+  })
+  return `${origin('bench:deploy', argv, versions.node)}
+@confluentinc/kafka-javascript ${versions.confluent}. ${pods} pods, ${partitions} partitions. No record was lost.
+
+${tables.join('\n\n')}`
 }
 
 function median(runs: Figures[], key: keyof Figures): number {
@@ -106,11 +150,7 @@ function median(runs: Figures[], key: keyof Figures): number {
 
 type Figures = Awaited<ReturnType<typeof measureChange>>
 
-const startGroup = (
-  kafka: KafkaAddress,
-  name: string,
-  pod: Pick<MemberConfig, 'assigner' | 'loadMs' | 'withoutWarmUp'>,
-) =>
+const startGroup = (kafka: KafkaAddress, name: string, pod: Side['config'] & { loadMs: number }) =>
   GroupDriver.start(kafka, {
     groupId: name,
     topics: { [name]: partitions },

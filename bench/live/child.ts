@@ -4,8 +4,8 @@ import { compile } from '../../test/support/compile'
 import type { Commands } from './measured'
 
 /** Starts a child process that runs a benchmark's consumers and responds to commands through `serve` in measured.ts. */
-export function startChild<Served extends Commands>(program: string) {
-  const child = fork(compile(program), { execArgv: [] })
+export function startChild<Served extends Commands>(program: string, execPath = process.execPath) {
+  const child = fork(compile(program), { execPath, execArgv: [] })
   const exited = once(child, 'exit')
   return {
     /**

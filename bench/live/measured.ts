@@ -1,5 +1,5 @@
 /** Helpers for the child processes whose CPU and memory the benchmarks measure. */
-import { type ConsumerConfig, Kafka, logLevel } from 'kafkajs'
+import type { ConsumerConfig } from 'kafkajs'
 import { routedSockets } from '../../test/support/proxy'
 
 /** `ours` is kafkajs with this package's cooperative assignor, and `stock` is kafkajs without it. */
@@ -15,7 +15,7 @@ export function cpuSeconds(): number {
 // would be wrong, because on Linux a child process inherits that value from its parent.
 let peakBytes = 0
 setInterval(() => (peakBytes = Math.max(peakBytes, process.memoryUsage.rss())), 50)
-export const peakMegabytes = () => peakBytes / 2 ** 20
+export const peakMegabytes = () => Math.max(peakBytes, process.memoryUsage.rss()) / 2 ** 20
 
 /** What a measured consumer connects to, and as which contender. */
 export interface Target {
@@ -30,7 +30,8 @@ export interface Target {
 
 export function consumerOf(target: Target, config?: Partial<ConsumerConfig>) {
   const { contender, broker, groupId, clientId = 'kafkajs', routes, options } = target
-  // Only `ours` loads the package, so that its code does not count as stock's memory.
+  // A process loads only the client that it measures, so that no other's code counts as its memory.
+  const { Kafka, logLevel }: typeof import('kafkajs') = require('kafkajs')
   const sticky: typeof import('../../src') | false = contender === 'ours' && require('kafkajs-sticky-assignor')
   // kafkajs' default connection timeout of one second is too short when hundreds of consumers connect at once.
   const client = { brokers: [broker], clientId, connectionTimeout: 10_000, logLevel: logLevel.NOTHING }

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
 import markdownTable from 'markdown-table'
+import { percentile } from '../../test/support/figures'
 import { root } from '../../test/support/root'
 
 export type Cell = string | number
@@ -17,13 +18,19 @@ export const whole = (value: number | undefined): string =>
 /** Formats a value with three significant digits, because measurements on a real broker are no more precise. */
 export const figure = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
 
+/** Formats the values of several runs as their median and, if they differ, their range: "5 (3–9)". */
+export function medianAndRange(values: number[], format: (value: number) => string): string {
+  const [median, least, most] = [percentile(values, 0.5), Math.min(...values), Math.max(...values)].map(format)
+  return least === most ? median! : `${median} (${least}–${most})`
+}
+
 /** Returns the paragraph above a result table: the command, commit, date, machine and versions of the run. */
-export function origin(script: string, argv: string[]): string {
+export function origin(script: string, argv: string[], node = process.versions.node): string {
   const { version } = require('kafkajs/package.json') as { version: string }
   const kafka = /<kafka\.version>(.+?)</.exec(readFileSync(join(root, 'test/support/kafka/pom.xml'), 'utf8'))![1]
   const commit = execFileSync('git', ['describe', '--always', '--dirty'], { cwd: root, encoding: 'utf8' }).trim()
   return `Measured by \`${['npm run', script, ...(argv.length > 0 ? ['--'] : []), ...argv].join(' ')}\` at commit ${commit} on ${new Date().toISOString().slice(0, 10)}.
-Broker, producer and consumers share ${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GB. Kafka ${kafka}, kafkajs ${version} on Node ${process.versions.node}.`
+Broker, producer and consumers share ${availableParallelism()} cores and ${Math.round(totalmem() / 2 ** 30)} GB. Kafka ${kafka}, kafkajs ${version} on Node ${node}.`
 }
 
 export function select<T>(all: Record<string, T>, names = Object.keys(all)): [string, T][] {

@@ -1,23 +1,8 @@
 /** Tests "Leaving kafkajs" of docs/migrating.md: a rolling deploy to another client and back, under traffic. */
-import { delimiter, join } from 'node:path'
 import { test } from '@jest/globals'
-import { installed } from '../../../test/support/cache'
-import { compile } from '../../../test/support/compile'
 import type { GroupDriver } from '../../../test/support/driver'
+import { confluentMember } from '../../../test/support/other-clients'
 import { startGroup } from '../../../test/support/shared-kafka'
-
-/** Installs Confluent's client, and returns the command line of a member that uses it. */
-async function confluent(): Promise<string[]> {
-  const node = await installed('node', '22.23.3')
-  // The installation compiles a native binary if it cannot download one from GitHub. These environment variables let it
-  // compile offline, with this machine's libraries and the headers in the npm package of Node 22.
-  const client = await installed('@confluentinc/kafka-javascript', '1.11.1', {
-    PATH: [join(node, 'bin'), process.env.PATH].join(delimiter),
-    CKJS_LINKING: 'dynamic',
-    npm_config_nodedir: join(node, `node_modules/node-${process.platform}-${process.arch}`),
-  })
-  return [join(node, 'bin/node'), compile('integration/long/leaving/confluent-member.ts'), client]
-}
 
 /** A rolling deploy to `client` (default: kafkajs). A new pod joins before the old one leaves, as in Kubernetes. */
 async function deploy(group: GroupDriver, version: number, client?: string[]): Promise<void> {
@@ -30,7 +15,7 @@ async function deploy(group: GroupDriver, version: number, client?: string[]): P
 }
 
 async function overAndBack(): Promise<void> {
-  const client = await confluent()
+  const client = await confluentMember()
   // With two topics, a librdkafka leader lists a topic twice in one assignment, which our members must handle.
   const topics = { 'roll-over-orders': 6, 'roll-over-audit': 5 }
   const group = await startGroup({ topics, traffic: 150, trafficEveryMs: 50, handlerDelayMs: 2 })

@@ -24,6 +24,8 @@ export interface MemberConfig {
   withoutWarmUp?: boolean
   /** A file that `onPartitionsAssigned` reads, so that it throws while the file is missing. */
   store?: string
+  /** Makes a member that runs Confluent's client pause a new partition while its state loads. */
+  pausesToLoad?: boolean
   /** Whether the member calls `handOver()` at SIGTERM, before it disconnects. */
   handOver?: boolean
   /** Makes `eachMessage` commit each record with `commitOffsets()`. */
@@ -37,7 +39,7 @@ export interface MemberConfig {
   kafka?: Partial<KafkaConfig>
   consumer?: Partial<ConsumerConfig>
   run?: ConsumerRunConfig
-  /** Consumer properties, such as `session.timeout.ms`, for a member that runs Kafka's Java client. */
+  /** Consumer properties, such as `session.timeout.ms`, for a member that runs Kafka's Java client or Confluent's. */
   properties?: Record<string, string>
 }
 

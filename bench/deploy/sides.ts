@@ -1,0 +1,46 @@
+/** What `npm run bench:deploy` compares. docs/benchmarks.md gives the reasons for the settings of Confluent's client. */
+import type { MemberConfig } from '../../test/support/member/protocol'
+import { kafkajsMember } from '../../test/support/member-process'
+import { confluentMember, installNode } from '../../test/support/other-clients'
+
+export interface Side {
+  title: string
+  /** The command line of a pod. */
+  command: string[]
+  config: Partial<Pick<MemberConfig, 'assigner' | 'withoutWarmUp' | 'pausesToLoad' | 'properties'>>
+}
+
+export function kafkajsSides(node = process.execPath): Record<'stock' | 'ours', Side> {
+  const command = [node, kafkajsMember()]
+  return {
+    stock: { title: 'stock kafkajs', command, config: { assigner: 'stock' } },
+    ours: { title: 'this package with `onWarmUp`', command, config: { assigner: 'cooperative-sticky' } },
+  }
+}
+
+const heartbeatMs = '500'
+
+/** With KIP-848, the broker sets the heartbeat interval. These properties do not affect the other sides. */
+export const brokerProperties = {
+  'group.consumer.heartbeat.interval.ms': heartbeatMs,
+  'group.consumer.min.heartbeat.interval.ms': heartbeatMs,
+}
+
+const tuned = (properties: Record<string, string>) => ({
+  pausesToLoad: true,
+  properties: { 'auto.commit.interval.ms': '100', 'fetch.wait.max.ms': '100', ...properties },
+})
+
+/** Installs Confluent's client, and returns the sides of `--other-clients`, which all run on the same Node. */
+export async function allSides(): Promise<Record<string, Side>> {
+  const { stock, ours } = kafkajsSides(await installNode())
+  const command = await confluentMember()
+  return {
+    stock,
+    'ours-plain': { ...ours, title: 'this package', config: { ...ours.config, withoutWarmUp: true } },
+    ours,
+    confluent: { title: 'Confluent', command, config: {} },
+    'confluent-tuned': { title: 'Confluent, tuned', command, config: tuned({ 'heartbeat.interval.ms': heartbeatMs }) },
+    'confluent-848': { title: 'Confluent, tuned, KIP-848', command, config: tuned({ 'group.protocol': 'consumer' }) },
+  }
+}

@@ -1,0 +1,30 @@
+/** Installs the Kafka clients that people use instead of kafkajs into the cache. They are no development dependencies. */
+import { delimiter, dirname, join } from 'node:path'
+import { installed } from './cache'
+import { compile } from './compile'
+
+/** Platformatic's client needs Node 22, and Confluent's is compiled for it. */
+export const versions = { node: '22.23.3', confluent: '1.11.1', platformatic: '2.15.0' }
+
+/** Returns the path of the `node` program that runs the other clients. */
+export const installNode = async () => join(await installed('node', versions.node), 'bin/node')
+
+/** Returns the folder of Platformatic's client. */
+export const installPlatformatic = () => installed('@platformatic/kafka', versions.platformatic)
+
+/** Returns the folder of Confluent's client. */
+export async function installConfluent(): Promise<string> {
+  const bin = dirname(await installNode())
+  // The installation compiles a native binary if it cannot download one from GitHub. These environment variables let it
+  // compile offline, with this machine's libraries and the headers in the npm package of Node 22.
+  return installed('@confluentinc/kafka-javascript', versions.confluent, {
+    PATH: [bin, process.env.PATH].join(delimiter),
+    CKJS_LINKING: 'dynamic',
+    npm_config_nodedir: join(bin, `../node_modules/node-${process.platform}-${process.arch}`),
+  })
+}
+
+/** Returns the command line of a member that uses Confluent's client. */
+export async function confluentMember(): Promise<string[]> {
+  return [await installNode(), compile('test/support/member/confluent.ts'), await installConfluent()]
+}
