@@ -46,16 +46,17 @@ export interface AssignorFactory {
  * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`.
  * Partitions that do not move are consumed throughout a rebalance. Any client with this protocol can share the group.
  *
- * If `partitionAssigners` lists another assigner too, the consumer rebalances eagerly: like the Java consumer, it then
- * gives up all its partitions at each rebalance.
+ * If `partitionAssigners` also lists one of this package's eager assignors, the consumer gives up all its partitions at
+ * each rebalance, like the Java consumer. With kafkajs' own `roundRobin` as its second assigner, it stays cooperative.
+ * With a custom assigner, it logs a warning and runs as under `plansOnly`.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
 export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'cooperative-sticky')
 
 /**
- * Sticky assignment (KIP-54) under Kafka's protocol name `sticky`: balanced, and with as few moved partitions as any
- * balanced assignment can have. Rebalances are eager. The wire format is Java's, so other clients can share the group.
+ * Sticky assignment (KIP-54) under Kafka's protocol name `sticky`: balanced, with as few moved partitions as balance,
+ * `evenTopics` and racks allow. Rebalances are eager. The wire format is Java's, so other clients can share the group.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */

@@ -254,7 +254,22 @@ function promisesIn({ options, warns }: Mode): Record<string, Script> {
   }
 }
 
+/** Builds a test of how many of its 4 partitions a member with this second assigner revokes when another joins. */
+const revokesBeside = (second: NonNullable<ServiceOptions['alsoLists']>[number], expected: number) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ partitions: 4 })
+    const revoked: number[] = []
+    const assignor: AssignorOptions = { onPartitionsRevoked: ({ partitions }) => revoked.push(...partitions[topic]!) }
+    await sim.service({ ...quick, alsoLists: [second], assignor }).start()
+    sim.check('moved', await movedBy(sim, () => sim.service(quick).start()), 2)
+    sim.check('revoked', revoked.length, expected)
+  })
+
 const scripts: Scripts = {
+  "with kafkajs' roundRobin as its second assigner, a member revokes only what moves": revokesBeside('stock', 2),
+  'with rangeAssignor as its second assigner, a member revokes everything': revokesBeside('range', 4),
+  'with a custom second assigner, a member revokes everything': revokesBeside('foreign', 4),
+
   // The package's loop sends heartbeats during a batch, so this cannot happen there.
   'with plansOnly, a member that learns of its removal from a commit loses its partitions': withoutStock(
     async testbed => {
