@@ -8,8 +8,8 @@ const readme = readFileSync('README.md', 'utf8')
 /** Matches the links and images, in Markdown or HTML, that point to a file of the project. */
 const relative = /(!?\[[^\]]*\]\(|(?:src|srcset|href)=")(?![a-z]+:|#)([^)"]+)/g
 
-/** Matches the README's paragraph "Not released yet", which must not appear in a published package. */
-const unreleased = /^Not released yet.*\n\n/m
+/** Matches the README's paragraph "Not released yet" and its commands, which must not appear in a published package. */
+const unreleased = /^Not released yet.*?^```$/ms
 
 const [address] = process.argv.slice(2)
 if (address) {
@@ -20,7 +20,8 @@ if (address) {
   const isPicture = (path: string) => /\.(png|svg)$/.test(path)
   const absolute = (path: string) => `${address}/${isPicture(path) ? 'raw' : 'blob'}/v${manifest.version}/${path}`
   const linked = readme.replace(relative, (_, before, path) => `${before}${absolute(path)}`)
-  writeFileSync('README.md', linked.replace(unreleased, ''))
+  const install = ['```sh', `npm install ${manifest.name}`, '```'].join('\n')
+  writeFileSync('README.md', linked.replace(unreleased, install))
 } else if (!manifest.repository || !manifest.bugs || relative.test(readme) || unreleased.test(readme)) {
   console.error('Not published: the repository URL is not set. See "Releasing" in CONTRIBUTING.md.')
   process.exitCode = 1
