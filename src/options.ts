@@ -56,7 +56,8 @@ export interface AssignorOptions {
   /**
    * Called with newly assigned partitions. None of their records is handled until it has succeeded, however long that
    * takes. It fails as a handler does: if it throws, it is called again for each partition by itself, under the
-   * consumer's `retry`, and only then is there a CRASH. While it runs, it counts as a handler without progress.
+   * consumer's `retry`, and only then is there a CRASH. While it runs, it counts as a handler without progress. Under
+   * `plansOnly`, the whole call is retried. Either way, it must be safe to repeat.
    */
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
   /**
@@ -78,7 +79,8 @@ export interface AssignorOptions {
   readonly heartbeatIntervalMs?: number | undefined
   /**
    * The member leaves the group if a handler makes no progress for this many ms, like `max.poll.interval.ms` in Java. A
-   * handler makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns.
+   * handler makes progress when it calls `heartbeat()` or `resolveOffset()`, commits its partition, or returns. The
+   * limit also applies to a whole call of `onPartitionsAssigned`, with all its partitions.
    *
    * By default there is no such limit. The member then leaves only where stock kafkajs would lose its membership too,
    * as when the group rebalances while a handler hangs, and not before `status()` has turned unhealthy: after 5 minutes
@@ -104,7 +106,7 @@ export interface AssignorOptions {
   readonly groupInstanceId?: string | (() => string | undefined) | undefined
   /**
    * Whether `stop()` and `disconnect()` make the member `leave` the group, or `remain` in it until its session times
-   * out (KIP-1092). By default only a member with a `groupInstanceId` remains.
+   * out (KIP-1092). By default only a member with a `groupInstanceId` remains. During a rebalance, every member leaves.
    */
   readonly onStop?: 'default' | 'leave' | 'remain' | undefined
   /**
@@ -146,7 +148,7 @@ export interface AssignorOptions {
   /**
    * If true, kafkajs keeps its own membership and consume loop, and this package only computes assignments and reports
    * them. All partitions then pause in a rebalance. Options that need the package's loop, such as `version`,
-   * `onWarmUp` and `groupInstanceId`, have no effect. Default: false.
+   * `onWarmUp` and `groupInstanceId`, have no effect, and `status()` cannot see a handler that hangs. Default: false.
    */
   readonly plansOnly?: boolean | undefined
 }

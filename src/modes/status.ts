@@ -21,8 +21,9 @@ export interface ConsumerStatus {
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
   readonly ready: boolean
   /**
-   * For a liveness probe: false if the consumer crashed without a restart, is denied access, has a stuck handler,
-   * or is assigned only a part of the partitions that `coPartitioned` keeps together.
+   * For a liveness probe: false if the consumer crashed without a restart, is denied access, is stuck in a handler
+   * or in `onPartitionsAssigned`, or is assigned only a part of the partitions that `coPartitioned` keeps together.
+   * Under `plansOnly`, a stuck handler goes unnoticed.
    */
   readonly healthy: boolean
   /** A human-readable description of the consumer's problem. If there is no problem, it is the value of `state`. */

@@ -1,6 +1,6 @@
 import { timers } from '../../timing'
 
-/** A crash loop is so many deaths in a row, each within `earlyMs` of the start. */
+/** A crash loop is this many deaths in a row, each within `earlyMs` of the start. */
 export const loopDeaths = 3
 const earlyMs = 60_000
 

@@ -18,7 +18,7 @@ export interface HandOverResult {
    * - `complete`: no partition is left to hand over, or there was none and the consumer has left its group;
    * - `timeout`: `timeoutMs` has passed;
    * - `stopped`: the consumer has stopped or crashed, or has lost its membership;
-   * - `failing`: the handler keeps throwing, so the partitions are better off with any other member;
+   * - `failing`: the handler or `onPartitionsAssigned` keeps throwing, so the partitions are better off elsewhere;
    * - `disabled`: `takeOverTimeoutMs` or `timeoutMs` is 0;
    * - `no-version`: the member has no `version`, so no new member waits for it;
    * - `static-member`, `eager`, `unsupported-leader`: waiting is useless, because the member has a `groupInstanceId`,

@@ -15,7 +15,10 @@ const noRestart = new Error('The restart is cancelled')
 export class RunSupervisor {
   /** The newest run, which may have ended; null before the first. */
   latest: Run | null = null
-  /** The crash of the newest run, and the numbers of calls since. kafkajs itself makes the first of each kind. */
+  /**
+   * The crash of the newest run, and how often `stop()` and `disconnect()` were called since. kafkajs itself calls each
+   * once after a crash, so any further call is the service's.
+   */
   private crash: { readonly error: unknown; stops: number; disconnects: number } | null = null
   /** True if the consumer has disconnected since the newest run began. */
   private hasDisconnected = false
