@@ -55,7 +55,8 @@ async function start(
     if (!members.delete(memberId)) throw refusal
   }
   const coordinator = { groupId: 'orders', memberId: 'new', address, removeMember }
-  const subscription = Object.assign(fakeGroup().subscription, { topics: ['orders'] })
+  const { subscription } = fakeGroup()
+  subscription.subscribe(['orders'])
   const lines: LogFields[] = []
   const log = (message: string, fields: object) => void lines.push({ message, ...fields })
   const reporter = new Reporter('orders', { debug: log, info: log, warn: log, error: log })
