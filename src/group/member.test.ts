@@ -1,8 +1,7 @@
 import { expect, jest, test } from '@jest/globals'
 import { backoffMs } from '../cluster/failures'
 import type { AssignorOptions } from '../options'
-import type { PartitionList } from '../protocol'
-import { stockName } from '../protocol'
+import { type PartitionList, stockName } from '../protocol'
 import { now } from '../timing'
 import { patienceMs } from './crash-recovery/dead-members'
 import { StateDirectory } from './crash-recovery/state-directory'
@@ -217,8 +216,9 @@ test('slow files delay a start and a stop only briefly, and only the first join 
   jest.spyOn(StateDirectory.prototype, 'close').mockImplementation(never)
   const { member, broker } = create({ stateDirectory: '/slow' })
   expect(await timed(member.start())).toEqual([undefined, patienceMs])
-  expect(keep.mock.calls.flat()).toMatchObject(
-    [null, { generation: 1, partitions: t(0, 1) }].map(last => ({ memberId: 'a', last })),
+  const firstLife = { clientId: expect.any(String), earlyDeaths: 1, keepsClientId: false }
+  expect(keep.mock.calls.flat()).toEqual(
+    [null, { generation: 1, partitions: t(0, 1) }].map(last => ({ memberId: 'a', last, ...firstLife })),
   )
   broker.heartbeat.mockRejectedValueOnce(kafkaError('UNKNOWN_MEMBER_ID'))
   await pass(1000)
