@@ -17,7 +17,7 @@ export class Partition {
   phase: Phase = 'waiting'
   /** The last generation that assigned the partition to this member. */
   generation = -1
-  /** True once `onPartitionsAssigned` has succeeded for the partition. */
+  /** True once `onPartitionsAssigned` has succeeded for the partition, before the service was told of its end. */
   wasActivated = false
   /** True from the partition's `onPartitionsAssigned` until its `onPartitionsRevoked` or `onPartitionsLost`. */
   isAnnounced = false

@@ -2,6 +2,7 @@ import { expect, test } from '@jest/globals'
 import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { maxWaitMs, overdueMs } from './commits'
+import { chooseStartMs, type PartitionState } from './state'
 import { commit, durationOf, type FakeRun, fakeRun, kafkaError } from './testing/fake-run'
 
 const uncommitted = ({ commits }: FakeRun) =>
@@ -100,9 +101,32 @@ test.each([
   [{ fromBeginning: () => true }, -1, 7, []],
 ])('a release commits where reading began if the next owner would skip records (%#)', async (options, at, to, sent) => {
   const { commits, a, sentCommits } = fakeRun(options)
-  Object.assign(a, { committed: BigInt(at), position: BigInt(to) })
+  Object.assign(a, { committed: BigInt(at), position: BigInt(to) }).listed()
+  await pass(chooseStartMs)
   expect(await durationOf(commits.flush([a]))).toBe(sent.length > 0 ? Number.POSITIVE_INFINITY : 0)
   expect(sentCommits()).toEqual(sent)
+})
+
+test.each<[string, (state: PartitionState) => unknown]>([
+  ['no GROUP_JOIN event has listed it', () => pass(chooseStartMs)],
+  ['a listener may still be at work', state => Promise.all([state.listed(), pass(chooseStartMs - 1)])],
+  [
+    'its onPartitionsAssigned has not succeeded',
+    state => Promise.all([state.listed(), (state.partition.wasActivated = false), pass(chooseStartMs)]),
+  ],
+])('a release commits no start for a partition if %s', async (_, prepare) => {
+  const { commits, a, sentCommits } = fakeRun()
+  await prepare(Object.assign(a, { committed: -1n, position: 7n }))
+  await commits.flush([a])
+  expect(sentCommits()).toEqual([])
+})
+
+test('a release commits no start over the offset of a transaction', async () => {
+  const { commits, a, sentCommits } = fakeRun({ takeTransactionOffset: () => 3n })
+  Object.assign(a, { committed: -1n, lookup: 'committed', endAtAssignment: 7n }).listed()
+  await pass(chooseStartMs)
+  await commits.flush([a])
+  expect(sentCommits()).toEqual([])
 })
 
 test('a release waits for the commits of all its partitions, until they are lost', async () => {

@@ -169,7 +169,10 @@ export function fakeRun(options: Options = {}) {
   )
   run.isRunning = true
   const assign = (id: number) => {
-    const state = new PartitionState(Object.assign(new Partition('t', id), { phase: 'active' }), service)
+    const state = new PartitionState(
+      Object.assign(new Partition('t', id), { phase: 'active', wasActivated: true }),
+      service,
+    )
     Object.assign(state, { awaitsEvents: false, lookup: null, committed: 0n }).moveTo(0n)
     run.partitions.set(state.name, state)
     return state

@@ -129,25 +129,27 @@ function scriptsFor(plansOnly: boolean): Scripts {
       sim.check('waitMs', sim.longestWait(), below(5000))
     },
 
-    'never returns is reported, commits nothing, and blocks neither the group nor disconnect()': async testbed => {
-      const sim = testbed({ partitions: 2, records: 5 })
-      const service = serviceWith(sim, () => {
-        service.consumer.seek(at(3))
-        return forever()
-      })
-      await service.start()
-      await sleep(quick.sessionTimeout)
-      const levels = service.lines.filter(({ event }) => event === 'callback-slow').map(({ label }) => label)
-      sim.check('report', [levels, /onPartitionsAssigned/.test(service.status!.reason)], [['WARN'], true])
-      await sleep(60_000)
-      sim.expect({ handled: 0, committed: [-1, -1], members: 1 })
-      void sim.start({}, quick)
-      sim.check('moveMs', await sim.until(() => sim.handled.length === 5), below(3000))
-      sim.check('stopMs', await sim.time(service.consumer.disconnect()), below(1000))
-      await sleep(5000)
-      sim.check('reason', service.status!.reason, 'out')
-      sim.expect({ unhandled: 0, crashes: 0 })
-    },
+    'never returns is reported, commits only its seek, and blocks neither the group nor disconnect()':
+      async testbed => {
+        const sim = testbed({ partitions: 2, records: 5 })
+        const service = serviceWith(sim, () => {
+          service.consumer.seek(at(3))
+          return forever()
+        })
+        await service.start()
+        await sleep(quick.sessionTimeout)
+        const levels = service.lines.filter(({ event }) => event === 'callback-slow').map(({ label }) => label)
+        sim.check('report', [levels, /onPartitionsAssigned/.test(service.status!.reason)], [['WARN'], true])
+        await sleep(60_000)
+        sim.expect({ handled: 0, committed: [-1, -1], members: 1 })
+        void sim.start({}, quick)
+        sim.check('moveMs', await sim.until(() => sim.handled.length === 5), below(3000))
+        sim.check('stopMs', await sim.time(service.consumer.disconnect()), below(1000))
+        await sleep(5000)
+        sim.check('reason', service.status!.reason, 'out')
+        // kafkajs' own loop applies a seek only when it fetches.
+        sim.expect({ unhandled: plansOnly ? 0 : 3, committed: [5, 5], crashes: 0 })
+      },
 
     'still runs when a partition is revoked and given back is followed by a new call': async testbed => {
       const sim = testbed({ partitions: 2 })

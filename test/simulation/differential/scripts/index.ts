@@ -19,6 +19,7 @@ import logs from './logs'
 import membership from './membership'
 import modes from './modes'
 import openConnections from './open-connections'
+import ownStart from './own-start'
 import positions from './positions'
 import rebalances from './rebalances'
 import scale from './scale'
@@ -37,6 +38,7 @@ export const scripts: Scripts = {
   ...listeners,
   ...assignedCallback,
   ...loadingState,
+  ...ownStart,
   ...examples,
   ...sinks,
   ...liveness,

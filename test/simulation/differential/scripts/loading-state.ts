@@ -1,33 +1,10 @@
 // A service that loads its state in onPartitionsAssigned is no worse off than one that loads it in a stock handler.
 import type { PartitionsEvent } from '../../../../src'
-import type { RunOptions, Service, ServiceOptions } from '../../driver/service'
+import type { Service, ServiceOptions } from '../../driver/service'
 import { at, atMost, below, fail, forever, quick, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
+import { type Load, stateful } from '../stateful'
 import type { Setup, Testbed } from '../testbed'
-
-type Load = (partitions: number[]) => unknown
-
-/**
- * A service that needs a partition's state from a store before it can handle a record. With the package it loads that in
- * onPartitionsAssigned, and with stock kafkajs in its handler, at the first record.
- */
-function stateful(sim: Testbed, load: Load, options: ServiceOptions = {}) {
-  const loaded = new Set<number>()
-  const loadAll = async (ids: number[]) => {
-    await load(ids)
-    for (const id of ids) loaded.add(id)
-  }
-  const onPartitionsAssigned = ({ partitions }: PartitionsEvent) => loadAll([...partitions[topic]!])
-  const service = sim.service({ ...options, assignor: { ...options.assignor, onPartitionsAssigned } })
-  const run: RunOptions = {
-    async eachMessage({ partition }) {
-      if (loaded.has(partition)) return
-      if (service.assignor) sim.check('handledWithoutState', true, false)
-      await loadAll([partition])
-    },
-  }
-  return { service, run, start: () => service.start(run) }
-}
 
 const noRestart = { retry: { restartOnFailure: async () => false } }
 const isHealthy = (service: Service) => service.status!.healthy
@@ -89,6 +66,21 @@ const firstLoadsThrow =
 const away = new Error('the store is away')
 const patient = { retry: { retries: 30, maxRetryTime: 1000, ...noRestart.retry } }
 
+/** One query of 2 s loads any number of partitions. The first `failures` fail. */
+const oneFailureManyPartitions =
+  (failures: number): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 100, records: 1 })
+    let loads = 0
+    const load = async () => {
+      const fails = loads++ < failures
+      await sleep(2000)
+      if (fails) throw new Error('the connection was reset')
+    }
+    void stateful(sim, load, {}, { partitionsConsumedConcurrently: 20 }).start()
+    sim.check('allReadMs', await sim.until(() => sim.unhandled === 0, 600_000), atMost(1, 10_000))
+  }
+
 /** In the normal case a service may rely on one call for all its new partitions. */
 const oneCall: Script = async testbed => {
   const sim = testbed({ partitions: 6, records: 1 })
@@ -144,6 +136,17 @@ const hangAndNewRun: Script = async testbed => {
   await sleep(60_000)
   sim.expect({ unhandled: 0 })
   sim.check('healthy', isHealthy(pod.service), true)
+}
+
+/** Under plansOnly too, a call may take as long as the session, if that is longer than five minutes. */
+const longLoadInALongSession: Script = async testbed => {
+  const sim = testbed({ records: 1 })
+  const { service, start } = stateful(sim, () => sleep(480_000), { plansOnly: true, sessionTimeout: 600_000 })
+  await start()
+  await sleep(470_000)
+  sim.check('healthy', isHealthy(service), true)
+  await sleep(30_000)
+  sim.expect({ unhandled: 0 })
 }
 
 const hangAndNewRunOfKafkaJS: Script = async testbed => {
@@ -244,15 +247,24 @@ const heartbeatEvents: Script = async testbed => {
 
 // ---- A call that was given up, and seeks after all
 
-/** The first call seeks past unread records after 100 s. By then `meanwhile` has made the member give it up. */
+/**
+ * The first call seeks past unread records after 100 s. By then `meanwhile` has made the member give it up. The seek
+ * counts if the member has the partition at that time.
+ */
 const lateSeek =
-  (call: (seeking: Promise<void>) => unknown, meanwhile?: (pod: ReturnType<typeof stateful>) => unknown): Script =>
+  (
+    counts: boolean,
+    call: (seeking: Promise<void>) => unknown,
+    meanwhile?: (pod: ReturnType<typeof stateful>) => unknown,
+  ): Script =>
   async testbed => {
     const sim = testbed({ records: 200 })
-    let loads = 0
+    let [loads, reached] = [0, 0]
     const seek = async () => {
-      await sleep(100_000)
-      pod.service.seekInVain(at(190))
+      await sleep(100_500)
+      reached = sim.handled.length + 1
+      if (counts) pod.service.consumer.seek(at(190))
+      else pod.service.seekInVain(at(190))
     }
     const options = { assignor: { maxPollIntervalMs: 60_000 } }
     const pod: ReturnType<typeof stateful> = stateful(sim, () => loads++ === 0 && call(seek()), options)
@@ -260,8 +272,8 @@ const lateSeek =
     await pod.start()
     await meanwhile?.(pod)
     await sleep(400_000)
-    sim.expect({ offsets: range(200), crashes: 0 })
-    sim.check('warnings', pod.service.lines.filter(({ event }) => event === 'seek-ignored').length, 1)
+    sim.expect({ offsets: counts ? [...range(reached), ...range(10, 190)] : range(200), crashes: 0 })
+    sim.check('warnings', pod.service.lines.filter(({ event }) => event === 'seek-ignored').length, counts ? 0 : 1)
   }
 
 const throwsFor = (ms: number): Load => {
@@ -306,6 +318,8 @@ export default {
   'one partition cannot be loaded by any of three pods': oneBadPartition(3, 0),
   'the retry option counts for a load': firstLoadsThrow(20, away, patient, { crashes: 0, unhandled: 0 }),
   'a load that never succeeds ends in a CRASH': firstLoadsThrow(1e9, away, noRestart, { crashes: 1, unhandled: 5 }),
+  'one load for 100 partitions fails once': oneFailureManyPartitions(1),
+  'one load for 100 partitions fails twice': oneFailureManyPartitions(2),
   'the first load has all new partitions': withoutStock(oneCall),
   'a load of co-partitioned topics is retried by unit': withoutStock(retriedByUnit),
   'a stop waits for one retry of a load at most': withoutStock(stopDuringRetries),
@@ -317,20 +331,22 @@ export default {
   'a load hangs under plansOnly, and the consumer is run again': withoutStock(hangAndNewRunOfKafkaJS),
   'a load hangs, and the HEARTBEAT events end': heartbeatEvents,
   'a load takes eight minutes': withoutStock(longLoad),
+  'a load takes eight minutes under plansOnly, in a session of ten': withoutStock(longLoadInALongSession),
   'records arrive during the first load': recordsDuringTheLoad(() => () => sleep(3000)),
   'records arrive while the first load is retried': recordsDuringTheLoad(() => throwsFor(3000), { latency: 10 }),
   'records arrive during the first load, and the partition moves': withoutStock(movesDuringTheLoad),
   'a commit in a load chooses the start': withoutStock(commitInTheCallback),
 
-  'a load seeks after its member has left the group': withoutStock(lateSeek(seeking => seeking)),
-  'a load seeks in the next run': withoutStock(
+  'a load seeks in vain after its member has left the group': withoutStock(lateSeek(false, seeking => seeking)),
+  'the seek of a load counts in the next run': withoutStock(
     lateSeek(
+      true,
       seeking => seeking,
       pod => pod.service.consumer.disconnect().then(pod.start),
     ),
   ),
-  'a part of a failed load seeks after the retry': withoutStock(
-    lateSeek(seeking => Promise.all([seeking, Promise.reject(away)])),
+  'the seek of a failed load counts after the retry': withoutStock(
+    lateSeek(true, seeking => Promise.all([seeking, Promise.reject(away)])),
   ),
 
   'a seek outlasts the crash after a failed load': seekAndCrash,

@@ -118,7 +118,8 @@ function grows(afterwards?: (start: () => unknown, first: Service) => unknown): 
     const start = () => sim.start({}, { ...latest, metadataMaxAge: 10_000 })
     const first = await start()
     await start()
-    await sleep(3000)
+    // By then no service can be choosing a start, so that of an unread partition is committed if it moves.
+    await sleep(10_000)
     sim.createTopic(topic, 6)
     sim.fill(2)
     await afterwards?.(start, first)
