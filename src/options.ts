@@ -155,7 +155,8 @@ export interface AssignorOptions {
 
 export type MemberOptions = Readonly<ReturnType<typeof memberOptions>>
 
-export const defaultMaxPollIntervalMs = 300_000
+/** Kafka's default of 5 minutes, unless the session is longer: stock kafkajs allows a handler that much. */
+export const defaultMaxPollIntervalMs = (sessionTimeout: number): number => Math.max(300_000, sessionTimeout)
 
 /** Fills in the assignor's default options. `heartbeatInterval` and `sessionTimeout` come from `kafka.consumer()`. */
 export const memberOptions = (
@@ -164,7 +165,7 @@ export const memberOptions = (
 ) => ({
   instanceId: () => instanceIdOf(options),
   heartbeatIntervalMs: options.heartbeatIntervalMs ?? Math.min(1000, heartbeatInterval),
-  maxPollIntervalMs: options.maxPollIntervalMs ?? Math.max(defaultMaxPollIntervalMs, sessionTimeout),
+  maxPollIntervalMs: options.maxPollIntervalMs ?? defaultMaxPollIntervalMs(sessionTimeout),
   isMaxPollIntervalSet: options.maxPollIntervalMs !== undefined,
   drainTimeoutMs: options.drainTimeoutMs ?? 500,
   serviceKeepsUncommittedRecords: options.serviceKeepsUncommittedRecords ?? false,

@@ -110,6 +110,9 @@ export const isUnknownMember = (error: unknown): boolean => typeOf(error) === 'U
 export const isMembershipLost = (error: unknown): boolean =>
   isUnknownMember(error) || typeOf(error) === 'ILLEGAL_GENERATION'
 
+/** Why a member has lost its membership, in words for the log. */
+export const refusedWith = (type: unknown): string => `the coordinator responded with ${type}`
+
 /** Whether a JoinGroup was rejected because none of its protocols (assignor names) is offered by all group members. */
 export const isInconsistentProtocol = (error: unknown): boolean => typeOf(error) === 'INCONSISTENT_GROUP_PROTOCOL'
 

@@ -6,7 +6,7 @@ import type { Obstacle, Progress } from '../records/progress'
 import type { RunState } from '../records/state'
 import type { Reporter } from '../report/reporter'
 import { dateOf, now, timers } from '../timing'
-import { type ConsumerStatus, needsAttention, notStarted } from './status'
+import { type ConsumerStatus, describeHang, needsAttention, notStarted } from './status'
 
 export const checkEveryMs = 1000
 /** The minimum time between two warnings with the same reason. */
@@ -82,8 +82,9 @@ export class Health {
     const { maxPollIntervalMs } = membership.options
     if (this.failure) return describeError(this.failure)
     if (membership.state === 'stuck') return `no progress for ${maxPollIntervalMs} ms: the consumer has left the group`
-    if (silence.ms > maxPollIntervalMs) return `${silence.of} has made no progress for ${seconds(silence.ms)}`
-    return (membership.isActive && membership.lastRound?.splitUnit) || null
+    return (
+      describeHang(silence, maxPollIntervalMs) ?? ((membership.isActive && membership.lastRound?.splitUnit) || null)
+    )
   }
 
   private schedule(): void {

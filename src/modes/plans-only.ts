@@ -14,7 +14,7 @@ import type { PartitionList } from '../protocol'
 import { dateOf } from '../timing'
 import { type Fallback, warnOfFallback } from './fallback'
 import type { Mode } from './mode'
-import { type ConsumerStatus, needsAttention, notStarted } from './status'
+import { type ConsumerStatus, describeHang, needsAttention, notStarted } from './status'
 
 /** The mode in which kafkajs joins, fetches and commits by itself, and this package plans, observes and reports. */
 export class PlansOnlyMode implements Mode {
@@ -33,7 +33,7 @@ export class PlansOnlyMode implements Mode {
     this.member = new PlansOnlyMember(group, gate, {
       joining: () => warnOfFallback(fallback, group.reporter),
       started: () => (this.failure = this.handOverResult = null),
-      ended: () => group.assignedCalls.runEnded(defaultMaxPollIntervalMs),
+      ended: () => group.assignedCalls.runEnded(this.maxPollIntervalMs),
     })
     this.steps = {
       findGroupCoordinator: async (find, options) => this.observe(await find(options)),
@@ -58,7 +58,9 @@ export class PlansOnlyMode implements Mode {
   /** The fields about handlers and hand-overs keep their initial values, because this mode sees neither. */
   status(): ConsumerStatus {
     const { state, since, lastRound } = this.member
-    const problem = this.failure ?? this.stuckCall ?? lastRound?.splitUnit
+    // kafkajs goes on sending heartbeats while `onPartitionsAssigned` hangs, so no other probe would notice that.
+    const silence = { of: 'onPartitionsAssigned', ms: this.group.assignedCalls.longestMs }
+    const problem = this.failure ?? describeHang(silence, this.maxPollIntervalMs) ?? lastRound?.splitUnit
     return {
       ...notStarted,
       state,
@@ -70,12 +72,8 @@ export class PlansOnlyMode implements Mode {
     }
   }
 
-  /** kafkajs goes on sending heartbeats while `onPartitionsAssigned` hangs, so no other probe would notice that. */
-  private get stuckCall(): string | null {
-    const ms = this.group.assignedCalls.longestMs
-    return ms > defaultMaxPollIntervalMs
-      ? `onPartitionsAssigned has made no progress for ${Math.round(ms / 1000)} s`
-      : null
+  private get maxPollIntervalMs(): number {
+    return defaultMaxPollIntervalMs(this.member.sessionMs)
   }
 
   async handOver(): Promise<HandOverResult> {

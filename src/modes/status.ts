@@ -45,3 +45,7 @@ export const notStarted: ConsumerStatus = {
 /** Whether a crash makes a consumer unhealthy until it has joined again: no restart follows, or access is denied. */
 export const needsAttention = (error: unknown, willRestart: boolean): boolean =>
   !willRestart || [error, (error as Error).cause].some(each => kindOf(each) === 'denied')
+
+/** The problem of a consumer in which the function `of` has made no progress for over `limitMs`; otherwise null. */
+export const describeHang = ({ of, ms }: { of: string; ms: number }, limitMs: number): string | null =>
+  ms > limitMs ? `${of} has made no progress for ${Math.round(ms / 1000)} s` : null

@@ -1,4 +1,4 @@
-import { isMembershipLost, retriableError, typeOf } from '../../cluster/failures'
+import { isMembershipLost, refusedWith, retriableError, typeOf } from '../../cluster/failures'
 import type { Broker, GroupMember, JoinGroupRequest, JoinGroupResponse, SyncGroupRequest } from '../../cluster/requests'
 import { callbackTimeoutOf, type PartitionsChange } from '../../group/callbacks'
 import type { GroupPlan } from '../../group/leader/leader'
@@ -13,7 +13,7 @@ import { now } from '../../timing'
 import { groupConfigOf } from '../settings'
 import { metadataOn } from '../sockets/request-adapters'
 import type { FetchGate } from './fetch-gate'
-import { refusedWith, Session } from './session'
+import { Session } from './session'
 
 export interface PlansOnlyListener {
   /** Called before each JoinGroup. */
@@ -35,10 +35,12 @@ export class PlansOnlyMember {
   since = 0
   /** Null until the first round of each run. */
   lastRound: Round | null = null
+  /** The `sessionTimeout` of the last JoinGroup; 0 before the first. */
+  sessionMs = 0
   private session: Session | null = null
   /** Why the membership was lost since the last round; null if it was not. */
   private loss: string | null = null
-  private joined!: JoinedRound & { coordinator: Broker; sessionMs: number; callbackMs: number }
+  private joined!: JoinedRound & { coordinator: Broker; callbackMs: number }
   private plan: GroupPlan | null = null
   /** The current assignment, and whether `onPartitionsAssigned` has told the service of it; null once it is released. */
   private owned: { readonly change: PartitionsChange; isAnnounced: boolean } | null = null
@@ -109,6 +111,7 @@ export class PlansOnlyMember {
     const startedAt = now()
     const response = await coordinator.joinGroup({ ...request, groupProtocols })
     const config = groupConfigOf(request)
+    this.sessionMs = config.sessionTimeout
     this.joined = {
       ...response,
       reason: this.lastRound ? (this.loss ?? 'the group is rebalancing') : 'first join',
@@ -116,7 +119,6 @@ export class PlansOnlyMember {
       startedAt,
       joinMs: now() - startedAt,
       coordinator,
-      sessionMs: config.sessionTimeout,
       callbackMs: callbackTimeoutOf(config),
     }
     // On the leader, kafkajs looks up an assigner by the name of the chosen protocol. This package plans under
@@ -135,7 +137,7 @@ export class PlansOnlyMember {
     const afterLoss = this.loss !== null
     const round = keepAssignment(group, { joined, synced, previous, assigned, isCooperative: false, afterLoss })
     this.lastRound = round
-    this.session = new Session(round.generation, joined.sessionMs)
+    this.session = new Session(round.generation, this.sessionMs)
     this.loss = null
     this.enter('consuming')
     if (!previous) this.listener.started()

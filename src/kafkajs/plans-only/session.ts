@@ -1,9 +1,6 @@
-import { isMembershipLost, isRebalancing, typeOf } from '../../cluster/failures'
+import { isMembershipLost, isRebalancing, refusedWith, typeOf } from '../../cluster/failures'
 import type { MemberIdentity } from '../../cluster/requests'
 import { now } from '../../timing'
-
-/** Why a member has lost its membership, in words for the log. */
-export const refusedWith = (type: unknown): string => `the coordinator responded with ${type}`
 
 /** Tells from kafkajs' heartbeats and commits whether a member is still in the generation of its last round. */
 export class Session {
