@@ -146,8 +146,8 @@ export function memberDiedLine(
 }
 
 /** Builds the log line `crash-loop`, which takes the place of `member-died`. `deadMember` was the last of `deaths`. */
-export function crashLoopLine(deadMember: string, removed: readonly string[], deaths: number): LogLine {
-  const message = `${clients([deadMember])} is in a crash loop: it has died ${deaths} times in a row soon after its start. This process stays out of the group for sessionTimeout, so that the other members read its partitions`
+export function crashLoopLine(deadMember: string, removed: readonly string[], deaths: number, waitMs: number): LogLine {
+  const message = `${clients([deadMember])} is in a crash loop: it has died ${deaths} times in a row soon after its start. This process stays out of the group for ${Math.ceil(waitMs / 1000)} s, so that the other members read its partitions`
   return { event: 'crash-loop', deadMember, removed: removed.length, deaths, message }
 }
 

@@ -33,6 +33,7 @@ const claims = (generation: number, partitions: number[], topic = 'orders') => (
   partitions: [{ topic, partitions }],
 })
 
+const leaseMs = 30_000
 const firstLife = { clientId: expect.any(String), earlyDeaths: 1, keepsClientId: false }
 
 function dies(memberId: unknown, last: unknown) {
@@ -63,7 +64,7 @@ async function start(
   const registry = new client.Registry()
   reporter.configure({ metrics: prometheusMetrics({ client, registry }) })
   started.push(new DeadMembers(stateDirectory, { coordinator, subscription, reporter } as unknown as Group))
-  await started.at(-1)!.replace(Promise.resolve())
+  await started.at(-1)!.replace(Promise.resolve(), leaseMs)
   const { values } = await registry.getSingleMetric('kafka_consumer_dead_members_removed_total')!.get()
   return { asked, last: subscription.last, lines, counted: values[0]?.value ?? 0 }
 }
@@ -122,7 +123,7 @@ test('with stateDirectory false nobody is removed, and a directory that cannot b
   dies('a', claims(7, [0]))
   expect(await start(new Set('a'), { stateDirectory: false })).toMatchObject({ asked: [], lines: [] })
   const { lines } = await start(new Set('a'), { stateDirectory: '/dev/null' })
-  await started.at(-1)!.replace(Promise.resolve())
+  await started.at(-1)!.replace(Promise.resolve(), leaseMs)
   const message = expect.stringMatching(
     /^Cannot keep notes in .dev.null .+is no directory.+another directory.+the option stateDirectory/,
   )
@@ -130,12 +131,18 @@ test('with stateDirectory false nobody is removed, and a directory that cannot b
 })
 
 /** A member that finds these notes without any process having died. `isTaken` means that others are faster. */
-function finding(contents: unknown[], isTaken = false) {
+function finding(contents: unknown[], isTaken = false, removedMsAgo = 0) {
   const member = fakeGroup()
   pretend(member.coordinator, { memberId: 'new' })
   const keep = jest.spyOn(StateDirectory.prototype, 'keep').mockResolvedValue()
   const take = jest.fn(async () => !isTaken)
-  const file = { isLabelled: false, hasLabel: () => true, setLabel: async () => {}, take }
+  const file = {
+    isLabelled: false,
+    labelledAt: Date.now() - removedMsAgo,
+    hasLabel: () => true,
+    setLabel: async () => {},
+    take,
+  }
   jest
     .spyOn(StateDirectory.prototype, 'findDead')
     .mockResolvedValue(contents.map((content): DeadNote => ({ content, ...file })))
@@ -156,14 +163,14 @@ test.each([
   [{ generation: 1, partitions: [{ topic: 't', partitions: [0] }, null] }, 0],
 ])('a note with the claims %j removes %d members', async (last, removed) => {
   const { deadMembers, broker } = finding(['a', '', 7].map(memberId => ({ memberId, last })))
-  await deadMembers.replace(Promise.resolve())
+  await deadMembers.replace(Promise.resolve(), leaseMs)
   expect(broker.leaveGroup).toHaveBeenCalledTimes(removed)
 })
 
 test('inherited claims are noted at once, and the newest win in whichever order the notes are found', async () => {
   const notes = [2, 3, 1].map(generation => ({ memberId: `m${generation}`, last: claims(generation, [0], 't') }))
   const { deadMembers, keep, take, lines } = finding(notes)
-  await deadMembers.replace(Promise.resolve())
+  await deadMembers.replace(Promise.resolve(), leaseMs)
   expect([keep.mock.calls, take.mock.calls.length]).toEqual([
     [[{ memberId: 'new', last: notes[1]!.last, ...firstLife }]],
     1,
@@ -177,7 +184,7 @@ test.each([
 ])('a member that %s removes the dead one, but inherits nothing', async (_, last, isTaken, takes) => {
   const { deadMembers, subscription, take, lines } = finding([{ memberId: 'a', last: claims(7, [0], 't') }], isTaken)
   if (last) subscription.rememberAssignment(last.generation, last.partitions)
-  await deadMembers.replace(Promise.resolve())
+  await deadMembers.replace(Promise.resolve(), leaseMs)
   expect([subscription.last, take.mock.calls.length]).toEqual([last, takes])
   expect(lines).toMatchObject([{ fields: { deadMember: 'a', removed: 1, partitions: 0 } }])
 })
@@ -186,9 +193,9 @@ test('a note without claims is deleted with its member, but not before this one 
   const { deadMembers, broker, take } = finding(
     [null, { generation: 1, partitions: [] }].map(last => ({ memberId: 'a', last })),
   )
-  await deadMembers.replace(Promise.reject(kafkaError('GROUP_LOAD_IN_PROGRESS')))
+  await deadMembers.replace(Promise.reject(kafkaError('GROUP_LOAD_IN_PROGRESS')), leaseMs)
   expect(broker.leaveGroup).not.toHaveBeenCalled()
-  await deadMembers.replace(Promise.resolve())
+  await deadMembers.replace(Promise.resolve(), leaseMs)
   expect(take).toHaveBeenCalledTimes(2)
 })
 
@@ -206,18 +213,21 @@ test('a member prefers the claims that were left under its client id to newer on
     last: claims(i, [i], 't'),
   }))
   const { deadMembers, subscription } = finding(notes)
-  await deadMembers.replace(Promise.resolve())
+  await deadMembers.replace(Promise.resolve(), leaseMs)
   expect(subscription.last).toEqual(notes[0]!.last)
 })
 
 test.each([
-  [loopDeaths - 1, false],
-  [loopDeaths, true],
-  [String(loopDeaths), false],
+  [loopDeaths - 1, 0, 0],
+  [loopDeaths, 0, leaseMs],
+  [String(loopDeaths), 0, 0],
+  [loopDeaths, 10_000, leaseMs - 10_000],
+  [loopDeaths, leaseMs + 1, 0],
+  [loopDeaths, -3_600_000, leaseMs],
 ])(
-  'after %j early deaths, the last before any claims were noted, a member gives way: %s',
-  async (earlyDeaths, givesWay) => {
-    const { deadMembers } = finding([{ memberId: 'dead', last: null, earlyDeaths }])
-    expect(await deadMembers.replace(Promise.resolve())).toBe(givesWay)
+  'after %j early deaths, the last before any claims were noted and removed %d ms ago, a member gives way for %d ms',
+  async (earlyDeaths, removedMsAgo, waitMs) => {
+    const { deadMembers } = finding([{ memberId: 'dead', last: null, earlyDeaths }], false, removedMsAgo)
+    expect(await deadMembers.replace(Promise.resolve(), leaseMs)).toBe(waitMs)
   },
 )

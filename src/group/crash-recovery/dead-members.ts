@@ -28,7 +28,7 @@ type Dead = Note & { readonly file: DeadNote }
 /** The ids of the dead that this member has `removed` from the group, and the note that it has taken. */
 interface Succession {
   readonly removed: readonly string[]
-  readonly predecessor: Note | undefined
+  readonly predecessor: Dead | undefined
 }
 
 /**
@@ -72,33 +72,36 @@ export class DeadMembers {
    *
    * @param hasId resolves when this member has its id. A round waits for it from then on, so that the others do not
    * share out the dead member's partitions.
-   * @returns true if this process is in a crash loop. It then has no claims, and has to give way to the other members.
+   * @param leaseMs how long the group would have waited for a dead member
+   * @returns for how many ms this member has to give way to the others, because its process is in a crash loop. It has
+   * no claims then. Otherwise 0.
    */
-  async replace(hasId: Promise<unknown>): Promise<boolean> {
-    if (!this.notes) return false
+  async replace(hasId: Promise<unknown>, leaseMs: number): Promise<number> {
+    if (!this.notes) return 0
     const found = this.findDead()
     try {
       await within(hasId, memberIdMs)
     } catch {
       // The coordinator cannot be reached. The next attempt to join comes here again.
-      return false
+      return 0
     }
     const replacing = found.then(dead => this.removeAndSucceed(dead))
     // The JoinGroup has to wait for the id in any case, so the limits count from then.
     const [id] = await Promise.allSettled([hasId])
     const inTime = (await within(found, patienceMs))?.length ? await within(replacing, removalMs) : undefined
-    if (inTime?.predecessor && id.status === 'fulfilled' && (await this.mustGiveWay())) {
+    if (inTime?.predecessor && id.status === 'fulfilled') {
       const { predecessor, removed } = inTime
-      this.earlyDeaths.resetClock()
-      this.group.reporter.membersDied(
-        crashLoopLine(predecessor.memberId, removed, this.earlyDeaths.count),
-        removed.length,
-      )
-      return true
+      const waitMs = await this.giveWayMs(predecessor, leaseMs)
+      if (waitMs > 0) {
+        const line = crashLoopLine(predecessor.memberId, removed, this.earlyDeaths.count, waitMs)
+        this.earlyDeaths.resetClock()
+        this.group.reporter.membersDied(line, removed.length)
+        return waitMs
+      }
     }
     if (inTime) this.inherit(inTime)
     else void replacing.then(late => this.inherit(late))
-    return false
+    return 0
   }
 
   /** Deletes the note of a member that has stopped. Never rejects. */
@@ -132,10 +135,20 @@ export class DeadMembers {
     reporter.membersDied(memberDiedLine(predecessor?.memberId ?? removed[0]!, removed, claimed), removed.length)
   }
 
-  /** Whether this is a crash loop, and others could read instead. In doubt they can: stock kafkajs would wait too. */
-  private async mustGiveWay(): Promise<boolean> {
+  /**
+   * The wait of a crash loop counts from the removal of the predecessor. A process removes all its dead members at its
+   * first start, so it waits once, however many consumers of the group it starts in turn.
+   */
+  private async giveWayMs({ file }: Dead, leaseMs: number): Promise<number> {
+    // The clock may have been set back since the removal.
+    const remainingMs = () => Math.round(leaseMs - Math.max(0, Date.now() - file.labelledAt))
+    const mustGiveWay = this.earlyDeaths.count >= loopDeaths && remainingMs() > 0 && (await this.mayOthersRead())
+    return mustGiveWay ? remainingMs() : 0
+  }
+
+  /** Whether the group has other members. In doubt it has: stock kafkajs would wait too. */
+  private async mayOthersRead(): Promise<boolean> {
     const { coordinator, reporter } = this.group
-    if (this.earlyDeaths.count < loopDeaths) return false
     const described = coordinator.describeGroup().catch(error => {
       reporter.featureUnavailable('DescribeGroups', error, 'a process in a crash loop stays out even if it is alone')
     })
@@ -165,7 +178,7 @@ export class DeadMembers {
    * Takes the note of a removed member, unless this one has claims already: of those with claims on its topics, one with
    * its client id, or else the newest. A process can die before it has noted its claims, so any early death will do too.
    */
-  private async takeNote(): Promise<Note | undefined> {
+  private async takeNote(): Promise<Dead | undefined> {
     const { coordinator, subscription, reporter } = this.group
     const hasClaims = ({ last }: Dead) => subscription.subscribed(last?.partitions ?? []).length > 0
     const fits = (dead: Dead) =>

@@ -22,6 +22,8 @@ export interface DeadNote {
   readonly content: unknown
   /** Whether any process has called `setLabel`, and whether it did so with this `label`. */
   readonly isLabelled: boolean
+  /** When that was, by `Date.now()`. It has no meaning for a note without a label. */
+  readonly labelledAt: number
   hasLabel(label: string): boolean
   setLabel(label: string): Promise<void>
   /** Deletes the note. Of several processes that try, it resolves with true in only one. */
@@ -162,8 +164,12 @@ async function readIfDead(base: string, kind: string): Promise<DeadNote[]> {
   const note: DeadNote = {
     content,
     isLabelled: kind !== 'note',
+    labelledAt: (await fs.lstat(path)).mtimeMs,
     hasLabel: label => kind === digest(label),
-    setLabel: label => fs.rename(path, `${base}.${digest(label)}`).catch(() => {}),
+    async setLabel(label) {
+      await renew(path).catch(() => {})
+      await succeeds(fs.rename(path, `${base}.${digest(label)}`))
+    },
     async take() {
       const isFirst = await succeeds(fs.unlink(path))
       if (isFirst) await succeeds(fs.unlink(socket))

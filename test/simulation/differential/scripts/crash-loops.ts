@@ -1,7 +1,7 @@
 // Tests of a process that dies again and again, and is restarted on the same host. The scenarios test single crashes.
 import type { Service, ServiceOptions } from '../../driver/service'
-import { below, forever, range, sleep } from '../helpers'
-import { type Scripts, withoutStock } from '../script'
+import { atMost, below, forever, range, sleep, topic } from '../helpers'
+import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
 const sessionTimeout = 30_000
@@ -99,6 +99,57 @@ const endsTheWait = (end: (service: Service) => Promise<unknown>) =>
     sim.expect({ members: 1, crashes: 0 })
   })
 
+/** Resolves when `run()` has. It polls, or the script would go on in the service's process, and die with it. */
+async function spawned(sim: Testbed, service: Service) {
+  let isRunning = false
+  void sim.spawn(service).then(() => (isRunning = true))
+  await sim.until(() => isRunning, 600_000)
+  return service
+}
+
+/** A process has one consumer for each topic, all in one group, and starts them in turn. It has died `deaths` times. */
+const consumerPerTopic =
+  (deaths: number): Script =>
+  async testbed => {
+    const sim = testbed()
+    const topics = [topic, ...range(5).map(i => `topic-${i}`)]
+    for (const name of topics.slice(1)) sim.createTopic(name, 1)
+    const startProcess = async () => {
+      const services: Service[] = []
+      for (const name of topics) {
+        const service = sim.service({ maxWaitTimeInMs: 500, heartbeatInterval: 1000, client: { clientId: 'api' } })
+        service.subscribe = async () => {
+          await service.consumer.connect()
+          await service.consumer.subscribe({ topics: [name], fromBeginning: true })
+        }
+        services.push(await spawned(sim, service))
+      }
+      return services
+    }
+    for (const _ of range(deaths)) {
+      const services = await startProcess()
+      await sleep(3000)
+      for (const service of services) sim.kill(service)
+      await sleep(1000)
+    }
+    sim.check('startMs', await sim.time(startProcess(), 600_000), atMost(1, 5000))
+  }
+
+/** With a long session, a stock process waits for its dead predecessor only for `rebalanceTimeout`, 60 s by default. */
+const longSession: Script = async testbed => {
+  const sim = testbed({ partitions: 4 })
+  const options = { sessionTimeout: 300_000, maxWaitTimeInMs: 1000 }
+  await sim.start({}, options)
+  const start = () => spawned(sim, sim.service({ ...options, client: { clientId: 'api' } }))
+  for (const _ of range(3)) {
+    const service = await start()
+    await sleep(3000)
+    sim.kill(service)
+    await sleep(1000)
+  }
+  sim.check('startMs', await sim.time(start(), 600_000), atMost(1, 5000))
+}
+
 export default {
   'a crash loop starves no partition': diesAtFirstRecord({}),
   'a crash loop does not starve the only partition': diesAtFirstRecord({ partitions: 1 }),
@@ -106,8 +157,11 @@ export default {
   'a crash loop starves no partition if the coordinator issues no ids': diesAtFirstRecord({ issuesIds: false }),
 
   'a crash loop goes on after a wait of two minutes': staysOutAfter([...short(3), 130_000, 0], [3, 4], {
-    options: { sessionTimeout: 120_000 },
+    options: { sessionTimeout: 120_000, rebalanceTimeout: 120_000 },
   }),
+  'a crash loop with a session of five minutes waits no longer than stock': longSession,
+  'a process with one consumer for each topic starts as soon as stock, after two deaths': consumerPerTopic(2),
+  'a process with one consumer for each topic starts as soon as stock, after three deaths': consumerPerTopic(3),
   'a crash loop ends with a process that lives for a minute': staysOutAfter(
     [...short(3), 100_000, ...short(4)],
     [3, 7],

@@ -66,7 +66,23 @@ const leaveGroupIsLost = (plansOnly: boolean) =>
     sim.check('warns', pod.hasLogged(/leave-failed/), true)
   })
 
+/** The pod loses its network while a handler is stuck, and is stopped during the LeaveGroup that this has caused. */
+const stuckAndStopped: Script = async testbed => {
+  const sim = testbed({ records: 1, breaks: { lost: 'the only member is stopped before it commits' } })
+  let release = () => {}
+  const eachMessage = () => new Promise<void>(resolve => (release = resolve))
+  const pod = await sim.start({ eachMessage }, { assignor: { maxPollIntervalMs: 10_000 } })
+  await sleep(8000)
+  sim.network.refusals.set(pod.name, Number.POSITIVE_INFINITY)
+  for (const link of sim.network.links) if (link.process === pod.process) link.reset(true)
+  await sim.until(() => pod.status!.state === 'stuck')
+  await Promise.all([pod.consumer.disconnect(), sleep(100).then(() => release())])
+  sim.check('members', sim.members, 1)
+  sim.check('claimsToHaveLeft', pod.hasLogged(/Left the group/), false)
+}
+
 export default {
+  'a stuck member that is stopped during its LeaveGroup does not claim to have left': withoutStock(stuckAndStopped),
   'a sidecar ends after a handOver() of 3 s': scaleIn(2, { timeoutMs: 3000 }),
   'the log does not claim a LeaveGroup that was lost': leaveGroupIsLost(false),
   'the log does not claim a LeaveGroup that was lost under plansOnly': leaveGroupIsLost(true),
