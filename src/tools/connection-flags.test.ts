@@ -50,11 +50,50 @@ test('flags come before --config, and that before the environment', async () => 
   const env = { KAFKA_BROKERS: 'env:1', KAFKA_SSL: 'true', KAFKA_SASL_PASSWORD: 'p' }
   const read = async (flags: object) => (await connectionSettings({ group: 'g', config, ...flags }, env)).client
   expect(await read({})).toMatchObject({ brokers: ['file:1'], ssl: true })
-  expect((await read({})).sasl).toEqual({ mechanism: 'oauthbearer' })
+  expect((await read({})).sasl).toEqual({ mechanism: 'oauthbearer', password: 'p' })
   expect(await read({ brokers: 'flag:1', 'sasl-mechanism': 'plain', 'sasl-username': 'u' })).toMatchObject({
     brokers: ['flag:1'],
     sasl: { mechanism: 'plain', username: 'u', password: 'p' },
   })
+})
+
+const ssl = { ca: 'own CA', cert: 'own cert', key: 'own key', servername: 'kafka' }
+const sasl = { mechanism: 'scram-sha-512', username: 'own name', password: 'own password' }
+
+async function clientWith(options: object, flags: object, env = {}) {
+  const config = moduleWith(`module.exports = ${JSON.stringify(options)}`)
+  return (await connectionSettings({ group: 'g', brokers: 'a', config, ...flags }, env)).client
+}
+
+test.each([
+  [{ ssl: true }, {}],
+  [{ 'ssl-ca': file }, { ssl: { ...ssl, ca: pem } }],
+  [{ 'ssl-cert': file }, { ssl: { ...ssl, cert: pem } }],
+  [{ 'sasl-password': 'p' }, { sasl: { ...sasl, password: 'p' } }],
+  [{ 'sasl-username': 'u' }, { sasl: { ...sasl, username: 'u' } }],
+  [{ 'sasl-mechanism': 'plain' }, { sasl: { ...sasl, mechanism: 'plain' } }],
+])('%j beside --config keeps the rest of its TLS and SASL settings', async (flags, changed) => {
+  const env = { KAFKA_SSL_CA: 'no such file', KAFKA_SASL_MECHANISM: 'other', KAFKA_SASL_PASSWORD: 'other' }
+  const client = await clientWith({ ssl, sasl }, flags, env)
+  expect({ ssl: client.ssl, sasl: client.sasl }).toEqual({ ssl, sasl, ...changed })
+})
+
+test('the environment gives the CA and the password that --config leaves out', async () => {
+  const options = { ssl: true, sasl: { ...sasl, password: undefined } }
+  const client = await clientWith(options, {}, { KAFKA_SSL_CA: file, KAFKA_SASL_PASSWORD: 'p' })
+  expect(client).toMatchObject({ ssl: { ca: pem }, sasl: { ...sasl, password: 'p' } })
+})
+
+test('only a flag turns on TLS that --config has turned off', async () => {
+  expect((await clientWith({ ssl: false }, {}, { KAFKA_SSL: 'true', KAFKA_SSL_CA: file })).ssl).toBe(false)
+  expect((await clientWith({ ssl: false }, { ssl: true })).ssl).toBe(true)
+  expect((await clientWith({ ssl: false }, { 'ssl-ca': file })).ssl).toEqual({ ca: pem })
+})
+
+test('--sasl-mechanism is not overruled by the authenticationProvider of --config', async () => {
+  const options = { sasl: { ...sasl, mechanism: 'AWS_MSK_IAM', authenticationProvider: 'own' } }
+  expect((await clientWith(options, {})).sasl).toEqual(options.sasl)
+  expect((await clientWith(options, { 'sasl-mechanism': 'plain' })).sasl).toEqual({ ...sasl, mechanism: 'plain' })
 })
 
 test.each([

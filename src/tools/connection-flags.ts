@@ -21,22 +21,23 @@ export const connectionFlags = {
   timeout: { type: 'string' },
 } as const
 
-export const connectionHelp = `Connection (a missing flag is read from --config, or else from the environment variable in brackets):
-  --config FILE             a CommonJS or ES module that exports the options of kafkajs' new Kafka(), as for IAM or OAuth
-  --brokers host:port,…     bootstrap brokers [KAFKA_BROKERS]
-  --ssl                     TLS [KAFKA_SSL=true]
+export const connectionHelp = `Connection (a flag overrides --config, which overrides the variable in brackets):
+  --config FILE             a CommonJS or ES module that exports the options of kafkajs' new Kafka(). Use it for
+                            settings without a flag, such as IAM or OAuth
+  --brokers host:port,…     bootstrap brokers; the default port is 9092 [KAFKA_BROKERS]
+  --ssl                     use TLS; the next three flags imply it [KAFKA_SSL=true]
   --ssl-ca FILE             PEM of the CA that signed the brokers' certificates [KAFKA_SSL_CA]
   --ssl-cert FILE           PEM of the client's certificate [KAFKA_SSL_CERT]
   --ssl-key FILE            PEM of the client's private key [KAFKA_SSL_KEY]
   --sasl-mechanism NAME     ${saslMechanisms.join(', ')} [KAFKA_SASL_MECHANISM]
   --sasl-username NAME      [KAFKA_SASL_USERNAME]
   --sasl-password SECRET    prefer the variable, because other users can see a command line [KAFKA_SASL_PASSWORD]
-  --timeout MS              total timeout; default: 10000 [KAFKA_TIMEOUT]
+  --timeout MS              how long to wait for the cluster; default: 10000. Not read from --config [KAFKA_TIMEOUT]
 `
 
 type Flag = keyof typeof connectionFlags
-/** Returns a flag's value, falling back to its environment variable. */
-type Given = (flag: Flag) => string | undefined
+/** Returns a flag's value. Without the flag, returns its environment variable, unless `--config` has set that field. */
+type Given = (flag: Flag, configured?: unknown) => string | undefined
 
 export interface ConnectionSettings {
   readonly groupId: string
@@ -46,7 +47,7 @@ export interface ConnectionSettings {
 }
 
 /**
- * Reads the connection settings. Each of the options `brokers`, `ssl` and `sasl` comes from its flags if one is given,
+ * Reads the connection settings. The brokers, and each field of `ssl` and `sasl`, come from their flag if it is given,
  * else from the module of `--config`, else from the environment. Throws a UsageError that names the invalid flag.
  */
 export async function connectionSettings(
@@ -54,20 +55,19 @@ export async function connectionSettings(
   env = process.env,
 ): Promise<ConnectionSettings> {
   if (!values.group) throw new UsageError('--group is missing')
-  const given: Given = flag =>
-    values[flag]?.toString() ?? (env[`KAFKA_${flag.toUpperCase().replaceAll('-', '_')}`] || undefined)
+  const variable = (flag: Flag) => env[`KAFKA_${flag.toUpperCase().replaceAll('-', '_')}`] || undefined
+  const given: Given = (flag, configured) =>
+    values[flag]?.toString() ?? (configured === undefined || configured === null ? variable(flag) : undefined)
   const timeoutMs = integerFlag('--timeout', 'milliseconds', given('timeout') ?? '10000', 1, 9_999_999)
   const file = values.config === undefined ? {} : await loadConfig(String(values.config))
-  const fromFile = <Option extends 'brokers' | 'ssl' | 'sasl'>(option: Option) =>
-    Object.keys(values).some(flag => flag.startsWith(option)) ? undefined : file[option]
-  const sasl = fromFile('sasl') ?? saslOf(given)
+  const sasl = saslOf(given, file.sasl)
   const client = {
     clientId: 'kafkajs-sticky-assignor',
     connectionTimeout: timeoutMs / 6,
     requestTimeout: timeoutMs,
     ...file,
-    brokers: fromFile('brokers') ?? brokersOf(given),
-    ssl: fromFile('ssl') ?? sslOf(given),
+    brokers: brokersOf(given, file.brokers),
+    ssl: sslOf(given, file.ssl),
     ...(sasl && { sasl }),
     // A log level would not silence kafkajs, because the variable KAFKAJS_LOG_LEVEL overrides it.
     logCreator: () => () => {},
@@ -75,8 +75,10 @@ export async function connectionSettings(
   return { groupId: String(values.group), timeoutMs, client }
 }
 
-function brokersOf(given: Given): string[] {
-  const brokers = (given('brokers') ?? '').split(',').flatMap(broker => broker.trim() || [])
+function brokersOf(given: Given, configured: KafkaConfig['brokers'] | undefined): KafkaConfig['brokers'] {
+  const list = given('brokers', configured)
+  if (list === undefined && configured) return configured
+  const brokers = (list ?? '').split(',').flatMap(broker => broker.trim() || [])
   if (brokers.length === 0) throw new UsageError('--brokers is missing, and so is KAFKA_BROKERS')
   return brokers.map(withPort)
 }
@@ -88,27 +90,35 @@ function withPort(broker: string): string {
   return address
 }
 
-function sslOf(given: Given) {
-  const [ca, cert, key] = (['ssl-ca', 'ssl-cert', 'ssl-key'] as const).map(flag => {
-    const path = given(flag)
+function sslOf(given: Given, configured: KafkaConfig['ssl']): NonNullable<KafkaConfig['ssl']> {
+  const ssl = typeof configured === 'object' ? { ...configured } : {}
+  for (const field of ['ca', 'cert', 'key'] as const) {
+    // `ssl: false` counts as a value for every field, so that no environment variable turns TLS on against it.
+    const path = given(`ssl-${field}`, configured === false ? false : ssl[field])
+    if (path === undefined) continue
     try {
-      return path === undefined ? undefined : readFileSync(path, 'utf8')
+      ssl[field] = readFileSync(path, 'utf8')
     } catch (error) {
-      throw new UsageError(`--${flag}: cannot read the file: ${errorName(error)}`)
+      throw new UsageError(`--ssl-${field}: cannot read the file: ${errorName(error)}`)
     }
-  })
-  if ((cert === undefined) !== (key === undefined))
-    throw new UsageError('--ssl-cert and --ssl-key must be given together')
-  if (ca !== undefined || cert !== undefined) return { ca, cert, key }
-  return /^(1|true|yes|on)$/i.test(given('ssl') ?? '')
+  }
+  if (!ssl.cert !== !ssl.key) throw new UsageError('--ssl-cert and --ssl-key must be given together')
+  if (Object.keys(ssl).length > 0) return ssl
+  return Boolean(configured) || /^(1|true|yes|on)$/i.test(given('ssl', configured) ?? '')
 }
 
-function saslOf(given: Given): SASLOptions | undefined {
-  const name = given('sasl-mechanism')?.toLowerCase()
-  const username = given('sasl-username')
-  const password = given('sasl-password')
+function saslOf(given: Given, configured: KafkaConfig['sasl']): KafkaConfig['sasl'] {
+  const sasl: Record<string, unknown> = { ...configured }
+  for (const field of ['username', 'password'] as const) {
+    const value = given(`sasl-${field}`, sasl[field])
+    if (value !== undefined) sasl[field] = value
+  }
+  const name = given('sasl-mechanism', sasl.mechanism)?.toLowerCase()
+  if (name === undefined && configured) return sasl as SASLOptions
+  // A provider implements the module's mechanism, and kafkajs would run it in place of the one that the flag names.
+  const { username, password, authenticationProvider: _, ...others } = sasl
   if (name === undefined && username === undefined && password === undefined) return undefined
-  if (name === undefined || username === undefined || password === undefined)
+  if (name === undefined || typeof username !== 'string' || typeof password !== 'string')
     throw new UsageError('--sasl-mechanism, --sasl-username and --sasl-password must be given together')
-  return { mechanism: oneOf('--sasl-mechanism', saslMechanisms, name), username, password }
+  return { ...others, mechanism: oneOf('--sasl-mechanism', saslMechanisms, name), username, password } as SASLOptions
 }
