@@ -30,6 +30,9 @@ export class CommandError extends Error {
   }
 }
 
+/** Thrown for well-formed arguments that cannot be used, like a file that is missing. The program exits with 2. */
+export class InputError extends CommandError {}
+
 type Flags<Options extends ParseArgsConfig['options']> = ReturnType<typeof parseArgs<{ options: Options }>>['values']
 
 /** Reads a command's flags. A stray argument is named by its place, as it may be the rest of an unquoted password. */

@@ -7,11 +7,11 @@ export function printable(name: string): string {
   return name.replace(unprintable, character => `\\u{${character.codePointAt(0)!.toString(16)}}`)
 }
 
-/** Formats a value as indented JSON, in which the characters that `printable` would escape are written as `\uXXXX`. */
-export function printableJson(value: unknown): string {
+/** Formats a value as JSON, with `\uXXXX` for what `printable` escapes. An `indent` of 0 gives one line. */
+export function printableJson(value: unknown, indent = 2): string {
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
   // Keep the line feeds between the fields. JSON.stringify has already escaped those inside strings.
-  return JSON.stringify(value, null, 2).replace(unprintable, text =>
+  return JSON.stringify(value, null, indent).replace(unprintable, text =>
     text === '\n' ? text : text.split('').map(escaped).join(''),
   )
 }

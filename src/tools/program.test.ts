@@ -50,7 +50,18 @@ test('plan --jsonl responds to each line at once and continues after an invalid 
   expect(await next()).toMatchObject({ assignment: { A: { t: [0, 1, 2] } } })
   stdin.end(request(4))
   expect(await next()).toMatchObject({ assignment: { A: { t: [0, 1, 2, 3] } } })
-  expect(await ended).toBe(0)
+  expect(await ended).toBe(2)
+})
+
+test('plan --jsonl exits with 0 if every request is valid', async () => {
+  expect(await run('plan --jsonl', `${request(1)}\n\n${request(2)}\n`)).toMatchObject({ status: 0 })
+})
+
+test('plan prints no character of a member id that would control the terminal', async () => {
+  const memberId = '\u009b2J\u202e'
+  const { stdout } = await run('plan', request(1).replace('"A"', JSON.stringify(memberId)))
+  expect(stdout).toMatch(/^[ -~]+\n$/)
+  expect(Object.keys(JSON.parse(stdout).assignment)).toEqual([memberId])
 })
 
 test('plan --jsonl reads a line of 40 MB in small chunks', async () => {
@@ -59,11 +70,11 @@ test('plan --jsonl reads a line of 40 MB in small chunks', async () => {
   expect(JSON.parse(stdout).moved).toBe(2)
 }, 60_000)
 
-test.each(['plan', 'plan --jsonl'])('%s gives an error response to a request too long for a string', async command => {
+test.each(['plan', 'plan --jsonl'])('%s fails with exit status 1 on a request too long for a string', async command => {
   // In object mode the stream passes one string many times, and copies nothing.
   const stdin = Readable.from(Array(520).fill('x'.repeat(2 ** 20)))
   const stdout = new PassThrough()
-  await runProgram(command.split(' '), { stdin, stdout, stderr: new PassThrough() })
+  expect(await runProgram(command.split(' '), { stdin, stdout, stderr: new PassThrough() })).toBe(1)
   expect(JSON.parse(stdout.read())).toMatchObject({ error: { code: 'STICKY_ERR_INTERNAL' } })
 })
 

@@ -1,6 +1,6 @@
 import { StickyAssignorError } from '../errors'
 import { checkCommand as check } from './check'
-import { type Command, CommandError, type Io, UsageError, write } from './command'
+import { type Command, CommandError, InputError, type Io, UsageError, write } from './command'
 import { inspectCommand as inspect } from './inspect'
 import { labCommand as lab } from './lab'
 import { leaveCommand as leave } from './leave'
@@ -16,6 +16,8 @@ ${[...commands].map(([name, { summary }]) => `  ${name.padEnd(9)}${summary}\n`).
 Options:
   --help     show this text, or that of a command
   --version  show the version
+
+The exit status is 0 on success, 2 for invalid flags or input, and 1 for any other failure.
 `
 
 /** Runs the command named in `args` and returns the exit status. `args` is the command line after the program name. */
@@ -34,7 +36,7 @@ export async function runProgram(args: readonly string[], io: Io): Promise<numbe
     if (codeOf((error as Error).cause) === 'EPIPE') return 0
     if (error instanceof CommandError || error instanceof StickyAssignorError) {
       io.stderr.write(`${name}: ${printable(error.message)}\n`)
-      return error instanceof CommandError ? 1 : 2
+      return error instanceof InputError || error instanceof StickyAssignorError ? 2 : 1
     }
     if (!(error instanceof UsageError)) throw error
     // Show only a command's usage paragraph, because its whole help would scroll the error message out of sight.

@@ -138,8 +138,9 @@ describe('the command', () => {
   const inspectNothing = ['inspect', '--brokers', '127.0.0.1:1', '--group', 'g']
 
   test('plan', () => {
-    const output = run(command, ['plan', '--jsonl'], { input: `${request}\nnonsense\n${request}\n` })
-    const responses = output.trimEnd().split('\n')
+    const { status, stdout } = attempt(command, ['plan', '--jsonl'], { input: `${request}\nnonsense\n${request}\n` })
+    expect(status).toBe(2)
+    const responses = stdout.trimEnd().split('\n')
     const planned = { assignment: { a: { t: [0] } }, moved: 1 }
     const broken = { error: { code: 'STICKY_ERR_INVALID_REQUEST' } }
     expect(responses.map(line => JSON.parse(line))).toMatchObject([planned, broken, planned])

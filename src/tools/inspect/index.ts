@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { StickyAssignorError } from '../../errors'
 import { GroupConnection } from '../cluster/connection'
 import { readGroup } from '../cluster/live-group'
-import { type Command, CommandError, oneOf, parseFlags, UsageError, write } from '../command'
+import { type Command, CommandError, InputError, oneOf, parseFlags, UsageError, write } from '../command'
 import { connectionFlags, connectionHelp, connectionSettings } from '../connection-flags'
 import { errorName } from '../error-names'
 import { isObject, parseJson } from '../fields'
@@ -21,16 +21,18 @@ balanced. It is read-only.
 
 Predict a rebalance, without changing the group:
   --add N[=topic,…]         N members join, by default with the most common subscription; repeatable
-  --remove MEMBER           the member with this id or id prefix leaves; repeatable
+  --remove MEMBER           the member with this id leaves; a prefix will do if only one id has it; repeatable
   --partitions topic=N      a topic grows to N partitions, or is deleted if N is 0; repeatable
-  --strategy NAME           plan with ${strategies.join(', ')}
+  --strategy NAME           one of ${strategies.join(', ')}; default: the
+                            group's strategy if it is one of these, otherwise cooperative-sticky
   --claims current|joined   start from the current assignment (default), or from the claims in the last JoinGroup
-  --even-topics true|false  false: judge and plan by the members' totals only, like the option evenTopics
+  --even-topics true|false  pass false if the group runs with evenTopics: false, to balance totals only; default: true
   --reasons                 explain each moved partition
 
 Input and output:
-  --save FILE               save the group, without the changes above, as a request for the command "plan"
-  --replay FILE             read a request that --save wrote, instead of a live group
+  --save FILE               save the group as a request for the command "plan". --strategy, --claims and --even-topics
+                            apply to it; --add, --remove and --partitions do not
+  --replay FILE             read a request that --save wrote, instead of a live group; needs no broker
   --format text|json        default: text
 
 ${connectionHelp}`
@@ -50,10 +52,6 @@ export const inspectCommand: Command = {
     await write(io.stdout, isJson ? `${printableJson(report)}\n` : renderText(report))
     return 0
   },
-}
-
-const fileError = (problem: string) => (error: Error) => {
-  throw new CommandError('STICKY_ERR_FILE', `${problem}: ${errorName(error)}`)
 }
 
 type Flags = ReturnType<typeof readFlags>
@@ -99,7 +97,9 @@ async function inspect(flags: Flags): Promise<Report> {
   const members = claims === 'joined' ? joinedMembers(group.members) : currentMembers(group.members)
   const request = { strategy: planned, topics: group.specs, members, evenTopics }
   if (save !== undefined)
-    await writeFile(save, `${JSON.stringify(request)}\n`).catch(fileError('--save: cannot write the file'))
+    await writeFile(save, `${JSON.stringify(request)}\n`).catch(error => {
+      throw new CommandError('STICKY_ERR_FILE', `--save: cannot write the file: ${errorName(error)}`)
+    })
   return {
     group: reportOn(group, evenTopics),
     whatIf: wantsPlan ? whatIf(readRequest({ ...request, reasons }), changes) : null,
@@ -109,7 +109,10 @@ async function inspect(flags: Flags): Promise<Report> {
 async function replay({ changes, strategy, evenTopics, reasons, ...flags }: Flags, file: string): Promise<Report> {
   for (const other of ['group', 'brokers', 'config', 'save', 'claims'] as const)
     if (flags[other] !== undefined) throw new UsageError(`--${other} cannot be combined with --replay`)
-  const saved = parseJson(await readFile(file, 'utf8').catch(fileError('--replay: cannot read the file')))
+  const text = await readFile(file, 'utf8').catch(error => {
+    throw new InputError('STICKY_ERR_FILE', `--replay: cannot read the file: ${errorName(error)}`)
+  })
+  const saved = parseJson(text)
   const overrides = { reasons, ...(strategy && { strategy }), ...(evenTopics !== undefined && { evenTopics }) }
   const request = isObject(saved) ? { ...saved, ...overrides } : saved
   return { group: null, whatIf: whatIf(readRequest(request), changes) }

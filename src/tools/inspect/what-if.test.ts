@@ -42,9 +42,9 @@ test.each([
   ['--remove x', 'it matches none of api, '],
   ['--partitions t=3', 'cannot shrink to 3'],
   ['--partitions x=0', 'cannot delete topic "x"'],
-])('rejects %s with exit status 1, also as JSON', async (flags, message) => {
+])('rejects %s with exit status 2, also as JSON', async (flags, message) => {
   const { stdout, ...result } = await replay(`${flags} --format json`)
-  expect(result).toEqual({ status: 1, stderr: expect.stringContaining(message) })
+  expect(result).toEqual({ status: 2, stderr: expect.stringContaining(message) })
   expect(JSON.parse(stdout).error.code).toBe('STICKY_ERR_IMPOSSIBLE_CHANGE')
 })
 
@@ -63,7 +63,7 @@ test('--add needs topics if the group is empty', async () => {
   expect((await replay('--add 1', { ...request, members: [] })).stderr).toContain('--add N=topic')
 })
 
-test('a missing file gives exit status 1, an invalid one 2', async () => {
-  expect(await run('inspect --replay none')).toMatchObject({ status: 1, stderr: expect.stringContaining('ENOENT') })
+test('a missing or invalid file gives exit status 2', async () => {
+  expect(await run('inspect --replay none')).toMatchObject({ status: 2, stderr: expect.stringContaining('ENOENT') })
   expect(await replay('--add 1', {})).toMatchObject({ status: 2, stderr: expect.stringContaining('strategy: ') })
 })

@@ -5,7 +5,7 @@ import type { ClaimedPartitions, PlanMember } from '../../planner/types'
 import { canonicalPartitions, canonicalTopics } from '../../protocol/canonical'
 import { counted } from '../../report/wording'
 import type { LiveMember } from '../cluster/live-group'
-import { CommandError, matchFlag } from '../command'
+import { InputError, matchFlag } from '../command'
 import { type PlanAnswer, responseTo } from '../plan/plan-request'
 import type { DryRunRequest } from '../plan/read-request'
 
@@ -28,9 +28,9 @@ export const changesOf = (flags: Record<'add' | 'remove' | 'partitions', string[
 /** The prediction of `inspect`: the plan after hypothetical changes, and what each member would gain or give up. */
 export type WhatIf = ReturnType<typeof whatIf>
 
-const impossible = (message: string) => new CommandError('STICKY_ERR_IMPOSSIBLE_CHANGE', message)
+const impossible = (message: string) => new InputError('STICKY_ERR_IMPOSSIBLE_CHANGE', message)
 
-/** Plans the group after the changes. Throws a CommandError for impossible ones, like an unknown member. */
+/** Plans the group after the changes. Throws an InputError for impossible ones, like an unknown member. */
 export function whatIf(request: DryRunRequest, { add, remove, partitions }: ReturnType<typeof changesOf>) {
   const changes: string[] = []
   const members = [...request.members]

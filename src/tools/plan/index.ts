@@ -1,11 +1,12 @@
 import { describeError, StickyAssignorError } from '../../errors'
 import { type Command, type Io, parseFlags, write } from '../command'
+import { printableJson } from '../printable'
 import { planFromJson } from './plan-request'
 
 const help = `Usage: kafkajs-sticky-assignor plan [--jsonl] < request.json
 
-Reads a JSON request on standard input and prints the plan as JSON: the assignment, the number of moved partitions and
-the minimum possible. It needs no broker.
+Reads a JSON request on standard input and prints the plan as JSON: the assignment, the number of moved partitions, and
+the fewest moves that reach the best balance. It needs no broker.
 
 Options:
   --jsonl    read one request per line and print each response at once, until the input ends
@@ -16,15 +17,18 @@ A request:
    "members":[{"memberId":"X","topics":["orders"],"owned":{"orders":[3,4]},"generation":7,"rackId":"r1"},
               {"memberId":"Y","metadata":"AAMAAAAB..."}]}
 
-  strategy   sticky, cooperative-sticky, range, roundrobin, or kafka-sticky (a model of Kafka's own sticky
-             assignor, for equal subscriptions without racks)
-  topics     for each topic its partition count, or one list of replica racks for each partition
-  members    each with its topics, what it owned and in which generation, instanceId and rackId where it has them;
-             or with metadata: the base64 of the subscription bytes that it sends in JoinGroup
-  evenTopics false: the sticky strategies balance only the members' totals, not each topic
-  reasons    true: explain each moved partition
+  strategy       sticky, cooperative-sticky, range, roundrobin, or kafka-sticky (a model of Kafka's own sticky
+                 assignor, only for equal subscriptions without racks or conflicting claims)
+  topics         for each topic its partition count, or one list of replica racks for each partition
+  members        each has a memberId and its topics, and optionally owned, generation, instanceId and rackId.
+                 In place of topics, owned and generation, it can have metadata: the base64 of the subscription
+                 that it sends in JoinGroup. Giving both is an error
+  coPartitioned  lists of topics whose equal partition numbers the sticky strategies keep on one member
+  evenTopics     false: the sticky strategies balance only the members' totals, not each topic
+  reasons        true: explain each moved partition
 
-An invalid request gets {"error":{"code","field","message"}}, without --jsonl also with exit status 2.
+A request that fails gets {"error":{"code","field","message"}}. The exit status is then 2 if the request was invalid,
+and 1 after an internal error. --jsonl goes on with the next line, and exits with the status of the first failure.
 `
 
 export const planCommand: Command = {
@@ -32,11 +36,13 @@ export const planCommand: Command = {
   help,
   async run(args, { stdin, stdout }) {
     const values = parseFlags(args, { jsonl: { type: 'boolean', default: false } })
+    let status = 0
     for await (const parts of requestsOf(stdin, values.jsonl)) {
-      if (!values.jsonl) return respond(parts, stdout)
-      if (parts.some(part => part.trim())) await respond(parts, stdout)
+      if (values.jsonl && !parts.some(part => part.trim())) continue
+      const outcome = await respond(parts, stdout)
+      status ||= outcome
     }
-    return 0
+    return status
   },
 }
 
@@ -58,13 +64,13 @@ async function* requestsOf(input: Io['stdin'], byLine: boolean): AsyncGenerator<
 async function respond(parts: string[], stdout: Io['stdout']): Promise<number> {
   let response: string
   try {
-    response = JSON.stringify(planFromJson(parts.join('')))
+    response = printableJson(planFromJson(parts.join('')), 0)
   } catch (error) {
     // A bug in the planner, or a request that is too large, is not thrown either, so that `--jsonl` goes on.
     const internal = { code: 'STICKY_ERR_INTERNAL', field: undefined, message: describeError(error) }
     const { code, field, message } = error instanceof StickyAssignorError ? error : internal
-    await write(stdout, `${JSON.stringify({ error: { code, field, message } })}\n`)
-    return 2
+    await write(stdout, `${printableJson({ error: { code, field, message } }, 0)}\n`)
+    return error instanceof StickyAssignorError ? 2 : 1
   }
   await write(stdout, `${response}\n`)
   return 0
