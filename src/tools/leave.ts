@@ -6,11 +6,18 @@ import { connectionFlags, connectionHelp, connectionSettings } from './connectio
 import { printable } from './printable'
 
 export const leaveCommand: Command = {
-  summary: 'remove a stopped static member from its group',
+  summary: 'remove a static member from its group, after scaling down',
   help: `Usage: kafkajs-sticky-assignor leave --brokers host:port,… --group ID --instance ID [options]
 
-A member with a groupInstanceId stays in its group when it stops, and its partitions wait for it until its session times out.
-Run this command after scaling down: it removes the stopped member, so that the group rebalances at once.
+By default, a member with a groupInstanceId stays in its group when it stops, and its partitions wait for it until its
+session times out. This command removes the member, so that the group rebalances at once.
+
+Stop the member first. The command cannot tell whether it still runs, and removes it either way. A running member then
+loses its partitions and joins again, and records can be handled twice.
+
+Options:
+  --group ID                the member's group
+  --instance ID             the member's groupInstanceId
 
 ${connectionHelp}`,
   async run(args, io) {

@@ -14,11 +14,12 @@ const help = `Usage: kafkajs-sticky-assignor check --brokers host:port,… --top
 
 Runs consumers in a group of their own, and says which features of this package work on the cluster. It writes to no
 topic, commits no offset, prints no record and no secret, and takes under a minute. The exit status is 0 if sticky
-assignment and cooperative rebalancing work, and no partition ever has two owners.
+assignment and cooperative rebalancing work and no partition ever has two owners, even if other features fail.
 
 Options:
-  --topic NAME              an existing topic with at least ${fullSize} partitions, best one with records
-  --group ID                the group, if ACLs limit its name; it must have no members or offsets. Default: a random name
+  --topic NAME              an existing topic with at least ${fullSize} partitions, preferably with records
+  --group ID                the group to use, if ACLs limit the names of groups. It must have no members or offsets.
+                            Default: a random name
 
 ${connectionHelp}`
 

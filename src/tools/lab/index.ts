@@ -11,8 +11,8 @@ import { serve, urlOf } from './server'
 const help = `Usage: kafkajs-sticky-assignor lab [--host ADDRESS] [--port NUMBER]
        kafkajs-sticky-assignor lab --brokers host:port,… --group ID [options]
 
-Serves a page that compares assignment strategies, until it is interrupted. With --group it also shows a live group,
-read-only.
+Serves a page that compares assignment strategies, until you press Ctrl-C. With --group, the first page shows that live
+group, read-only, and the comparison is at /lab.
 
 Options:
   --host ADDRESS            the address to listen on; default: 127.0.0.1. There is no password, so anyone who can reach
