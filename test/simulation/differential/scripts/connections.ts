@@ -87,23 +87,6 @@ function rebalancesWithout(api: string): Script {
   }
 }
 
-/** Builds a test of the socket counts in docs/operations.md: the most that one of four members ever has open. */
-function countsSockets(brokers: number, limit: number): Script {
-  return async testbed => {
-    const sim = testbed({ brokers, partitions: 24 })
-    sim.stream(50)
-    let most = 0
-    setInterval(() => {
-      const open = [...sim.network.links].filter(({ socket }) => !socket.ended)
-      for (const { process } of sim.services) most = Math.max(most, open.filter(l => l.process === process).length)
-    }, 10)
-    for (const _ of range(4)) await sim.start({}, { metadataMaxAge: 5000 }).then(() => sleep(5000))
-    await sim.services[0]!.consumer.disconnect()
-    await sleep(20_000)
-    sim.check('sockets', most, below(limit + 1))
-  }
-}
-
 /** Runs `action`, and returns the keys with `prefix` that it has put into any Map, and that are still there. */
 async function keysLeftBy(prefix: string, action: () => Promise<void>): Promise<string[]> {
   const { set } = Map.prototype
@@ -135,9 +118,6 @@ export default {
     sim.check('formerAddresses', left, [])
     sim.expect({ unhandled: 0 })
   }),
-
-  'the sockets of a member, with one broker': countsSockets(1, 7),
-  'the sockets of a member, with three brokers': countsSockets(3, 15),
 
   'a rebalance is cooperative while new connections are refused': withoutStock(async testbed => {
     const sim = testbed({ partitions: 12 })

@@ -24,6 +24,7 @@ import positions from './positions'
 import rebalances from './rebalances'
 import scale from './scale'
 import sinks from './sinks'
+import socketCounts from './socket-counts'
 import speed from './speed'
 import staticMembers from './static-members'
 import stops from './stops'
@@ -55,6 +56,7 @@ export const scripts: Scripts = {
   ...evenTopics,
   ...failures,
   ...connections,
+  ...socketCounts,
   ...openConnections,
   ...borrowing,
   ...brokers,
