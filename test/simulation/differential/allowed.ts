@@ -13,6 +13,9 @@ export const deliberate = {
   'no skipped records': 'a consumer never jumps to the end of the log, except where it starts a group',
   seek: 'a seek takes effect at once, and commits a real offset or none',
   commits: 'commitOffsets() works during a stop, and waits for the end of a rebalance',
+  pause: 'pause() also holds back the batches that are fetched already',
+  'hand-over': 'a member of a new version gets its partitions when an old one stops',
+  restarts: 'a process that restarts after a crash takes its partitions back at once',
   'broker failures': 'requests are retried without a limit, and sooner',
 }
 export type Deliberate = keyof typeof deliberate

@@ -44,7 +44,7 @@ export class Testbed extends Simulation {
   /** What the test has measured, and what it expects of that. */
   readonly figures: Record<string, unknown> = {}
   readonly expected = new Map<string, Expected>()
-  private readonly sharedHost = new Host('shared')
+  private readonly hosts = new Map<string, Host>()
 
   constructor(
     readonly setup: Setup,
@@ -169,9 +169,10 @@ export class Testbed extends Simulation {
   start(run?: RunOptions, options?: ServiceOptions) {
     return this.service(options).start(run)
   }
-  /** Starts a service in its own process, so that it can be killed. All such processes share a host. */
-  spawn(service: Service, run?: RunOptions): Promise<Service> {
-    place(service.process, this.sharedHost)
+  /** Starts a service in its own process, so that it can be killed. By default all such processes share a host. */
+  spawn(service: Service, run?: RunOptions, host = 'shared'): Promise<Service> {
+    if (!this.hosts.has(host)) this.hosts.set(host, new Host(host))
+    place(service.process, this.hosts.get(host)!)
     return new Promise(resolve => service.process.run(() => resolve(service.start(run))))
   }
   kill(service: Service) {

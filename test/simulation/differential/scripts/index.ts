@@ -5,6 +5,7 @@ import brokers from './brokers'
 import commits from './commits'
 import connections from './connections'
 import crashLoops from './crash-loops'
+import differences from './differences'
 import evenTopics from './even-topics'
 import examples from './examples'
 import failures from './failures'
@@ -63,4 +64,5 @@ export const scripts: Scripts = {
   ...lifecycle,
   ...modes,
   ...surroundings,
+  ...differences,
 }
