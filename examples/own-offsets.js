@@ -27,9 +27,12 @@ async function save(topic, partition, row) {
 
 // Seeks each newly assigned partition to the offset in the store. The package calls this after the partition's previous
 // owner has finished with it, and fetches the partition only after this function has returned.
+// It loads everything first and then seeks, because a seek counts even if the call fails afterwards.
 async function onPartitionsAssigned({ partitions }) {
+  const targets = []
   for (const [topic, ids] of Object.entries(partitions))
-    for (const partition of ids) consumer.seek({ topic, partition, offset: (await load(topic, partition)).offset })
+    for (const partition of ids) targets.push({ topic, partition, offset: (await load(topic, partition)).offset })
+  for (const target of targets) consumer.seek(target)
 }
 
 const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')

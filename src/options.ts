@@ -55,9 +55,10 @@ export interface AssignorOptions {
   readonly onPartitionsRevoked?: PartitionsCallback | undefined
   /**
    * Called with newly assigned partitions. None of their records is handled until it has succeeded, however long that
-   * takes. It fails as a handler does: if it throws, it is called again for each partition by itself, under the
-   * consumer's `retry`, and only then is there a CRASH. While it runs, it counts as a handler without progress. Under
-   * `plansOnly`, the whole call is retried. Either way, it must be safe to repeat.
+   * takes. It fails as a handler does: if it throws, it is called again under the consumer's `retry`, and only then is
+   * there a CRASH. The first retry has one partition, and each success doubles that. While it runs, it counts as a
+   * handler without progress. Under `plansOnly`, the whole call is retried. Either way, it must be safe to repeat.
+   * Load everything first, then seek: a `seek()` counts even if its call has failed.
    */
   readonly onPartitionsAssigned?: PartitionsCallback | undefined
   /**

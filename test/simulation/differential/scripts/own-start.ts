@@ -205,7 +205,7 @@ const retryIsLeftOut: Script = async testbed => {
   sim.expect({ committed: [-1, -1, -1, -1] })
 }
 
-export default {
+const scripts: Scripts = {
   'offsets in a store with callbacks': offsetsInAStore(0),
   'offsets in a store with callbacks, and one query has failed': offsetsInAStore(1),
   'offsets in a store with callbacks, and one query has failed in an eager group': offsetsInAStore(1, {
@@ -228,4 +228,6 @@ export default {
   'two pods seek after run() unless the group has an offset': seeksAfterRunUnlessCommitted,
   'no start is committed for a call that onPartitionsRevoked has cancelled': withoutStock(lookupIsCancelled),
   'no start is committed for a retry that was left out': withoutStock(retryIsLeftOut),
-} satisfies Scripts
+}
+
+export default Object.fromEntries(Object.entries(scripts).map(([name, script]) => [`own start: ${name}`, script]))
