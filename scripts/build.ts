@@ -35,7 +35,9 @@ function buildPage(name: string, entry: string): void {
     const inlined = outputFiles.map(({ path, text }) =>
       path.endsWith('.css') ? `<style>${text}</style>` : `<script type="module">${text}</script>`,
     )
-    return inlined.join('')
+    // The bundle contains Preact, whose licence requires this notice in every copy.
+    const licence = readFileSync(join(root, 'node_modules/preact/LICENSE'), 'utf8')
+    return `<!-- This page includes Preact.\n\n${licence}-->${inlined.join('')}`
   })
   mkdirSync(join(root, 'lab/dist'), { recursive: true })
   writeFileSync(join(root, 'lab/dist', name), html)
