@@ -98,7 +98,8 @@ function expectPredicted(group: GroupDriver, { members, answer }: WhatIf, before
 }
 
 test('an unreachable broker or unknown group gives one error line and exit status 1', async () => {
-  const silent = createServer().listen(0, '127.0.0.1')
+  // The server reads and drops the requests, because a socket with unread data stays open after its client has gone.
+  const silent = createServer(socket => socket.resume()).listen(0, '127.0.0.1')
   await once(silent, 'listening')
   const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`
   const errorOf = async (brokers: string, timeout = '60000') => {
