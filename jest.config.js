@@ -9,6 +9,9 @@ const withoutBroker = '**/lab/{page,presets}.test.ts'
 /** @type {import('jest').Config} */
 module.exports = {
   testSequencer: '<rootDir>/test/support/longest-first.cjs',
+  // A worker that has nothing left to do still has to free its heap. When four do so at once on two busy cores, that
+  // can take longer than the default of 500 ms, after which jest kills them and warns of a leak.
+  workerGracefulExitTimeout: 5000,
   projects: [
     // Unit tests, which need no broker and take seconds.
     {
