@@ -8,8 +8,7 @@ import { parseArgs } from 'node:util'
 import { installNode, versions } from '../../test/support/other-clients'
 import { routesOf, startProxies } from '../../test/support/proxy'
 import { runMain } from '../../test/support/run-main'
-import { createTopics } from '../../test/support/topics'
-import { type Broker, ensureBacklog, startBroker, withTraffic } from '../live/broker'
+import { type Broker, createTopic, ensureBacklog, sendRecord, startBroker, withTraffic } from '../live/broker'
 import { startChild } from '../live/child'
 import { compare, comparisonOptions, comparisonTable, inTurns, otherClientsOptions } from '../live/compare'
 import { type Cell, figure, medianAndRange, origin, select, table } from '../live/page'
@@ -67,9 +66,10 @@ async function warmBroker(row: Row): Promise<Broker> {
 /** Measures one row once, in a new process and a new group. */
 async function measure(broker: Broker, row: Row, client: Client, node?: string): Promise<Figures> {
   const { load, roundTripMs = 0 } = row
+  const traffic = { ...steady, ...row.traffic }
   const groupId = randomUUID()
   const topic = typeof load === 'string' ? groupId : load.topic
-  if (typeof load === 'string') await createTopics(broker.admin, { [topic]: steady.partitions })
+  if (typeof load === 'string') await createTopic(broker, topic, traffic.partitions)
   else await ensureBacklog(broker, load)
 
   const proxies = await startProxies(roundTripMs ? [broker.address] : [])
@@ -78,10 +78,11 @@ async function measure(broker: Broker, row: Row, client: Client, node?: string):
   const child = startChild<ServiceCommands>('bench/consumer/service.ts', node)
   try {
     await child.call('start', { ...target, topic, row })
-    const figures = () => child.call(load === 'idle' ? 'countRequests' : 'figures')
-    return await (load === 'steady'
-      ? withTraffic(broker, { ...steady, ...row.traffic, topics: [topic] }, figures)
-      : figures())
+    if (load !== 'steady') return await child.call(load === 'idle' ? 'countRequests' : 'figures')
+    // Each record waits for the one before it, or else a slow client would fetch several at once, and so less often.
+    for (let sent = 0; sent < traffic.warmUpRecords; sent++)
+      await Promise.all([sendRecord(broker, topic, sent % traffic.partitions), child.call('untilReceived', sent + 1)])
+    return await withTraffic(broker, { ...traffic, topics: [topic] }, () => child.call('figures'))
   } finally {
     await child.kill()
     for (const proxy of proxies) proxy.close()

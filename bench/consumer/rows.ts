@@ -17,7 +17,7 @@ export interface Row {
   load: Backlog | 'steady' | 'idle'
   shows: (keyof Figures)[]
   /** How a `steady` load differs from the default. */
-  traffic?: Partial<Omit<typeof steady, 'partitions'>>
+  traffic?: Partial<typeof steady>
   roundTripMs?: number
   consumer?: Partial<ConsumerConfig>
   run?: ConsumerRunConfig
@@ -28,7 +28,11 @@ export interface Row {
   delay?: { ms: number; everyCalls: number; partition?: number }
 }
 
-export const steady = { partitions: 12, perSecond: 300, warmUpSeconds: 2, seconds: 4 }
+/**
+ * The consumer first gets `warmUpRecords`, each in a fetch of its own, because V8 optimizes a function only after
+ * thousands of calls. Then records come at `perSecond`, and are measured for `seconds` after `settleSeconds`.
+ */
+export const steady = { partitions: 12, warmUpRecords: 5000, perSecond: 300, settleSeconds: 2, seconds: 4 }
 /** `seconds` is a multiple of a fetch's default wait (5 s), so the idle request count does not depend on timing. */
 export const idle = { warmUpSeconds: 4, seconds: 5 }
 
@@ -62,6 +66,8 @@ export const rows: Record<string, Row> = {
   },
   'slow-partition': {
     load: 'steady',
+    // The slow handler would hold up a warm-up for many seconds, and this row shows no CPU time.
+    traffic: { warmUpRecords: 0 },
     run: { partitionsConsumedConcurrently: 4 },
     delay: { ms: 1000, everyCalls: 50, partition: 0 },
     shows: ['p99Wait'],
@@ -79,14 +85,18 @@ export const rows: Record<string, Row> = {
   'partitions-5000': spread(5000),
 }
 
+/** Ten seconds include two commits of a client that commits every 5 s. */
+const trickle = (traffic?: Row['traffic']): Row => ({
+  load: 'steady',
+  traffic: { perSecond: 50, seconds: 10, ...traffic },
+  shows: ['cpuPerRecord', 'p99Wait'],
+})
+
 /** The rows of `--other-clients`. They set no option that only kafkajs has. */
 export const rowsOfAllClients: Record<string, Row> = {
   backlog: { load: deep, shows: ['recordsPerSecond', 'cpuPerRecord', 'peakMemory'] },
   batches: { load: deep, eachBatch: true, shows: ['recordsPerSecond'] },
-  // Ten seconds include two commits of a client that commits every 5 s.
-  trickle: {
-    load: 'steady',
-    traffic: { perSecond: 50, warmUpSeconds: 3, seconds: 10 },
-    shows: ['cpuPerRecord', 'p99Wait'],
-  },
+  trickle: trickle(),
+  // Most of the work of these fetches is done for each partition, and that code is optimized after fewer fetches.
+  'trickle-300': trickle({ partitions: 300, warmUpRecords: 3000 }),
 }

@@ -12,22 +12,27 @@ let consumer: Consumer
 let finish: (figures: Figures) => void
 const figures = new Promise<Figures>(resolve => (finish = resolve))
 
+let received = 0
+let onReceived = () => {}
+
 let start: { ms: number; cpu: number }
 function startClock() {
   start = { ms: now(), cpu: cpuSeconds() }
 }
 
 function handlerFor({ delay, load, traffic }: Row) {
-  const { perSecond, warmUpSeconds, seconds } = { ...steady, ...traffic }
+  const { warmUpRecords, perSecond, settleSeconds, seconds } = { ...steady, ...traffic }
   // The consumer is measured for `records` records after the first `warmUp`.
   const records = typeof load === 'string' ? perSecond * seconds : load.records
-  const warmUp = load === 'steady' ? perSecond * warmUpSeconds : 0
+  const warmUp = load === 'steady' ? warmUpRecords + perSecond * settleSeconds : 0
   const waits: number[] = []
   startClock()
   let handled = -warmUp
   let calls = 0
   return async (partition: number, messages: Pick<KafkaMessage, 'value'>[]) => {
     if (handled >= records) return
+    received += messages.length
+    onReceived()
     const isSlow = delay && (delay.partition ?? partition) === partition
     if (handled < 0) startClock()
     else if (load === 'steady' && !isSlow) for (const { value } of messages) waits.push(now() - Number(value))
@@ -85,6 +90,9 @@ const commands = {
   start({ client, ...job }: Job & { client: Client }) {
     if (typeof client === 'string') return startKafkajs(client, job)
     return client.name === 'confluent' ? startConfluent(client, job) : startPlatformatic(client, job)
+  },
+  async untilReceived(records: number) {
+    while (received < records) await new Promise<void>(resolve => (onReceived = resolve))
   },
   figures: () => figures,
   async countRequests(): Promise<Figures> {

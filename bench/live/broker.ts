@@ -18,6 +18,12 @@ export async function startBroker() {
   return { address: brokers[0]!, admin, producer }
 }
 
+export async function createTopic({ admin }: Broker, topic: string, partitions: number): Promise<void> {
+  await createTopics(admin, { [topic]: partitions })
+  // A broker creates the logs of new partitions long after it has listed them in its metadata.
+  await until(`that ${topic} can be read`, () => admin.fetchTopicOffsets(topic))
+}
+
 export interface Backlog {
   topic: string
   partitions: number
@@ -28,12 +34,11 @@ export interface Backlog {
 }
 
 /** Creates the backlog's topic and fills it with records. Does nothing if an earlier measurement has created it. */
-export async function ensureBacklog({ admin, producer }: Broker, backlog: Backlog): Promise<void> {
+export async function ensureBacklog(broker: Broker, backlog: Backlog): Promise<void> {
+  const { admin, producer } = broker
   const { topic, partitions, records, recordsPerBatch, recordBytes } = backlog
   if ((await admin.listTopics()).includes(topic)) return
-  await createTopics(admin, { [topic]: partitions })
-  // A broker creates the logs of new partitions long after it has listed them in its metadata.
-  await until(`that ${topic} can be read`, () => admin.fetchTopicOffsets(topic))
+  await createTopic(broker, topic, partitions)
   const value = Buffer.alloc(recordBytes)
   // One request has one batch for each partition.
   const messages = Array.from({ length: partitions * recordsPerBatch }, (_, i) => ({
@@ -50,11 +55,12 @@ export interface Traffic {
   perSecond: number
 }
 
-/**
- * Produces one record at a time, to all partitions in turn, for as long as `measure` runs. A record's value is the time
- * at which it was sent (`now()`, in ms), from which the consumer computes the latency.
- */
-export async function withTraffic<T>({ producer }: Broker, traffic: Traffic, measure: () => Promise<T>): Promise<T> {
+/** Produces a record whose value is the time (`now()`, in ms), from which the consumer computes the latency. */
+export const sendRecord = ({ producer }: Broker, topic: string, partition: number) =>
+  producer.send({ topic, messages: [{ partition, value: String(now()) }] })
+
+/** Produces one record at a time, to all partitions in turn, for as long as `measure` runs. */
+export async function withTraffic<T>(broker: Broker, traffic: Traffic, measure: () => Promise<T>): Promise<T> {
   const { topics, partitions, perSecond } = traffic
   let measuring = true
   async function send() {
@@ -63,7 +69,7 @@ export async function withTraffic<T>({ producer }: Broker, traffic: Traffic, mea
       const earlyMs = start + (sent * 1000) / perSecond - now()
       if (earlyMs > 0) await sleep(earlyMs)
       const topic = topics[Math.floor(sent / partitions) % topics.length]!
-      await producer.send({ topic, messages: [{ partition: sent % partitions, value: String(now()) }] })
+      await sendRecord(broker, topic, sent % partitions)
     }
   }
   const [result] = await Promise.all([measure().finally(() => (measuring = false)), send()])
