@@ -39,7 +39,7 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
   })
   const start = () => {
     const member = { name: `m${sim.services.length}`, newAt: -1, mayHaveLost: () => false }
-    const assignor = callbacks.of(member, spec.callbacks, () => {})
+    const assignor = callbacks.of(member, spec.callbacks, () => undefined)
     const without = rebalanceEvents.filter(type => !(type in spec.listeners))
     const service = sim.service({ ...spec.consumer, assignor }, without)
     for (const type of rebalanceEvents) {

@@ -77,11 +77,14 @@ export class Callbacks {
       : undefined
   }
 
-  /** Returns the callbacks for a member's assignor options. `onCall` is called as each of them begins. */
+  /**
+   * Returns the callbacks for a member's assignor options. `onCall` is called as each of them begins. It may return a
+   * function for the callback to end with, which may throw.
+   */
   of(
     member: Member,
     has: CallbackDurations,
-    onCall: (what: Kind, keys: string[], ms: number) => void,
+    onCall: (what: Kind, keys: string[], ms: number) => (() => void) | undefined,
   ): AssignorOptions {
     const view: View = {
       member,
@@ -106,12 +109,17 @@ export class Callbacks {
         if (what !== 'assigned') view.owned.delete(key)
         else for (const times of [view.owned, view.usedAt]) times.set(key, call.since)
       }
-      onCall(what, keys, ms)
+      const finish = onCall(what, keys, ms)
       const end = () => {
         view.running.delete(call)
-        const throws = fault?.how === 'throws'
-        if (what === 'assigned') for (const key of keys) (throws ? view.failed : view.prepared).add(key)
-        if (throws) throw new Error('the store is away')
+        try {
+          if (fault?.how === 'throws') throw new Error('the store is away')
+          finish?.()
+        } catch (error) {
+          for (const key of keys) view.failed.add(key)
+          throw error
+        }
+        if (what === 'assigned') for (const key of keys) view.prepared.add(key)
       }
       return ms === 0 ? end() : sleep(ms).then(end)
     }

@@ -63,6 +63,8 @@ export class Config {
   listeners: { REBALANCING?: number; GROUP_JOIN?: number } = {}
   /** Whether onPartitionsAssigned seeks to three records before the committed offset. */
   seeksBack = false
+  /** How a service with `fromBeginning: false` chooses its start; null for one that reads from the beginning. */
+  start: Start | null = null
   /** The simulated CPU time of the members: see `Process.cost` in runtime/clock.ts. */
   cost: [usual: number, rare: number] | null = null
   /** How long onWarmUp takes; null if members have none. */
@@ -83,6 +85,17 @@ export class Config {
   minRecords?: number
   /** How many records may be handled twice. */
   maxRepeated?: number
+}
+
+export interface Start {
+  /** It seeks to the offset that it keeps in a store, or to a timestamp if the group has no offset. */
+  by: 'store' | 'timestamp'
+  /** From onPartitionsAssigned, which takes `callbacks.assigned`, or from an async GROUP_JOIN listener. */
+  in: 'callback' | 'listener'
+  /** How long the listener's query takes. */
+  listenerMs: number
+  /** The probability that a query fails. The callback then throws, and the listener asks again. */
+  failureProbability: number
 }
 
 export interface PodSpec {

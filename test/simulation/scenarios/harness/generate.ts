@@ -2,7 +2,7 @@
 // a broker. The scenario is plain data, so that `--shrink` can remove steps from a scenario that fails.
 import type { Assigner } from '../../driver/service'
 import { createRandom, mix, type Random } from '../../runtime/random'
-import type { Config, PodSpec } from './config'
+import type { Config, PodSpec, Start } from './config'
 import { type Drawn, draw, mixed, settings, someLoss } from './draw'
 import type { Scenario } from './scenario'
 import type { Step } from './steps'
@@ -17,6 +17,7 @@ export const features = [
   'truncations',
   'plans-only',
   'lockout',
+  'starts',
 ] as const
 
 export interface RandomOptions extends Partial<Record<(typeof features)[number], boolean | undefined>> {
@@ -55,11 +56,17 @@ const scenarioKinds: Omit<RandomOptions, 'faults'>[] = [
   ].map(flags => ({ assigner: 'cooperative' as const, ...flags })),
 ]
 
+const hasStockLoop = (kind: Omit<RandomOptions, 'faults'>) =>
+  kind['plans-only'] || ['stock', 'mixed', 'changeover'].includes(kind.assigner)
+
 /** A scenario of the kind that the seed selects. */
 export function anyScenario(seed: number, ms = seed % 4 ? 8000 : 30_000): Scenario {
   const kind = scenarioKinds[seed % scenarioKinds.length]!
   const hasFaults = seed % 3 || kind.crashes || kind.truncations || kind.lockout
-  return randomScenario(seed, { ...kind, faults: hasFaults ? 'all' : 'joins', ms })
+  // The check of starts knows neither kafkajs' own loop, nor other seeks, nor a log whose end goes back.
+  const isExcluded = hasStockLoop(kind) || kind.seeks || kind.truncations || kind.lockout
+  const starts = !isExcluded && createRandom(mix(seed, 9)).chance(0.2)
+  return randomScenario(seed, { ...kind, starts, faults: hasFaults ? 'all' : 'joins', ms })
 }
 
 export function randomScenario(seed: number, options: RandomOptions): Scenario {
@@ -68,6 +75,7 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   const config = settings(random, assigner, ms)
   config.level = faults === 'all' ? 'safety' : 'strict'
   const steps = options.lockout ? lockoutSteps(random, config) : mixedSteps(random, config, options)
+  if (options.starts) chooseStarts(createRandom(mix(seed, 10)), config, steps)
   const inTime = steps.filter(s => s.at < config.durationMs || s.do === 'brokerStart').sort((a, b) => a.at - b.at)
   // Ten minutes cost as much as several other runs, so few have them.
   if (faults === 'all' && random.chance(options.lockout ? 0.3 : 0.03)) addQuietTime(inTime, config)
@@ -75,6 +83,35 @@ export function randomScenario(seed: number, options: RandomOptions): Scenario {
   const flags = [...(ms ? [`ms ${ms}`] : []), ...features.filter(feature => options[feature])]
   const name = [`--assigner ${assigner} --faults ${faults}`, ...flags].join(' --')
   return { name, seed, config, steps: inTime }
+}
+
+/** Makes the service one that chooses its start by a seek, and lets partitions move while it may still be choosing. */
+function chooseStarts(random: Random, config: Config, steps: Step[]) {
+  const hasFaults = config.level === 'safety'
+  const start: Start = {
+    by: random.pick(['store', 'timestamp'] as const),
+    in: random.pick(['callback', 'listener'] as const),
+    listenerMs: Math.round(random.logUniform(5, hasFaults ? 8000 : 4000)),
+    failureProbability: hasFaults ? random.pick([0, 0.3, 0.3]) : 0,
+  }
+  config.start = start
+  config.autoCommit = start.by === 'timestamp' || random.chance(0.3)
+  config.commitsEvery = 1
+  // A call that takes no time cannot be overtaken. The limits are those of `settings`.
+  if (start.in === 'callback')
+    config.callbacks.assigned ||= random.int(5, config.assigner === 'cooperative' ? 2800 : 600)
+  else {
+    const { serviceKeepsUncommittedRecords, ...options } = config.options
+    config.options = options
+    config.listeners.GROUP_JOIN ??= 0
+  }
+  // Only a partition without a commit can start at the log's end, so some stay without records for long.
+  if (random.chance(0.5)) config.producedEveryMs *= 10
+  if (steps.some(step => step.do === 'deploy')) return
+  const [first] = steps.filter(step => step.do === 'start').sort((a, b) => a.at - b.at)
+  const at = first!.at + config.initialDelay + Math.round(random.logUniform(20, 7000))
+  steps.push({ ...first!, ...(first!.instance && { instance: 'pod400' }), who: 400, at })
+  config.durationMs = Math.max(config.durationMs, at + 1)
 }
 
 /** Puts ten minutes without records before the first fault. In them idle connections are closed, and metadata expire. */
@@ -142,7 +179,7 @@ function mixedSteps(random: Random, config: Config, options: RandomOptions): Ste
   const kinds = [...membershipSteps, ...serviceSteps.filter(() => random.chance(0.2))]
   // A consumer with stock kafkajs restarts forever when its topic is deleted, so scenarios with such members delete no
   // topic. Nor do those with units, in which a new member that finds only one of the topics would refuse to start.
-  const hasStock = plansOnly || ['stock', 'mixed', 'changeover'].includes(assigner)
+  const hasStock = hasStockLoop(options)
   if (faults === 'all')
     kinds.push(...faultSteps.filter(kind => random.chance(0.3) && !((hasStock || units) && kind === 'deleteTopic')))
   if (truncations) kinds.push('truncate', 'truncate', 'truncate', 'truncate')

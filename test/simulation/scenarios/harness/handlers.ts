@@ -23,7 +23,11 @@ export class Handlers {
     private readonly member: Member,
   ) {
     this.random = createRandom(mix(sim.seed, 100 + member.spec.who))
-    if (sim.config.commitsEvery > 1) sim.recorder.mayLeaveUncommitted.add(member.name)
+    if (sim.config.commitsEvery > 1 || this.neverCommits) sim.recorder.mayLeaveUncommitted.add(member.name)
+  }
+
+  private get neverCommits() {
+    return this.sim.config.start?.by === 'store' && !this.sim.config.autoCommit
   }
 
   get hasUsedUpRetries() {
@@ -63,7 +67,7 @@ export class Handlers {
     const { config, recorder } = this.sim
     await this.work({ topic, partition }, message, recorder.now())
     const offset = after(message)
-    if (config.autoCommit || Number(offset) % config.commitsEvery > 0) return
+    if (config.autoCommit || this.neverCommits || Number(offset) % config.commitsEvery > 0) return
     const offsets = { topics: [{ topic, partitions: [{ partition, offset }] }] }
     await this.commit(offsets, () => consumer.commitOffsets([{ topic, partition, offset }]))
   }
@@ -89,7 +93,7 @@ export class Handlers {
         break
       }
     }
-    if (autoCommit || commitsIfNecessary || !last) return
+    if (autoCommit || commitsIfNecessary || this.neverCommits || !last) return
     const offsets = commitsUncommitted
       ? payload.uncommittedOffsets()
       : { topics: [{ topic, partitions: [{ partition, offset: after(last) }] }] }

@@ -14,7 +14,9 @@ import { deadlineMs } from './levels'
 import { addListeners } from './listeners'
 import { Member } from './member'
 import type { Moves } from './moves'
+import { SeekingService } from './seeking-service'
 import type { Sessions } from './sessions'
+import type { Starts } from './starts'
 import type { World } from './world'
 
 export class Pod extends Member {
@@ -22,12 +24,13 @@ export class Pod extends Member {
   readonly handlers: Handlers
   private readonly service: Service
   private readonly consumer: Consumer
+  private readonly seeking: SeekingService | null
   runCalled = false
   /** Whether the coordinator has had to choose between it and another process with its instance id. */
   hasTwin = false
 
   constructor(
-    private readonly sim: World & { moves: Moves; sessions: Sessions; callbacks: Callbacks },
+    private readonly sim: World & { moves: Moves; sessions: Sessions; callbacks: Callbacks; starts: Starts },
     spec: PodSpec,
   ) {
     super(spec, sim)
@@ -39,6 +42,7 @@ export class Pod extends Member {
     this.process.member = this
     this.listen()
     addListeners(sim, this, this.service, ms => this.pause(sim.cluster.partitions, ms))
+    this.seeking = sim.config.start && new SeekingService(sim, this, this.service, sim.config.start)
     this.log('starts')
     this.process.run(() =>
       this.start().catch(error => {
@@ -63,7 +67,7 @@ export class Pod extends Member {
         const known = [...cluster.topics.keys()]
         const wanted = known.filter(topic => this.topics.includes(topic))
         this.topics = wanted.length ? wanted : known
-        for (const topic of this.topics) await consumer.subscribe({ topic, fromBeginning: true })
+        for (const topic of this.topics) await consumer.subscribe({ topic, fromBeginning: !config.start })
         ready = true
       } catch (error) {
         this.log(`cannot start yet: ${error}`)
@@ -156,6 +160,7 @@ export class Pod extends Member {
         if (what === 'assigned' && ms > limitMs)
           clock.at(clock.now + limitMs, null, 3, () => this.sim.sessions.mayLose(this))
         if (what === 'assigned' && config.seeksBack) for (const key of keys) this.seekBack(key)
+        return what === 'assigned' ? this.seeking?.callback(keys) : undefined
       }),
       plansOnly: this.spec.plansOnly,
       rackId: this.spec.rack,

@@ -15,6 +15,7 @@ import { Progress } from './progress'
 import { Restarts } from './restarts'
 import type { Scenario } from './scenario'
 import { Sessions } from './sessions'
+import { Starts } from './starts'
 import { type Step, takeStep } from './steps'
 import { World } from './world'
 
@@ -29,6 +30,7 @@ class GroupSimulation extends World<Pod> {
   readonly moves = new Moves(this)
   readonly deploys = new Deploys(this)
   readonly restarts = new Restarts(this)
+  readonly starts = new Starts(this)
 
   private observeBrokers() {
     const { cluster, group, recorder, sessions, assignments } = this
@@ -52,7 +54,7 @@ class GroupSimulation extends World<Pod> {
     }
     cluster.onExchange = exchange => {
       const member = exchange.link.process.member as Pod
-      for (const checks of [sessions, assignments])
+      for (const checks of [sessions, assignments, ...(this.config.start ? [this.starts] : [])])
         if (exchange.response) checks.responded(member, exchange as Required<Exchange>)
         else checks.requested(member, exchange)
     }
@@ -133,6 +135,7 @@ class GroupSimulation extends World<Pod> {
     // A truncated log that has grown back just to its reader's position shows no change until its next record.
     for (const { topic, id, end, formerEnd } of cluster.partitions)
       if (end <= formerEnd) cluster.produce(topic, id, formerEnd + 1 - end)
+    this.starts.heal()
     this.producing = false
     this.log('faults end; nothing is produced any more')
     this.changed()
@@ -140,8 +143,9 @@ class GroupSimulation extends World<Pod> {
 
   /** Waits until the group is stable, balanced and drained, and has stayed so for a while. */
   private async recover() {
-    const { clock, group, groupInvariants } = this
-    const hasConverged = () => clock.now > this.changedAt && !this.callbacks.isRunning && groupInvariants.hasConverged()
+    const { clock, group, groupInvariants, starts } = this
+    const hasConverged = () =>
+      clock.now > this.changedAt && !this.callbacks.isRunning && groupInvariants.hasConverged() && !starts.storeLag()
     let hasRecovered = false
     for (const deadline = this.changedAt + deadlineMs; !hasRecovered && clock.now < deadline; ) {
       await clock.runUntil(clock.now + checkEveryMs)
@@ -153,6 +157,7 @@ class GroupSimulation extends World<Pod> {
         this.fail('needless rebalance', 'a round in the 2.5 s after converging', { level: 'timing' })
     }
     groupInvariants.checkConverged()
+    starts.checkStore()
     const member = this.working().find(({ usesStockLoop }) => usesStockLoop)
     if (!hasRecovered && this.working().length > 0)
       this.fail('no recovery', `generation ${group.generation}`, { member })

@@ -14,6 +14,7 @@ import type { Moves } from './moves'
 import { Pod } from './pod'
 import type { Restarts } from './restarts'
 import type { Sessions } from './sessions'
+import type { Starts } from './starts'
 import type { World } from './world'
 
 type Stage = World<Pod> & {
@@ -23,6 +24,7 @@ type Stage = World<Pod> & {
   restarts: Restarts
   moves: Moves
   sessions: Sessions
+  starts: Starts
 }
 type Action<Parameters> = (sim: Stage, step: Parameters) => unknown
 type Numbers<Name extends string> = Record<Name, number>
