@@ -7,7 +7,6 @@ import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
 import { watchLoops } from '../driver/leftovers'
 import type { Modules, Trace } from '../driver/simulation'
-import { endAsyncContexts } from '../runtime/async-contexts'
 import { runningProcess } from '../runtime/clock'
 import { simulateHosts } from '../runtime/host'
 import { Config } from '../scenarios/harness/config'
@@ -24,7 +23,6 @@ export function execute(task: Task, module: string, trace?: Trace): Promise<Resu
   const require = createRequire(resolve(module, 'package.json'))
   const modules: Modules = { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
   watchLoops(require(resolve(module, 'dist/records/consume-loop.js')).ConsumeLoop, runningProcess)
-  endAsyncContexts()
   const copy = structuredClone(task)
   return 'steps' in copy ? runScenario(copy, modules, trace) : runDifferential(copy, modules, trace)
 }
