@@ -1,7 +1,7 @@
 // Checks where a partition without a committed offset starts, in scenarios with `Config.start`. Unless the service has
 // sought, a member may read from the log's end. It may commit that end only when the service can no longer choose
 // another start: onPartitionsAssigned has succeeded, and a GROUP_JOIN listener has had `listenerGraceMs`. From then on,
-// it has to commit before the partition moves.
+// it has to commit before the partition moves. A member without a listener may take that time too.
 //
 // The checker hears of each such start as of a seek to that end. It reports any other as lost or skipped records.
 import { partitionKey, type RecordAt } from '../../../support/history'
@@ -135,14 +135,16 @@ export class Starts {
   }
 
   /** Notes when the service has had its time to choose, if nothing has begun to take the partition away by then. */
-  private awaitChoice(claim: Claim) {
+  private awaitChoice(claim: Claim, notRunningAt = claim.since) {
     const { sim } = this
     const { member, key } = claim
     sim.clock.at(sim.clock.now + 200, null, 12, () => {
       if (member.stopping || !sim.owns(member, key) || this.claimsOf(member, [key])[0] !== claim) return
-      const hasChosen = sim.clock.now > this.chosenAt(claim) + sim.noiseMs
+      // Without a listener the event cannot be seen. It comes with the assignment, or before run() resolves.
+      const namedBy = member.ran ? notRunningAt : sim.clock.now
+      const hasChosen = sim.clock.now > Math.max(this.chosenAt(claim), namedBy + listenerGraceMs) + sim.noiseMs
       if (hasChosen && sim.group.state === 'stable') this.settled.set(key, claim)
-      else this.awaitChoice(claim)
+      else this.awaitChoice(claim, namedBy)
     })
   }
 
