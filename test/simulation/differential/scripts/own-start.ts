@@ -205,6 +205,34 @@ const retryIsLeftOut: Script = async testbed => {
   sim.expect({ committed: [-1, -1, -1, -1] })
 }
 
+// ---- Records that a new group has fetched are not skipped
+
+/**
+ * A new group gets ten records in each partition, and a second pod joins before the first has got to all partitions.
+ * With `lookupMs`, a GROUP_JOIN listener seeks to offset 40 of 100 if the group has no offset.
+ */
+const joinsWhileBusy =
+  (lookupMs: number | null, setup: Setup = {}): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 4, records: 100, breaks: ownOffsets, ...setup })
+    const start = () => {
+      const service: Service = sim.service({ maxWaitTimeInMs: 500, fromBeginning: false })
+      if (lookupMs !== null)
+        service.on('GROUP_JOIN', async () => {
+          const withoutOffset = service.assigned.filter(id => sim.committed[id]! < 0)
+          await sleep(lookupMs)
+          for (const id of withoutOffset) service.consumer.seek(at(40, id))
+        })
+      return service.start({ eachMessage: () => sleep(100) })
+    }
+    await start()
+    await sleep(200)
+    sim.fill(10)
+    await sleep(100).then(start)
+    await sleep(60_000)
+    sim.check('skipped', sim.sent - 4 * (lookupMs === null ? 100 : 40) - distinct(sim), 0)
+  }
+
 const scripts: Scripts = {
   'offsets in a store with callbacks': offsetsInAStore(0),
   'offsets in a store with callbacks, and one query has failed': offsetsInAStore(1),
@@ -228,6 +256,10 @@ const scripts: Scripts = {
   'two pods seek after run() unless the group has an offset': seeksAfterRunUnlessCommitted,
   'no start is committed for a call that onPartitionsRevoked has cancelled': withoutStock(lookupIsCancelled),
   'no start is committed for a retry that was left out': withoutStock(retryIsLeftOut),
+
+  'a second pod joins a new group that has fetched records': joinsWhileBusy(null),
+  'a second pod joins a new eager group that has fetched records': joinsWhileBusy(null, { assigner: 'sticky' }),
+  'a second pod joins a new group that has fetched records, during a lookup': joinsWhileBusy(1500),
 }
 
 export default Object.fromEntries(Object.entries(scripts).map(([name, script]) => [`own start: ${name}`, script]))
