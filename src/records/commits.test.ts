@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
 import { maxWaitMs, overdueMs } from './commits'
@@ -119,6 +119,19 @@ test.each<[string, (state: PartitionState) => unknown]>([
   await prepare(Object.assign(a, { committed: -1n, position: 7n }))
   await commits.flush([a])
   expect(sentCommits()).toEqual([])
+})
+
+test('a release that waits for the start commits nothing for a partition that is lost meanwhile', async () => {
+  const { commits, a, b, membership, sentCommits } = fakeRun()
+  Object.assign(membership.config, { rebalanceTimeout: 60_000 })
+  for (const state of [a, b]) Object.assign(state, { committed: -1n }).listed()
+  jest.spyOn(b.buffer, 'isEmpty', 'get').mockReturnValue(false)
+  setTimeout(() => (a.partition.phase = 'gone'), 100)
+  void commits.flush([a, b])
+  await pass(chooseStartMs - 1)
+  expect(sentCommits()).toEqual([])
+  await pass(1)
+  expect(sentCommits()).toEqual(['1@0'])
 })
 
 test('a release commits no start over the offset of a transaction', async () => {

@@ -110,6 +110,19 @@ const seeksAndStops: Script = async testbed => {
   sim.expect({ offsets: [...range(10), 7, 8, 9] })
 }
 
+/** After run() the service seeks to the log's start, to repeat it. It is stopped while its first load still fails. */
+const seekToEarliestAndMove: Script = async testbed => {
+  const sim = testbed({ records: 10, breaks: ownOffsets })
+  sim.commit(0, 10)
+  const { consumer } = await stateful(sim, () => fail('the store is away'), quick).start()
+  consumer.seek(at(-2))
+  await sleep(3000)
+  await consumer.disconnect()
+  await stateful(sim, () => {}, quick).start()
+  await sleep(10_000)
+  sim.expect({ offsets: range(10) })
+}
+
 // ---- No start is committed while the service may still choose one
 
 /**
@@ -233,6 +246,47 @@ const joinsWhileBusy =
     sim.check('skipped', sim.sent - 4 * (lookupMs === null ? 100 : 40) - distinct(sim), 0)
   }
 
+// ---- The package's other commits
+
+/** Retention has deleted the group's offset, so the package replaces it. The service's own offset must still count. */
+const storedOffsetAfterRetention: Script = async testbed => {
+  const sim = testbed({ partitions: 2, records: 100, breaks: ownOffsets })
+  for (const id of range(2)) {
+    sim.commit(id, 5)
+    sim.partition(id).start = 20
+  }
+  const stored = [40, 40]
+  const start = () => {
+    const service: Service = sim.service(quick)
+    service.on('GROUP_JOIN', async () => {
+      const { assigned } = service
+      await sleep(1500)
+      for (const id of assigned) service.consumer.seek(at(stored[id]!, id))
+    })
+    return service.start()
+  }
+  await start()
+  await start()
+  await sleep(30_000)
+  sim.check('skipped', 2 * 60 - distinct(sim, ({ offset }) => offset >= 40), 0)
+}
+
+/** The store has no offset for a partition at first, so the service seeks to -1. It has one when the partition moves. */
+const storedOffsetAfterSeekToLatest: Script = async testbed => {
+  const sim = testbed({ records: 100, breaks: ownOffsets })
+  sim.commit(0, 10)
+  const start = (stored: number) => {
+    const service: Service = sim.service({ ...quick, fromBeginning: false })
+    return service.on('GROUP_JOIN', () => service.consumer.seek(at(stored))).start()
+  }
+  const first = await start(-1)
+  await sleep(10_000)
+  await first.consumer.disconnect()
+  await start(40)
+  await sleep(10_000)
+  sim.expect({ offsets: range(60, 40), committed: [100] })
+}
+
 const scripts: Scripts = {
   'offsets in a store with callbacks': offsetsInAStore(0),
   'offsets in a store with callbacks, and one query has failed': offsetsInAStore(1),
@@ -242,6 +296,7 @@ const scripts: Scripts = {
   'a handler seeks back from the callback of a store': handlerSeeksBack(() => {}, 60_000),
   'a handler seeks back a minute after a failed load': handlerSeeksBack(() => fail('not ready'), 60_000),
   'a seek just before disconnect() holds for the next owner': withoutStock(seeksAndStops),
+  'a seek to -2 during a failing load holds for the next owner': seekToEarliestAndMove,
 
   'one pod seeks unless the group has an offset': seeksUnlessCommitted({ pods: 1 }),
   'two pods seek unless the group has an offset': seeksUnlessCommitted({}),
@@ -260,6 +315,9 @@ const scripts: Scripts = {
   'a second pod joins a new group that has fetched records': joinsWhileBusy(null),
   'a second pod joins a new eager group that has fetched records': joinsWhileBusy(null, { assigner: 'sticky' }),
   'a second pod joins a new group that has fetched records, during a lookup': joinsWhileBusy(1500),
+
+  'a stored offset counts after the package has replaced a deleted one': storedOffsetAfterRetention,
+  'a stored offset counts after the package has committed a seek to -1': storedOffsetAfterSeekToLatest,
 }
 
 export default Object.fromEntries(Object.entries(scripts).map(([name, script]) => [`own start: ${name}`, script]))
