@@ -56,7 +56,15 @@ export class Starts {
       sim.cluster.produce(topic, id, backlog)
       if (id % 3 !== 1) this.wanted.set(key, backlog / 2)
     }
+    let previous: (RecordAt & { member: string; calledAt: number }) | undefined
     sim.recorder.onStarted.push(call => {
+      // A member asks for the log's end again when it checks a new leader. A record in mid-batch is no start.
+      const isInBatch =
+        previous?.member === call.member &&
+        previous.calledAt === call.calledAt &&
+        partitionKey(previous) === partitionKey(call)
+      previous = call
+      if (isInBatch) return
       const end = this.endsAt(sim.named(call.member)!, call).find(end => end.overruledAt > call.calledAt)
       if (end) this.allow(end, call.calledAt)
     })
@@ -165,7 +173,8 @@ export class Starts {
     const ends = this.endsAt(member, record)
     if (ends.length === 0 || sim.recorder.hasFinished(member, key, offset - 1)) return
     if (this.seeks.some(seek => seek.member === member && seek.key === key && seek.offset === offset)) return
-    const end = ends.find(({ claim }) => this.chosenAt(claim) <= sentAt)
+    // The package's clock counts whole milliseconds.
+    const end = ends.find(({ claim }) => this.chosenAt(claim) <= sentAt + 1)
     if (!end) sim.fail('start is committed too early', `${member.name} commits ${key}@${offset}, the log's end`)
     else if (end.overruledAt > sentAt) this.allow(end, sim.recorder.now())
   }
