@@ -304,6 +304,16 @@ const seekAndMove: Script = async testbed => {
   sim.expect({ offsets: [7, 8, 9] })
 }
 
+/** One pod loads 50 partitions. Each takes 2 s, and the query times out after 5 s, so a call can load two at most. */
+const loadTimesOut: Script = async testbed => {
+  const sim = testbed({ partitions: 50, records: 1 })
+  const load: Load = ids => (ids.length > 2 ? sleep(5000).then(() => fail('timeout')) : sleep(ids.length * 2000))
+  void stateful(sim, load, { retry: { retries: 3 } }).start()
+  await sim.until(() => sim.unhandled === 0, 1_200_000)
+  await sleep(300_000)
+  sim.expect({ unhandled: 0, crashes: 0 })
+}
+
 export default {
   'the store is away for 3 s while a pod stops': storeOutage(3000),
   'the store is away for 3 s, and restartOnFailure says no': storeOutage(3000, noRestart),
@@ -351,4 +361,6 @@ export default {
 
   'a seek outlasts the crash after a failed load': seekAndCrash,
   'a seek during a failing load holds for the next owner': seekAndMove,
+
+  'a load whose timeout is too short for many partitions causes no crash': loadTimesOut,
 } satisfies Scripts
