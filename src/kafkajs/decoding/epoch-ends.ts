@@ -1,4 +1,4 @@
-import { type Broker, errorCodes, type OffsetsResponse, type PartitionResults } from '../../cluster/requests'
+import { type Broker, type EpochEndsResponse, errorCodes } from '../../cluster/requests'
 import { Writer } from '../../protocol/writer'
 import type { ConnectionPool, KafkaJSBroker } from '../internals'
 import { fieldsOf } from './response-fields'
@@ -36,7 +36,7 @@ export function epochEndsOf({ versions }: KafkaJSBroker, pool: ConnectionPool): 
     const buffer = Buffer.from(writer.written)
     // These two properties are all that kafkajs reads of an instance of its `Encoder`.
     const request = { ...api, encode: async () => ({ buf: buffer, buffer }) }
-    return (await pool.send({ request, response: { decode, parse }, logResponseError: false })) as OffsetsResponse
+    return (await pool.send({ request, response: { decode, parse }, logResponseError: false })) as EpochEndsResponse
   }
 }
 
@@ -62,7 +62,7 @@ async function decode(bytes: Buffer) {
 
 /** Throws if the broker has answered for no partition. */
 async function parse(data: unknown): Promise<unknown> {
-  const codes = (data as PartitionResults<{ errorCode: number }>).responses.flatMap(({ partitions }) =>
+  const codes = (data as EpochEndsResponse).responses.flatMap(({ partitions }) =>
     partitions.map(({ errorCode }) => errorCode),
   )
   if (codes.some(code => usualCodes.includes(code))) return data

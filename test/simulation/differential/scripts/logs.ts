@@ -137,6 +137,53 @@ function buffersBeyondCommit(seeks: boolean): Script {
   }
 }
 
+/**
+ * 1,000 records are handled. An unclean election cuts the log to 950, and 100 new records follow at once. The new
+ * leader answers the first OffsetForLeaderEpoch requests with NOT_LEADER.
+ */
+const epochErrorAfterElection: Script = async testbed => {
+  const sim = testbed({ brokers: 3, breaks, stockFails: true })
+  const { cluster } = sim
+  cluster.moveLeader(sim.partition(), 2)
+  sim.commit(0, 0)
+  sim.fill(10, { batches: 100, size: 10 })
+  await sleep(500)
+  const newRecords = new Set<string>()
+  let oldRecords = 0
+  const eachMessage: RunOptions['eachMessage'] = ({ message: { offset, value } }) =>
+    value!.length === 1 ? newRecords.add(offset) : oldRecords++
+  const service = await sim.start({ eachMessage }, { ...quick, fromBeginning: false })
+  await sleep(5000)
+  cluster.distortEpochEnd = { error: errors.notLeader, epoch: -1, end: -1 }
+  service.atNext('OffsetForLeaderEpoch', () => sleep(100).then(() => (cluster.distortEpochEnd = {})))
+  cluster.stop(2, { failOverMs: 100 })
+  cluster.truncate(sim.partition(), 950, 1)
+  sim.fill(10, { batches: 10 })
+  await sleep(40_000)
+  sim.check('skipped', 100 - newRecords.size, 0)
+  sim.check('repeated', oldRecords - 1000, 0)
+  sim.check('hasWarned', service.hasLogged(/feature-unavailable/), false)
+}
+
+/** Three clean changes of leader, at brokers that answer each OffsetForLeaderEpoch with NOT_LEADER. */
+const lastingEpochError: Script = async testbed => {
+  const sim = testbed({ brokers: 2, records: 10 })
+  const service = await sim.start({}, quick)
+  sim.cluster.distortEpochEnd = { error: errors.notLeader, epoch: -1, end: -1 }
+  const end = sim.stream(200)
+  for (const _ of range(3)) {
+    await sleep(1000)
+    sim.cluster.moveLeader(sim.partition(), 3 - sim.partition().leader)
+    await sleep(15_000)
+  }
+  end()
+  await sleep(1000)
+  sim.expect({ unhandled: 0, duplicates: 0, crashes: 0 })
+  sim.check('waitMs', sim.longestWait(), below(5000))
+  const warnings = service.lines.filter(({ event }) => event === 'feature-unavailable')
+  sim.check('warnings', warnings.length, ours => ours === 1)
+}
+
 export default {
   'prefetched records hide no new ones after an unclean election': losesTail({}),
   'prefetched records hide no new ones if the log stays short for a while': losesTail({ regrowsMs: 2000 }),
@@ -307,4 +354,7 @@ export default {
     await sleep(3000)
     sim.expect({ offsets: range(6), committed: [6] })
   },
+
+  'a brief NOT_LEADER in OffsetForLeaderEpoch hides no records after an unclean election': epochErrorAfterElection,
+  'a lasting NOT_LEADER in OffsetForLeaderEpoch is reported, and reading goes on': lastingEpochError,
 } satisfies Scripts
