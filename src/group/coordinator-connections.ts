@@ -1,3 +1,4 @@
+import type { InBackground } from '../background'
 import { type Cluster, keyOf } from '../cluster/cluster'
 import { connectionClosed, isCoordinatorUnavailable, isHangUp, kindOf } from '../cluster/failures'
 import { type Address, type Broker, type Connection, coordinatorTypes } from '../cluster/requests'
@@ -49,6 +50,7 @@ export class CoordinatorConnections {
   constructor(
     private readonly cluster: Pick<Cluster, 'connect' | 'sendToAny'>,
     private readonly groupId: string,
+    private readonly inBackground: InBackground,
   ) {}
 
   /** The coordinator's address; undefined while it is not known. */
@@ -114,8 +116,9 @@ export class CoordinatorConnections {
     if (isFirst) channels.main.connection.send(nothing).catch(() => {})
     while (true) {
       const round: typeof this.round = (this.round = { ended: new Condition() })
+      const repeat = () => this.inBackground(() => this.repeat(channels, round))
       const watched: Request<Response> = broker =>
-        whileOverdue(request(broker), { dueMs: repeatAfterMs(broker) }, () => this.repeat(channels, round))
+        whileOverdue(request(broker), { dueMs: repeatAfterMs(broker) }, repeat)
       try {
         return await this.sendOn(channels, 'join', watched, 'round')
       } catch (error) {
@@ -178,7 +181,7 @@ export class CoordinatorConnections {
   private lostContact(channels: Channels, role: Role, error: unknown): void {
     // Whatever has broken `main` has probably broken `join` too, where a JoinGroup would keep waiting. The reverse would
     // abandon a commit in flight, which could later overwrite a newer one.
-    if (role === 'main') void this.repeat(channels)
+    if (role === 'main') this.inBackground(() => this.repeat(channels))
     if (isHangUp(error)) this.noteHangUp(role)
     this.findAgain()
   }

@@ -1,4 +1,5 @@
 import { expect, jest, test } from '@jest/globals'
+import { unguarded } from '../background'
 import type { Cluster } from '../cluster/cluster'
 import { backoffMs, connectionClosed } from '../cluster/failures'
 import { Coordinator, isOfInstance } from './coordinator'
@@ -33,7 +34,7 @@ test('a JoinGroup response that arrives while the member leaves does not bring i
 })
 
 test('a transient error is retried with a growing back-off, and any other is thrown', async () => {
-  const coordinator = new Coordinator({} as Cluster, 'g')
+  const coordinator = new Coordinator({} as Cluster, 'g', unguarded)
   coordinator.open(null)
   const sleep = jest.spyOn(coordinator, 'sleep').mockResolvedValue()
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
@@ -48,7 +49,7 @@ const uuid = '2da6b6b8-c552-4e3e-ac1a-2c374b5cca3b'
 
 test('nothing is sent before open() or after close(), which also ends a back-off', async () => {
   const { cluster, broker, coordinator } = fakeGroup()
-  const unopened = new Coordinator(cluster, 'g')
+  const unopened = new Coordinator(cluster, 'g', unguarded)
   expect(unopened).toMatchObject({ address: '', generation: -1, hasUnansweredJoin: false, mayHaveReloaded: false })
   unopened.abortJoin()
   await expect(unopened.heartbeat()).rejects.toThrow('The connection to the coordinator was closed')

@@ -1,4 +1,5 @@
 import { expect, jest, test } from '@jest/globals'
+import { unguarded } from '../background'
 import { backoffMs } from '../cluster/failures'
 import { now } from '../timing'
 import { Heartbeats, minHeartbeatMs } from './heartbeats'
@@ -13,7 +14,7 @@ function start(prepare: (member: FakeGroup) => unknown = () => {}) {
   const events: string[] = []
   const dueAt: number[] = []
   const note = (event: string) => () => void events.push(event)
-  const running = new Heartbeats(member.membership, member.coordinator, {
+  const running = new Heartbeats(member.membership, member.coordinator, unguarded, {
     due: () => void dueAt.push(now()),
     acknowledged: note('acknowledged'),
     rebalancing: note('rebalancing'),

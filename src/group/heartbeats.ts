@@ -1,3 +1,4 @@
+import type { InBackground } from '../background'
 import { Backoff, isFenced, isMembershipLost, isRebalancing, isUnknownMember } from '../cluster/failures'
 import { now, timers } from '../timing'
 import type { Coordinator } from './coordinator'
@@ -26,6 +27,7 @@ export class Heartbeats {
   constructor(
     private readonly membership: Membership,
     private readonly coordinator: Coordinator,
+    private readonly inBackground: InBackground,
     private readonly listener: HeartbeatListener,
   ) {}
 
@@ -37,8 +39,9 @@ export class Heartbeats {
     const { membership, coordinator, listener } = this
     while (membership.isAlive) {
       await membership.heartbeatDue.wait(this.intervalMs)
-      listener.due()
-      if (membership.isAlive && coordinator.generation >= 0 && coordinator.isFreeForHeartbeat) void this.beat()
+      this.inBackground(() => listener.due())
+      if (membership.isAlive && coordinator.generation >= 0 && coordinator.isFreeForHeartbeat)
+        this.inBackground(() => this.beat())
     }
     timers.clearTimeout(this.retryTimer)
   }

@@ -68,7 +68,7 @@ function concurrencyOf({ fetchManager, consumerGroup }: Runner): number {
   const { getNodeIds } = consumerGroup
   consumerGroup.getNodeIds = () => ['0']
   fetchManager.start().catch(() => {})
-  void fetchManager.stop()
+  fetchManager.stop().catch(() => {})
   consumerGroup.getNodeIds = getNodeIds
   return fetchManager.getFetchers()[0]!.getWorkerQueue().getWorkers().length
 }

@@ -42,10 +42,11 @@ export class Workers {
       // The partition may have been paused or revoked while it waited.
       if (!this.isReady(state)) continue
       started.push(state)
-      void this.work(state)
+      run.inBackground(() => this.work(state))
     }
     // After a jump of the wall clock the lease only seems to be over, and one heartbeat shows that.
-    if (run.idleWorkers > 0 && waiting.next && run.membership.isHeartbeatLate) void run.membership.catchUpHeartbeat()
+    if (run.idleWorkers > 0 && waiting.next && run.membership.isHeartbeatLate)
+      run.inBackground(() => run.membership.catchUpHeartbeat())
     return started
   }
 
@@ -59,7 +60,7 @@ export class Workers {
     return !state.lookup && run.isWanted(state) && !this.retries.isBackingOff(state)
   }
 
-  /** Runs the handler on the partition's next batch, then starts the auto commit. Never rejects. */
+  /** Runs the handler on the partition's next batch, then starts the auto commit. */
   private async work(state: PartitionState): Promise<void> {
     const { run, commits } = this
     const turn = new HandlerTurn(state, run, commits, this.seeks)
@@ -74,8 +75,10 @@ export class Workers {
       // `handle()` catches the handler's errors, so this one is from decoding. The records are refetched for a retry.
       state.refetchFrom(state.position)
       this.retries.failed(state, error)
+    } finally {
+      run.turns.delete(state.name)
+      run.membership.changed.notify()
     }
-    run.turns.delete(state.name)
     this.seeks.update(state)
     const mayGoOn = state.buffer.open && run.isWanted(state) && run.membership.mayConsume
     if (run.service.autoCommit && (!mayGoOn || commits.isOverdue)) {
@@ -83,12 +86,12 @@ export class Workers {
       state.awaitsCommit = true
       // The partition's next batch normally waits until the coordinator accepts the commit. With a backlog it waits
       // only until the request is sent. That saves a round trip, and a sent commit is stored despite a crash.
-      void commits.waitBriefly(state, state.buffer.hasBacklog ? 'sent' : 'accepted').then(() => {
+      run.inBackground(async () => {
+        await commits.waitBriefly(state, state.buffer.hasBacklog ? 'sent' : 'accepted')
         state.awaitsCommit = false
         if (!state.buffer.isEmpty) run.wake(state)
       })
     }
-    run.membership.changed.notify()
     // A partition that was lost and assigned again has a new state, which has waited for this handler.
     run.wake(run.partitions.get(state.name) ?? state)
   }
@@ -103,7 +106,7 @@ export class Workers {
       // Stock kafkajs does not call `eachBatch` for a batch that has only control or aborted records. So such a batch
       // goes to `turn.eachMessage()`, which finds no message and only moves the position past the batch.
       const callsEachBatch = !service.eachMessage && open.rest.size > 0
-      if (callsEachBatch) timers.setImmediate(() => this.decodeAhead(state))
+      if (callsEachBatch) timers.setImmediate(() => this.run.inBackground(() => this.decodeAhead(state)))
       const handled = await (callsEachBatch
         ? turn.eachBatch(open)
         : turn.eachMessage(open, () => this.waiting.next !== undefined))

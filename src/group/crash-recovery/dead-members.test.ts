@@ -1,9 +1,11 @@
 /** What a starting member does with the notes of really dead processes. The simulation covers its place in a group. */
+
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
 import * as client from 'prom-client'
 import { compile } from '../../../test/support/compile'
+import { unguarded } from '../../background'
 import type { LogFields } from '../../report/log-lines'
 import { prometheusMetrics } from '../../report/prometheus'
 import { Reporter } from '../../report/reporter'
@@ -63,7 +65,14 @@ async function start(
   const reporter = new Reporter('orders', { debug: log, info: log, warn: log, error: log })
   const registry = new client.Registry()
   reporter.configure({ metrics: prometheusMetrics({ client, registry }) })
-  started.push(new DeadMembers(stateDirectory, { coordinator, subscription, reporter } as unknown as Group))
+  started.push(
+    new DeadMembers(stateDirectory, {
+      coordinator,
+      subscription,
+      reporter,
+      inBackground: unguarded,
+    } as unknown as Group),
+  )
   await started.at(-1)!.replace(Promise.resolve(), leaseMs)
   const { values } = await registry.getSingleMetric('kafka_consumer_dead_members_removed_total')!.get()
   return { asked, last: subscription.last, lines, counted: values[0]?.value ?? 0 }

@@ -77,12 +77,12 @@ export class HandOver {
 
   constructor(
     private readonly membership: Membership,
-    private readonly group: Pick<Group, 'coordinator' | 'partitions' | 'subscription' | 'reporter'>,
+    private readonly group: Pick<Group, 'coordinator' | 'partitions' | 'subscription' | 'reporter' | 'inBackground'>,
     private readonly keepsFailing: () => boolean,
   ) {
     this.isNew = !group.subscription.last?.partitions.length
     this.reporter = group.reporter
-    this.warmUps = new WarmUps(membership.options, this.reporter, () => {
+    this.warmUps = new WarmUps(membership.options, this.reporter, group.inBackground, () => {
       membership.rejoin('this member is ready for its next partitions')
       this.publishState()
     })

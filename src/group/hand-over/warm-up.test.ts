@@ -1,4 +1,5 @@
 import { expect, jest, test } from '@jest/globals'
+import { unguarded } from '../../background'
 import type { MemberOptions, WarmUpEvent } from '../../options'
 import { fakeGroup, t } from '../testing/fake-group'
 import { after, never, pass } from '../testing/fake-timers'
@@ -10,7 +11,7 @@ function start(onWarmUp: MemberOptions['onWarmUp']) {
   const noted = onWarmUp && ((event: WarmUpEvent) => calls.push(event) && onWarmUp(event))
   const { membership, reporter, lines } = fakeGroup({ takeOverTimeoutMs: 1000, onWarmUp: noted })
   const onReady = jest.fn()
-  const warmUps = new WarmUps(membership.options, reporter, onReady)
+  const warmUps = new WarmUps(membership.options, reporter, unguarded, onReady)
   const announce = (partitions: number[], isRevoked = false, from = 'a') =>
     warmUps.update([{ topic: 't', partitions, from, isRevoked }], [])
   return { warmUps, announce, calls, onReady, lines }

@@ -1,3 +1,4 @@
+import type { InBackground } from '../../background'
 import { nameOf } from '../../cluster/requests'
 import { describeError } from '../../errors'
 import type { MemberOptions } from '../../options'
@@ -28,6 +29,7 @@ export class WarmUps {
   constructor(
     private readonly options: MemberOptions,
     private readonly reporter: Reporter,
+    private readonly inBackground: InBackground,
     /** Called when this member has become ready for partitions that their owner still consumes. */
     private readonly onReady: () => void,
   ) {}
@@ -110,12 +112,15 @@ export class WarmUps {
       end()
     }
     // The time counts from the announcement, so that a second call for the same partitions does not prolong the wait.
-    call.timer = timers.setTimeout(timedOut, Math.max(0, firstAnnounced(partitions) + takeOverTimeoutMs - now()))
+    const leftMs = Math.max(0, firstAnnounced(partitions) + takeOverTimeoutMs - now())
+    call.timer = timers.setTimeout(() => this.inBackground(timedOut), leftMs)
     this.calls.add(call)
-    void Promise.resolve()
-      .then(() => onWarmUp({ partitions: partitionsByTopic(listOf(partitions)), signal }))
-      .catch(error => signal.aborted || this.reporter.callbackFailed('onWarmUp', `threw ${describeError(error)}`))
-      .then(() => signal.aborted || end())
+    this.inBackground(() =>
+      Promise.resolve()
+        .then(() => onWarmUp({ partitions: partitionsByTopic(listOf(partitions)), signal }))
+        .catch(error => signal.aborted || this.reporter.callbackFailed('onWarmUp', `threw ${describeError(error)}`))
+        .then(() => signal.aborted || end()),
+    )
   }
 }
 

@@ -1,3 +1,4 @@
+import type { InBackground } from '../../background'
 import { backoffMs, kindOf } from '../../cluster/failures'
 import { describeError } from '../../errors'
 import type { Reporter } from '../../report/reporter'
@@ -28,6 +29,7 @@ export class BrokerSockets {
 
   constructor(
     private readonly endpoint: Endpoint,
+    private readonly inBackground: InBackground,
     private readonly reporter?: Pick<Reporter, 'warnOnce' | 'forget'>,
   ) {}
 
@@ -64,14 +66,16 @@ export class BrokerSockets {
   create(owner: Sender): Socket {
     const count = (this.failures?.count ?? 0) + 1
     if (this.failures) this.failures.backoffFrom = now()
-    const socket = new Socket(this.endpoint, owner, this.closeSpare)
+    const socket = new Socket(this.endpoint, owner, this.inBackground, this.closeSpare)
     this.sockets.add(socket)
-    void socket.opened
-      .then(
-        () => this.succeeded(),
-        error => socket.isClosed || this.failed(socket, error, count),
-      )
-      .then(this.closeSpare)
+    this.inBackground(() =>
+      socket.opened
+        .then(
+          () => this.succeeded(),
+          error => socket.isClosed || this.failed(socket, error, count),
+        )
+        .then(this.closeSpare),
+    )
     return socket
   }
 

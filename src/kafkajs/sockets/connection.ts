@@ -1,3 +1,4 @@
+import type { InBackground } from '../../background'
 import { keyOf } from '../../cluster/cluster'
 import type { Connect, Connection, ConnectionOptions, Request, RequestKind } from '../../cluster/requests'
 import type { Reporter } from '../../report/reporter'
@@ -23,14 +24,16 @@ export function connectionsOf(
   cluster: KafkaJSCluster,
   buildPool: BuildPool,
   sessionMs: () => number,
+  inBackground: InBackground,
   reporter?: Reporter,
 ) {
-  const closeIfSilent = closeSilentConnections(sessionMs)
+  const closeIfSilent = closeSilentConnections(sessionMs, inBackground)
   const brokers = new Map<string, BrokerSockets>()
   const connect: Connect = (address, options = {}) => {
     for (const [key, sockets] of brokers) if (sockets.isUnused) brokers.delete(key)
     const key = address ? keyOf(address) : 'bootstrap'
-    if (!brokers.has(key)) brokers.set(key, new BrokerSockets({ cluster, address, buildPool, closeIfSilent }, reporter))
+    if (!brokers.has(key))
+      brokers.set(key, new BrokerSockets({ cluster, address, buildPool, closeIfSilent }, inBackground, reporter))
     return new BrokerConnection(brokers.get(key)!, options)
   }
   const disconnect = () => {

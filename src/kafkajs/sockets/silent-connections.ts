@@ -1,3 +1,4 @@
+import type { InBackground } from '../../background'
 import { maxDelayMs, now, timers } from '../../timing'
 import type { KafkaJSConnection, ProtocolRequest } from '../internals'
 import type { Step } from '../steps'
@@ -47,6 +48,7 @@ class LearnedTimeouts {
  */
 export function closeSilentConnections(
   sessionMs: () => number,
+  inBackground: InBackground,
 ): (connection: KafkaJSConnection) => Step<KafkaJSConnection['send']> {
   const byBroker = new Map<string, LearnedTimeouts>()
   const usualMs = () => Math.min(silenceMs, sessionMs() / 3 || silenceMs)
@@ -96,7 +98,10 @@ export function closeSilentConnections(
       }
       // Node runs timers before it reads sockets. `setImmediate` lets it read any waiting bytes before the check.
       const thisTimer = timers
-        .setTimeout(() => timers.setImmediate(check), Math.min(Math.max(0, dueAt - now()), maxDelayMs))
+        .setTimeout(
+          () => timers.setImmediate(() => inBackground(check)),
+          Math.min(Math.max(0, dueAt - now()), maxDelayMs),
+        )
         .unref()
       timer = thisTimer
     }

@@ -1,4 +1,5 @@
 import type { PartitionAssigner } from 'kafkajs'
+import { unguarded } from '../../background'
 import { Cluster } from '../../cluster/cluster'
 import { kindOf } from '../../cluster/failures'
 import { Coordinator } from '../../group/coordinator'
@@ -27,11 +28,11 @@ export class GroupConnection {
     const repairs = repairsFor(kafkajs)
     // A connection is closed if it is silent for a third of the session timeout. A tool has no session. The value
     // passed here drops a hung broker after a sixth of `--timeout`, which leaves time to try the other brokers.
-    const connections = connectionsOf(kafkajs, patchPools(kafkajs, repairs), () => settings.timeoutMs / 2)
+    const connections = connectionsOf(kafkajs, patchPools(kafkajs, repairs), () => settings.timeoutMs / 2, unguarded)
     patchCluster(kafkajs, repairs, connections)
     this.cluster = new Cluster(connections.connect, settings.timeoutMs)
     this.cluster.open([offsetsTopic])
-    this.coordinator = new Coordinator(this.cluster, settings.groupId)
+    this.coordinator = new Coordinator(this.cluster, settings.groupId, unguarded)
     this.coordinator.open(null)
   }
 
