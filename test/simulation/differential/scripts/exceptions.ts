@@ -114,6 +114,22 @@ const bugInStop: Script = async testbed => {
   sim.expect({ members: 0, openSockets: 0, committed: [5] })
 }
 
+/** kafkajs awaits nothing of what it does after a crash: it disconnects, emits CRASH, and schedules the restart. */
+const bugInCrashOfKafkaJS = (method: string) =>
+  withoutStock(async testbed => {
+    const sim = testbed()
+    const service = await sim.start({}, { ...quick, plansOnly: true, retry: { retries: 0 } })
+    const hasThrown = plantException(sim, method)
+    // After UNKNOWN_MEMBER_ID and a failed JoinGroup, kafkajs crashes without a LeaveGroup.
+    Object.assign(sim.cluster.refusals, { heartbeat: 25, join: 14 })
+    await sim.until(hasThrown)
+    Object.assign(sim.cluster.refusals, { heartbeat: 0, join: 0 })
+    sim.fill(5)
+    await sleep(20_000)
+    sim.check('isLogged', service.hasLogged(/internal-error.*a bug in/), true)
+    sim.expect({ unhandled: 0, crashes: 1 })
+  })
+
 export default {
   'exception: a logger that throws once in a rebalance does no harm': loggerThrowsInRebalance,
   'exception: a logger that keeps throwing does no harm': withoutStock(loggerKeepsThrowing),
@@ -129,4 +145,6 @@ export default {
   'exception: a bug in the watch of topics is a CRASH': bugIn('TopicWatch.watch'),
   'exception: a bug in the health check is a CRASH': bugIn('Progress.obstacleOf'),
   'exception: a bug in a stop is logged, and the member leaves': withoutStock(bugInStop),
+  'exception: with plansOnly, a bug in the disconnect of a crash is logged': bugInCrashOfKafkaJS('Reporter.ended'),
+  'exception: with plansOnly, a bug at the CRASH event is logged': bugInCrashOfKafkaJS('CallbackCrashes.delayRestart'),
 } satisfies Scripts
