@@ -8,18 +8,19 @@ import type { Steps } from '../steps'
  * errors are ignored, except that `subscribe()` still fails if a topic that it names has an error.
  */
 export function tolerateGoneTopics(): Steps<KafkaJSCluster & Pick<KafkaJSConnection, 'send'>> {
-  let subscribing: readonly string[] = []
+  /** The topics of each call in progress. Two calls may name the same topic. */
+  const subscribing = new Set<readonly string[]>()
   const isUsable = ({ topicMetadata }: MetadataResponse) =>
     topicMetadata.every(
-      ({ topic, topicErrorCode }) => topicErrorCode === errorCodes.NONE || !subscribing.includes(topic),
+      ({ topic, topicErrorCode }) => topicErrorCode === errorCodes.NONE || ![...subscribing].flat().includes(topic),
     )
   return {
     async addMultipleTargetTopics(subscribe, topics) {
-      subscribing = [...subscribing, ...topics]
+      subscribing.add(topics)
       try {
         await subscribe(topics)
       } finally {
-        subscribing = subscribing.filter(topic => !topics.includes(topic))
+        subscribing.delete(topics)
       }
     },
     send(send, request) {
