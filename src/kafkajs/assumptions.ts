@@ -17,8 +17,9 @@ const assumptions = {
   batch: ['firstOffset', 'lastOffset', 'messages', 'messagesWithinOffset', 'rawMessages'],
   cluster: [
     ...['connect', 'disconnect', 'findGroupCoordinator', 'refreshMetadataIfNecessary', 'addMultipleTargetTopics'],
-    ...['committedOffsets', 'connectionPoolBuilder.build', 'rootLogger'],
-    ...['brokerPool.retrier', 'brokerPool.createBroker', 'brokerPool.brokers', 'brokerPool.metadata'],
+    ...['metadata', 'committedOffsets', 'connectionPoolBuilder.build', 'rootLogger'],
+    ...['brokerPool.connect', 'brokerPool.retrier', 'brokerPool.createBroker'],
+    ...['brokerPool.brokers', 'brokerPool.metadata'],
   ],
   connection: [
     ...['send', 'connect', 'disconnect', 'isConnected', 'rejectRequests', 'chunks', 'bytesBuffered', 'bytesNeeded'],

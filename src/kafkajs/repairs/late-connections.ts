@@ -3,34 +3,55 @@ import type { Steps } from '../steps'
 
 /**
  * Works around a bug of kafkajs. If the consumer disconnects during a call to the cluster, that call retries and opens
- * a new connection, so the process cannot exit. These steps stop the retries, and close the call's connections when
- * the call ends. They do neither if the service has called `connect()` again meanwhile.
+ * a new connection, so the process cannot exit. These steps cut the retries short, and close the connections when the
+ * last call ends. They do neither if the service has called `connect()` again meanwhile.
  */
 export function closeLateConnections({
   brokerPool,
-}: KafkaJSCluster): Steps<KafkaJSCluster & KafkaJSCluster['brokerPool']> {
+}: KafkaJSCluster): Steps<KafkaJSCluster & Pick<KafkaJSCluster['brokerPool'], 'retrier'>> {
   /** Counts the calls of `disconnect()`, so that a cluster call can tell whether one happened while it ran. */
   let disconnects = 0
   let isDisconnected = false
   let callsInProgress = 0
-  /** The latest `disconnect()`. It waits for pending responses, and then discards the sockets and the metadata. */
+  let hasLateCallEnded = false
+  /** A `disconnect()` in progress. It waits for pending responses, and then discards the sockets and the metadata. */
   let closing: Promise<unknown> | undefined
   let disconnectAgain: (() => Promise<void>) | undefined
   /** The brokers kafkajs forgot at `disconnect()`. A running call may reconnect them, so they must be closed again. */
   const forgotten = new Set<KafkaJSBroker>()
+  /** Those it forgot in `cleanUp()`. Its own loop reconnects them if `run()` has overtaken the `disconnect()`. */
+  let forgottenLate: KafkaJSBroker[] = []
 
-  /** Makes a call that can open a connection. With `failsIfLate`, it rejects if the consumer disconnects meanwhile. */
-  async function track<Result>(call: () => Promise<Result>, { failsIfLate = false } = {}): Promise<Result> {
+  /**
+   * Makes a call that can open a connection. With `failsIfLate`, it rejects if the consumer disconnects meanwhile. With
+   * `isContinued`, kafkajs follows its success with another call, which would open the connections again.
+   */
+  async function track<Result>(
+    call: () => Promise<Result>,
+    { failsIfLate = false, isContinued = false } = {},
+  ): Promise<Result> {
     const before = disconnects
     callsInProgress++
     const [outcome] = await Promise.allSettled([call()])
     callsInProgress--
     const isLate = isDisconnected && disconnects > before
-    if (isLate) void Promise.allSettled([disconnectAgain?.(), ...[...forgotten].map(broker => broker.disconnect())])
-    if (callsInProgress === 0) forgotten.clear()
+    hasLateCallEnded ||= isLate
+    // Calls share their connections, so closing those any sooner would fail another call.
+    const isLast = callsInProgress === 0 && !(isContinued && outcome.status === 'fulfilled')
+    if (isLast) await cleanUp()
     if (isLate && failsIfLate) throw disconnected()
     if (outcome.status === 'rejected') throw outcome.reason
     return outcome.value
+  }
+
+  async function cleanUp(): Promise<void> {
+    const mustClose = hasLateCallEnded && isDisconnected
+    const brokers = [...forgotten]
+    hasLateCallEnded = false
+    forgotten.clear()
+    if (!mustClose) return
+    forgottenLate = Object.values(brokerPool.brokers)
+    await Promise.allSettled([disconnectAgain?.(), ...brokers.map(broker => broker.disconnect())])
   }
 
   return {
@@ -39,8 +60,13 @@ export function closeLateConnections({
       isDisconnected = true
       disconnectAgain = disconnect
       if (callsInProgress > 0) for (const broker of Object.values(brokerPool.brokers)) forgotten.add(broker)
+      void Promise.allSettled(forgottenLate.splice(0).map(broker => broker.disconnect()))
       const closed = disconnect()
-      closing = closed.catch(() => {})
+      const end = () => {
+        if (closing === ended) closing = undefined
+      }
+      const ended = closed.then(end, end)
+      closing = ended
       return closed
     },
     connect(connect) {
@@ -48,13 +74,16 @@ export function closeLateConnections({
       return track(() => closing?.then(() => connect()) ?? connect())
     },
     addMultipleTargetTopics: (subscribe, topics) => track(() => subscribe(topics)),
+    metadata: (load, options) => track(() => load(options), { isContinued: true }),
     refreshMetadataIfNecessary: refresh => track(refresh),
     // The caller would send a request to the coordinator found, and so connect again. Throwing prevents that.
     findGroupCoordinator: (find, options) => track(() => find(options), { failsIfLate: true }),
     retrier: (retry, attempt) =>
       retry((bail, count, ms) =>
         attempt(bail, count, ms).catch(error => {
-          throw isDisconnected && callsInProgress > 0 ? disconnected() : error
+          // One retry is left, as the first attempt may have failed only because `disconnect()` closed its socket. The
+          // service may still want it: an unawaited `disconnect()` gets here after a `connect()` that follows it.
+          throw isDisconnected && callsInProgress > 0 && count > 0 ? disconnected() : error
         }),
       ),
   }
