@@ -3,13 +3,21 @@ import type { Modules, Trace } from '../driver/simulation'
 import type { DifferentialTask, Result } from '../runner/tasks'
 import { mix } from '../runtime/random'
 import { randomCalls } from './calls'
+import { randomStart } from './careless-starts'
 import { compare } from './compare'
 import { generate } from './generate'
 import { sum } from './helpers'
 import { runPhases } from './phases'
-import { type Finding, judge, type Script, show } from './script'
+import { type Finding, judge, type Script, type Scripts, show, withoutStock } from './script'
 import { scripts } from './scripts/index'
 import { Testbed } from './testbed'
+
+/**
+ * An even seed gives a careless start, and an odd one calls in any order. Nothing is expected of stock kafkajs in the
+ * latter, and some orders block its event loop.
+ */
+const callsOf = (seed: number): Scripts[string] =>
+  seed % 2 === 0 ? randomStart(seed) : withoutStock(randomCalls(seed))
 
 /** Runs the test `script` (see scripts/). Without it, `seed` gives a random order of `calls`, or a random service. */
 export async function runDifferential(task: DifferentialTask, modules: Modules, trace?: Trace): Promise<Result> {
@@ -31,9 +39,8 @@ export async function runDifferential(task: DifferentialTask, modules: Modules, 
   }
 
   if (script || calls) {
-    const play = script ? scripts[script]! : randomCalls(seed)
-    // Nothing is expected of stock kafkajs in a random order of calls, and some orders block its event loop.
-    if (script && !scripts[script]!.isWithoutStock) await run('stock', play)
+    const play = script ? scripts[script]! : callsOf(seed)
+    if (!play.isWithoutStock) await run('stock', play)
     await run('the package', play)
     if (findings.length === 0) findings.push(...judge(name, sims[0]!, sims.at(-1)!))
   } else {

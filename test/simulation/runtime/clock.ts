@@ -39,7 +39,7 @@ export class Clock {
   private readonly queue: ClockEvent[] = []
   running: Process | null = null
   hash = 0
-  readonly random: () => number
+  random: () => number
   readonly randomCost: () => number
   constructor(readonly seed: number) {
     this.random = rng(mix(seed, 1)) // the global Math.random() returns these numbers

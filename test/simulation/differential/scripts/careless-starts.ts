@@ -1,0 +1,67 @@
+// Tests of services that do not await the calls with which they start.
+import { playStart, type Start } from '../careless-starts'
+import { asStock, outcome, range } from '../helpers'
+import type { Script, Scripts } from '../script'
+import type { Setup } from '../testbed'
+
+const flawless = { unread: 0, crashes: 0, failedCalls: 0, membersLeft: 0, socketsLeft: 0 }
+const starts =
+  (start: Start, setup: Setup = {}, expected = flawless): Script =>
+  testbed =>
+    playStart(testbed(setup), start, expected)
+
+const nothingAwaited: Start['steps'] = [['connect'], ['subscribe'], ['subscribeToOther'], ['run']]
+const connectNotAwaited: Start['steps'] = [['connect'], ['subscribe', 'result'], ['run', 'result']]
+const onlyConnectFails = { ...flawless, failedCalls: 1 }
+
+export default {
+  'a service that awaits neither connect() nor subscribe() reads its records': testbed => {
+    const sim = testbed({ brokers: 3 })
+    const playing = playStart(sim, { steps: nothingAwaited }, flawless)
+    // A second seed broker would be still connecting when the first is ready.
+    sim.services[0]!.onRequest = (api, link) =>
+      api === 'ApiVersions' && link.server?.id === 2 && sim.delayResponse(link, 10)
+    return playing
+  },
+  'a service that does not await connect() has no socket left after disconnect()': starts({ steps: connectNotAwaited }),
+  'a service that awaits nothing starts with a slow brokers function': starts(
+    { steps: nothingAwaited, brokers: 'slow' },
+    { stockFails: true },
+  ),
+  'subscribe() succeeds when the brokers function fails a connect() that is not awaited': starts(
+    { steps: connectNotAwaited, brokers: 'sync', failsFirst: 'brokers' },
+    {},
+    onlyConnectFails,
+  ),
+  'run() does not crash when the brokers function fails a connect() that is not awaited': starts(
+    { steps: nothingAwaited, brokers: 'async', failsFirst: 'brokers' },
+    { stockFails: true },
+    onlyConnectFails,
+  ),
+  'connect() succeeds just after a disconnect() that is not awaited': starts(
+    { steps: [['connect', { ms: 5 }], ['disconnect'], ['connect', 'result'], ['subscribe', 'result'], ['run']] },
+    { latency: 10 },
+  ),
+  'a subscription to a pattern that is not awaited leaves no socket after disconnect()': starts(
+    { steps: [['connect'], ['subscribeToPattern'], ['disconnect']] },
+    { stockFails: true },
+  ),
+  "kafkajs' own loop leaves no socket if it was run just after a disconnect() that is not awaited": starts(
+    {
+      steps: [['disconnect'], ['connect'], ['subscribeToPattern'], ['subscribe'], ['run']],
+      fallback: 'custom-assigner',
+    },
+    { brokers: 3 },
+  ),
+
+  'two subscriptions to a missing topic both fail when the first is not awaited': async testbed => {
+    const sim = testbed()
+    const { consumer } = sim.service({ allowAutoTopicCreation: false })
+    await consumer.connect()
+    sim.check(
+      'outcomes',
+      await Promise.all(range(2).map(() => outcome(consumer.subscribe({ topic: 'missing' })))),
+      asStock,
+    )
+  },
+} satisfies Scripts
