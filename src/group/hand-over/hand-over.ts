@@ -151,18 +151,18 @@ export class HandOver {
     const askForShare = () => membership.rejoin('this member has waited for takeOverTimeoutMs')
     // The timer has fired during a round in which this member still offered to wait.
     if (isToldToWait && !this.isNew) askForShare()
+    const timedOut = () => {
+      this.isNew = false
+      if (!this.isWaiting) return
+      this.reporter.handOverTimedOut(
+        'predecessor',
+        takeOverTimeoutMs,
+        'No member of another version has stopped, so this one takes its share from the others. If the rollout waits for this member to get partitions, let it wait for status().ready instead; if it is just slow, or has a long preStop hook, raise takeOverTimeoutMs',
+      )
+      askForShare()
+    }
     if (!this.isNew) timers.clearTimeout(this.waitTimer)
-    else
-      this.waitTimer ??= timers.setTimeout(() => {
-        this.isNew = false
-        if (!this.isWaiting) return
-        this.reporter.handOverTimedOut(
-          'predecessor',
-          takeOverTimeoutMs,
-          'No member of another version has stopped, so this one takes its share from the others. If the rollout waits for this member to get partitions, let it wait for status().ready instead; if it is just slow, or has a long preStop hook, raise takeOverTimeoutMs',
-        )
-        askForShare()
-      }, takeOverTimeoutMs)
+    else this.waitTimer ??= timers.setTimeout(() => this.group.inBackground(timedOut), takeOverTimeoutMs)
   }
 
   /** Consumes on until successors have taken all partitions. Implements `Assignor.handOver()`; never rejects. */

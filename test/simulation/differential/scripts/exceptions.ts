@@ -134,7 +134,7 @@ export default {
   'exception: a logger that throws once in a rebalance does no harm': loggerThrowsInRebalance,
   'exception: a logger that keeps throwing does no harm': withoutStock(loggerKeepsThrowing),
   'exception: a topic named constructor causes a CRASH, not the end of the process': topicNamedConstructor,
-  'exception: a bug in an offset lookup is a CRASH': bugIn('Positions.update'),
+  'exception: a bug in an offset lookup is a CRASH': bugIn('Cluster.leaderOf'),
   'exception: a bug after a Fetch is a CRASH': bugIn('Events.fetchEnded'),
   'exception: a bug after a handler is a CRASH': bugIn('Commits.autoCommit'),
   'exception: a bug after a commit is a CRASH': bugIn('Events.committed'),
