@@ -21,6 +21,8 @@ export interface Setup {
   records?: number
   /** The one-way latency of the network, in ms. */
   latency?: number
+  /** The broker setting group.initial.rebalance.delay.ms. The default is 0, where Kafka's is 3000. */
+  initialDelay?: number
   /** The package's factory to use. The default is 'cooperative'. */
   assigner?: Assigner
   /** The deliberate difference that the script shows. Stock kafkajs must then miss an expectation. */
@@ -50,8 +52,8 @@ export class Testbed extends Simulation {
     readonly setup: Setup,
     { assigner, ...options }: Options,
   ) {
-    const { brokers = 1, racks, partitions = 1, records, latency = 1 } = setup
-    super({ ...options, brokers, racks, latency: [latency * 0.9, latency * 1.1] })
+    const { brokers = 1, racks, partitions = 1, records, latency = 1, initialDelay } = setup
+    super({ ...options, brokers, racks, initialDelay, latency: [latency * 0.9, latency * 1.1] })
     this.assigner = assigner
     // Turn off the network's random latency spikes. They would hit only one of two runs whose durations are compared.
     this.network.spikeProbability = 0

@@ -18,11 +18,17 @@ simulateHosts()
 
 const print = (text: string) => writeSync(1, `${text}\n`)
 
-/** Runs one task against the build of the package in the folder `module`. */
-export function execute(task: Task, module: string, trace?: Trace): Promise<Result> {
+/** Loads the build of the package in the folder `module`, and its kafkajs. */
+export function modulesOf(module: string): Modules {
   const require = createRequire(resolve(module, 'package.json'))
   const modules: Modules = { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
   watchLoops(require(resolve(module, 'dist/records/consume-loop.js')).ConsumeLoop, runningProcess)
+  return modules
+}
+
+/** Runs one task against the build of the package in the folder `module`. */
+export function execute(task: Task, module: string, trace?: Trace): Promise<Result> {
+  const modules = modulesOf(module)
   const copy = structuredClone(task)
   return 'steps' in copy ? runScenario(copy, modules, trace) : runDifferential(copy, modules, trace)
 }
