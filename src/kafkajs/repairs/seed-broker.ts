@@ -7,20 +7,14 @@ import type { Step } from '../steps'
  * is connected, which ends the consumer for good. Unless `brokers` is slow, stock kafkajs escapes that by a few
  * microtasks, which `patchPools` uses up.
  *
- * With this repair the calls take turns, so a later one finds the seed broker connected. They do not share a failure:
- * the next call then makes its own attempt, as in stock kafkajs.
+ * With this repair, concurrent calls share one creation. If that fails, those that joined it share a second one,
+ * because in stock kafkajs a failure of the `brokers` function fails only one call.
  */
-export function connectInTurn(): Step<KafkaJSCluster['brokerPool']['connect']> {
-  let last: Promise<void> | undefined
-  return connect => {
-    const turn = last?.then(connect, connect) ?? connect()
-    last = turn
-    const end = () => {
-      if (last === turn) last = undefined
-    }
-    // The caller does not wait for this, so that a call by itself takes no more microtasks than in stock kafkajs.
-    turn.then(end, end)
-    return turn
+export function shareSeedBroker(): Step<KafkaJSCluster['brokerPool']['createSeedBroker']> {
+  let creating: Promise<void> | undefined
+  return create => {
+    const share = () => (creating ??= create().finally(() => (creating = undefined)))
+    return creating ? creating.catch(share) : share()
   }
 }
 

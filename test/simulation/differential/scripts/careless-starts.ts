@@ -1,6 +1,6 @@
 // Tests of services that do not await the calls with which they start.
 import { playStart, type Start } from '../careless-starts'
-import { asStock, outcome, range } from '../helpers'
+import { asStock, atMost, outcome, range, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Setup } from '../testbed'
 
@@ -53,6 +53,16 @@ export default {
     },
     { brokers: 3 },
   ),
+
+  'subscriptions that are not awaited report an outage as soon as with stock': async testbed => {
+    const sim = testbed()
+    // Both runs get the same backoffs.
+    sim.clock.random = () => 0.5
+    void sim.outage(120_000)
+    const { consumer } = sim.service()
+    const calls = [consumer.connect(), ...range(4).map(() => consumer.subscribe({ topic: new RegExp(topic) }))]
+    sim.check('ms until all have failed', await sim.time(Promise.allSettled(calls)), atMost(1.1))
+  },
 
   'two subscriptions to a missing topic both fail when the first is not awaited': async testbed => {
     const sim = testbed()
