@@ -8,7 +8,7 @@ import type { Steps } from '../steps'
  */
 export function closeLateConnections({
   brokerPool,
-}: KafkaJSCluster): Steps<KafkaJSCluster & Pick<KafkaJSCluster['brokerPool'], 'retrier'>> {
+}: KafkaJSCluster): Steps<KafkaJSCluster & KafkaJSCluster['brokerPool']> {
   /** Counts the calls of `disconnect()`, so that a cluster call can tell whether one happened while it ran. */
   let disconnects = 0
   let isDisconnected = false
@@ -19,8 +19,6 @@ export function closeLateConnections({
   let disconnectAgain: (() => Promise<void>) | undefined
   /** The brokers kafkajs forgot at `disconnect()`. A running call may reconnect them, so they must be closed again. */
   const forgotten = new Set<KafkaJSBroker>()
-  /** Those it forgot in `cleanUp()`. Its own loop reconnects them if `run()` has overtaken the `disconnect()`. */
-  let forgottenLate: KafkaJSBroker[] = []
 
   /**
    * Makes a call that can open a connection. With `failsIfLate`, it rejects if the consumer disconnects meanwhile. With
@@ -49,9 +47,7 @@ export function closeLateConnections({
     const brokers = [...forgotten]
     hasLateCallEnded = false
     forgotten.clear()
-    if (!mustClose) return
-    forgottenLate = Object.values(brokerPool.brokers)
-    await Promise.allSettled([disconnectAgain?.(), ...brokers.map(broker => broker.disconnect())])
+    if (mustClose) await Promise.allSettled([disconnectAgain?.(), ...brokers.map(broker => broker.disconnect())])
   }
 
   return {
@@ -60,8 +56,8 @@ export function closeLateConnections({
       isDisconnected = true
       disconnectAgain = disconnect
       if (callsInProgress > 0) for (const broker of Object.values(brokerPool.brokers)) forgotten.add(broker)
-      void Promise.allSettled(forgottenLate.splice(0).map(broker => broker.disconnect()))
       const closed = disconnect()
+      // A `connect()` that waited for a finished `disconnect()` would be overtaken by the `subscribe()` after it.
       const end = () => {
         if (closing === ended) closing = undefined
       }
@@ -81,9 +77,10 @@ export function closeLateConnections({
     retrier: (retry, attempt) =>
       retry((bail, count, ms) =>
         attempt(bail, count, ms).catch(error => {
-          // One retry is left, as the first attempt may have failed only because `disconnect()` closed its socket. The
-          // service may still want it: an unawaited `disconnect()` gets here after a `connect()` that follows it.
-          throw isDisconnected && callsInProgress > 0 && count > 0 ? disconnected() : error
+          // Two retries are left: an attempt may fail only because `disconnect()` closed its socket, or because another
+          // call moved the seed broker on to a dead address. The service may still want the connection: an unawaited
+          // `disconnect()` gets here after a `connect()` that follows it.
+          throw isDisconnected && callsInProgress > 0 && count > 1 ? disconnected() : error
         }),
       ),
   }

@@ -42,6 +42,12 @@ export default {
     { steps: [['connect', { ms: 5 }], ['disconnect'], ['connect', 'result'], ['subscribe', 'result'], ['run']] },
     { latency: 10 },
   ),
+  'connect() gets past a dead address just after a disconnect() that is not awaited': starts({
+    steps: [['connect'], ['disconnect'], ['connect'], ['subscribe'], ['run']],
+    brokers: 'async',
+    failsFirst: 'address',
+    fallback: 'custom-assigner',
+  }),
   'a subscription to a pattern that is not awaited leaves no socket after disconnect()': starts(
     { steps: [['connect'], ['subscribeToPattern'], ['disconnect']] },
     { stockFails: true },
