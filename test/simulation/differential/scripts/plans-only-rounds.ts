@@ -100,6 +100,9 @@ const connectsInFailedRound: Trouble = (_, first, start) => {
   void sleep(500).then(start)
 }
 
+/** kafkajs begins its next fetch in the tick of the HEARTBEAT event. */
+const connectsAtHeartbeats: Trouble = (_, first) => first.on('HEARTBEAT', first.consumer.connect)
+
 /**
  * The store is at offset 40 of 100 in each partition, and away for the first `awayMs`. Despite the `trouble`, the pods
  * handle all records from there on, and only while they have the partition's state.
@@ -314,6 +317,9 @@ const scripts: Scripts = {
     connectsInFailedRound,
     { loadMs: 8000 },
   ),
+  'no record is skipped if the service calls connect() during a load': readsFromStoredOffsets(connectsAtHeartbeats, {
+    loadMs: 8000,
+  }),
   'no record is replayed if a JoinGroup is reset while the store is away': readsFromStoredOffsets(
     isReset('JoinGroup'),
     {
