@@ -55,8 +55,8 @@ const topicNamedConstructor: Script = async testbed => {
   sim.expect({ crashes: 1, members: 0 })
 }
 
-/** Makes the next call of a method of the build throw, such as `Commits.flush`. Returns whether that has happened. */
-function plantException({ modules }: Testbed, method: string): () => boolean {
+/** Makes the next `calls` of a method of the build throw, such as `Commits.flush`. Returns whether all have. */
+function plantException({ modules }: Testbed, method: string, calls = 1): () => boolean {
   const [className, name] = method.split('.') as [string, string]
   const loaded = Object.values(require.cache).flatMap(each => each ?? [])
   const { path: dist } = loaded.find(({ exports }) => exports === modules.plugin)!
@@ -64,7 +64,7 @@ function plantException({ modules }: Testbed, method: string): () => boolean {
   const { prototype } = file.exports[className]
   const original = prototype[name]
   const bug = () => {
-    prototype[name] = original
+    if (--calls === 0) prototype[name] = original
     throw new TypeError(`a bug in ${method}`)
   }
   prototype[name] = original.constructor.name === 'AsyncFunction' ? async () => bug() : bug
@@ -114,6 +114,19 @@ const bugInStop: Script = async testbed => {
   sim.expect({ members: 0, openSockets: 0, committed: [5] })
 }
 
+/** If the exception began another stop, a lasting one would overflow the stack. Here it lasts for two calls. */
+const bugInEachStop: Script = async testbed => {
+  const sim = testbed()
+  const service = sim.service(quick)
+  plantException(sim, 'Fetcher.close', 2)
+  for (const stops of [1, 2]) {
+    await service.start()
+    await service.consumer.disconnect()
+    sim.check(`loggedAfterStop${stops}`, service.lines.filter(({ event }) => event === 'internal-error').length, stops)
+  }
+  sim.expect({ members: 0, crashes: 0 })
+}
+
 /** kafkajs awaits nothing of what it does after a crash: it disconnects, emits CRASH, and schedules the restart. */
 const bugInCrashOfKafkaJS = (method: string) =>
   withoutStock(async testbed => {
@@ -145,6 +158,7 @@ export default {
   'exception: a bug in the watch of topics is a CRASH': bugIn('TopicWatch.watch'),
   'exception: a bug in the health check is a CRASH': bugIn('Progress.obstacleOf'),
   'exception: a bug in a stop is logged, and the member leaves': withoutStock(bugInStop),
+  'exception: a lasting bug in a stop is logged once for each stop': withoutStock(bugInEachStop),
   'exception: with plansOnly, a bug in the disconnect of a crash is logged': bugInCrashOfKafkaJS('Reporter.ended'),
   'exception: with plansOnly, a bug at the CRASH event is logged': bugInCrashOfKafkaJS('CallbackCrashes.delayRestart'),
 } satisfies Scripts
