@@ -18,7 +18,7 @@ const assumptions = {
   cluster: [
     ...['connect', 'disconnect', 'findGroupCoordinator', 'refreshMetadataIfNecessary', 'addMultipleTargetTopics'],
     ...['metadata', 'committedOffsets', 'connectionPoolBuilder.build', 'rootLogger'],
-    ...['brokerPool.createSeedBroker', 'brokerPool.retrier', 'brokerPool.createBroker'],
+    ...['brokerPool.connect', 'brokerPool.retrier', 'brokerPool.createBroker'],
     ...['brokerPool.brokers', 'brokerPool.metadata'],
   ],
   connection: [

@@ -8,7 +8,7 @@ import type { Steps } from '../steps'
  */
 export function closeLateConnections({
   brokerPool,
-}: KafkaJSCluster): Steps<KafkaJSCluster & KafkaJSCluster['brokerPool']> {
+}: KafkaJSCluster): Steps<KafkaJSCluster & Pick<KafkaJSCluster['brokerPool'], 'retrier'>> {
   /** Counts the calls of `disconnect()`, so that a cluster call can tell whether one happened while it ran. */
   let disconnects = 0
   let isDisconnected = false
@@ -77,10 +77,9 @@ export function closeLateConnections({
     retrier: (retry, attempt) =>
       retry((bail, count, ms) =>
         attempt(bail, count, ms).catch(error => {
-          // Two retries are left: an attempt may fail only because `disconnect()` closed its socket, or because another
-          // call moved the seed broker on to a dead address. The service may still want the connection: an unawaited
-          // `disconnect()` gets here after a `connect()` that follows it.
-          throw isDisconnected && callsInProgress > 0 && count > 1 ? disconnected() : error
+          // One retry is left, as the first attempt may have failed only because `disconnect()` closed its socket. The
+          // service may still want it: an unawaited `disconnect()` gets here after a `connect()` that follows it.
+          throw isDisconnected && callsInProgress > 0 && count > 0 ? disconnected() : error
         }),
       ),
   }

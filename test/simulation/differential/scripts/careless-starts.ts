@@ -48,6 +48,13 @@ export default {
     failsFirst: 'address',
     fallback: 'custom-assigner',
   }),
+  'two calls that are not awaited do not keep skipping the one address that works': testbed => {
+    const sim = testbed({ latency: 10, stockFails: true })
+    // Whether the two calls get in step depends on their backoffs.
+    sim.clock.random = () => 0.1
+    const steps: Start['steps'] = [['connect'], ['subscribeToPattern'], ['disconnect']]
+    return playStart(sim, { steps, brokers: 'async', failsFirst: 'address' }, flawless)
+  },
   'a subscription to a pattern that is not awaited leaves no socket after disconnect()': starts(
     { steps: [['connect'], ['subscribeToPattern'], ['disconnect']] },
     { stockFails: true },
