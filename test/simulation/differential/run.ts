@@ -1,7 +1,6 @@
 // A differential test: runs one service with stock kafkajs and with the package, and compares the results.
-import type { Modules, Trace } from '../driver/simulation'
+import type { Modules, Outputs } from '../driver/simulation'
 import type { DifferentialTask, Result } from '../runner/tasks'
-import { mix } from '../runtime/random'
 import { randomCalls } from './calls'
 import { randomStart } from './careless-starts'
 import { compare } from './compare'
@@ -19,19 +18,26 @@ import { Testbed } from './testbed'
 const callsOf = (seed: number): Scripts[string] =>
   seed % 2 === 0 ? randomStart(seed) : withoutStock(randomCalls(seed))
 
+interface Options extends Outputs {
+  /** Runs only the package's side, of which the transcript is, and does not judge it. */
+  onlyTranscript?: boolean
+}
+
 /** Runs the test `script` (see scripts/). Without it, `seed` gives a random order of `calls`, or a random service. */
-export async function runDifferential(task: DifferentialTask, modules: Modules, trace?: Trace): Promise<Result> {
+export async function runDifferential(task: DifferentialTask, modules: Modules, options: Options): Promise<Result> {
   const { seed, script, calls } = task
+  const { trace, entries, onlyTranscript } = options
   const name = script ?? (calls ? 'the order of calls' : 'the service')
   const sims: Testbed[] = []
   const findings: Finding[] = []
 
-  /** Resolves to undefined if `play` fails. */
+  /** Resolves to undefined if `play` fails or is left out. */
   async function run<Outcome>(side: 'stock' | 'the package', play: Script<Outcome>) {
+    if (side === 'stock' && onlyTranscript) return undefined
     trace?.(`---- ${side}`)
     const playing = play((setup = {}) => {
       const assigner = side === 'stock' ? side : (setup.assigner ?? 'cooperative')
-      sims.push(new Testbed(setup, { seed, assigner, modules, trace }))
+      sims.push(new Testbed(setup, { seed, assigner, modules, trace, entries: side === 'stock' ? undefined : entries }))
       return sims.at(-1)!
     })
     const fail = (error: Error) => void findings.push({ kind: `${name} fails with ${side}`, text: `${error.stack}` })
@@ -42,7 +48,7 @@ export async function runDifferential(task: DifferentialTask, modules: Modules, 
     const play = script ? scripts[script]! : callsOf(seed)
     if (!play.isWithoutStock) await run('stock', play)
     await run('the package', play)
-    if (findings.length === 0) findings.push(...judge(name, sims[0]!, sims.at(-1)!))
+    if (findings.length === 0 && !onlyTranscript) findings.push(...judge(name, sims[0]!, sims.at(-1)!))
   } else {
     const spec = generate(seed)
     trace?.(JSON.stringify(spec))
@@ -56,7 +62,6 @@ export async function runDifferential(task: DifferentialTask, modules: Modules, 
     violations: findings.filter(({ allowedAs }) => !allowedAs),
     allowed: [...new Set(findings.flatMap(({ allowedAs }) => allowedAs ?? []))],
     excuses: sims.at(-1)!.recorder.excuses,
-    hash: mix(sims[0]!.clock.hash, sims.at(-1)!.clock.hash),
     hours: sum(sims.map(sim => sim.now)) / 3.6e6,
     events: sum(sims.map(sim => sim.clock.events)),
     records: sum(sims.flatMap(sim => sim.emitted('END_BATCH_PROCESS').map(({ batchSize }) => batchSize))),

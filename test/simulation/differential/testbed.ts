@@ -32,7 +32,7 @@ export interface Setup {
   /** The checker judges the package's run. These are the rules that the service itself breaks, each with the reason. */
   breaks?: { [Rule in Violation['rule']]?: string }
 }
-type Options = Pick<SimulationOptions, 'seed' | 'modules' | 'trace'> & { assigner: Assigner }
+type Options = Pick<SimulationOptions, 'seed' | 'modules' | 'trace' | 'entries'> & { assigner: Assigner }
 
 /** What `expect()` takes: testbed properties that are numbers or lists of numbers, and the length of `handled`. */
 export type Expectations = {
@@ -64,6 +64,11 @@ export class Testbed extends Simulation {
 
   /** Notes a measurement for `judge()`. If `expected` is a value, stock kafkajs must normally measure that too. */
   check(figure: string, value: unknown, expected: Expected) {
+    this.transcript?.note(`the script measures ${figure}:`, value)
+    this.checkInternal(figure, value, expected)
+  }
+  /** Like `check()`, for a figure that no service can see. A refactoring may change it, so `--compare` ignores it. */
+  checkInternal(figure: string, value: unknown, expected: Expected) {
     this.figures[figure] = value
     this.expected.set(figure, expected)
   }
@@ -212,6 +217,7 @@ export class Testbed extends Simulation {
     script.then(() => (hasFinished = true), fail)
     await this.clock.runUntil(2 * 3_600_000, () => hasFinished || failure).catch(fail)
     process.off('unhandledRejection', fail)
+    this.transcript?.note('the script ends', { hasFinished, failure })
     if (failure || !hasFinished) throw failure ?? new Error('the script has not finished after two virtual hours')
     return script
   }

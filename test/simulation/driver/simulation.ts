@@ -6,17 +6,24 @@ import { Coordinator } from '../kafka/coordinator'
 import { Clock } from '../runtime/clock'
 import { Network } from '../runtime/network'
 import { createRandom, mix } from '../runtime/random'
+import { type Entry, Transcript } from '../runtime/transcript'
 import { Recorder } from './recorder'
 
 /** kafkajs, and the build of the package that is under test. */
 export type Modules = { kafkajs: typeof kafkajs; plugin: typeof plugin }
-export type Trace = (line: string) => void
+type Trace = (line: string) => void
 
-export interface SimulationOptions {
-  seed: number
-  modules: Modules
+/** Where a run tells what happens in it. */
+export interface Outputs {
   /** Is called with each line of the simulation's log. */
   trace?: Trace | undefined
+  /** Is filled with the run's transcript. Without it, none is made. */
+  entries?: Entry[] | undefined
+}
+
+export interface SimulationOptions extends Outputs {
+  seed: number
+  modules: Modules
   /** The one-way network latency in ms. */
   latency: readonly [min: number, max: number]
   brokers: number
@@ -37,6 +44,7 @@ export class Simulation {
   readonly seed: number
   readonly modules: Modules
   readonly trace: Trace | undefined
+  readonly transcript: Transcript | undefined
   readonly clock: Clock
   readonly network: Network
   readonly group: Coordinator
@@ -45,14 +53,15 @@ export class Simulation {
   /** One entry for each eachMessage of `Service.run()` that has completed. */
   readonly handled: Handled[] = []
 
-  constructor({ seed, modules, trace, latency, initialDelay = 0, ...size }: SimulationOptions) {
+  constructor({ seed, modules, trace, entries, latency, initialDelay = 0, ...size }: SimulationOptions) {
     const clock = new Clock(seed)
     const log = (text: string) => this.log(text)
     this.seed = seed
     this.modules = modules
     this.trace = trace
+    this.transcript = entries && new Transcript(clock, entries)
     this.clock = clock
-    this.network = new Network(clock, createRandom(mix(seed, 4)), latency)
+    this.network = new Network(clock, createRandom(mix(seed, 4)), latency, this.transcript)
     this.group = new Coordinator({ clock, random: createRandom(mix(seed, 5)), log, initialDelay })
     this.cluster = new Cluster(clock, createRandom(mix(seed, 6)), this.network, this.group, log, size)
     for (const broker of this.cluster.brokers) broker.accept = link => connect(this.cluster, broker, link)
@@ -60,10 +69,6 @@ export class Simulation {
   }
 
   log(text: string) {
-    const { clock } = this
-    // Mix the line into a hash of the whole run; every seventh character is enough, and is faster. runner/worker.ts
-    // runs some seeds twice and compares the two hashes, to check that the simulation is deterministic.
-    for (let i = 0; i < text.length; i += 7) clock.hash = mix(clock.hash, text.charCodeAt(i))
-    this.trace?.(`${(clock.now / 1000).toFixed(4).padStart(9)} ${text}`)
+    this.trace?.(`${(this.clock.now / 1000).toFixed(4).padStart(9)} ${text}`)
   }
 }

@@ -8,6 +8,13 @@ import { handlers } from './requests'
 const requestHeader = { key: int16, version: int16, correlationId: int32, clientId: string, body: raw }
 const apis = Object.entries(requests).map(([name, api]) => ({ ...api, name: name as ApiName }))
 
+export function decodeRequest(frame: Buffer) {
+  const { key, version, correlationId, clientId, body } = decode(requestHeader, frame.subarray(4))
+  const api = apis.find(api => api.key === key && api.version === version)
+  if (!api) throw new Error(`the simulated broker has no API ${key} in version ${version}`)
+  return { api, correlationId, clientId, request: decode(api.schema, body) }
+}
+
 /** The broker's end of a connection. As in Kafka, a request is read only after the previous one has its response. */
 export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
   // kafkajs writes each request at once, and the network does not split it. null stands for the end of the stream.
@@ -30,16 +37,14 @@ export function connect(cluster: Cluster, broker: Broker, link: Link): Peer {
 
   function handle({ bytes, sentAt }: Written) {
     busy = true
-    const { key, version, correlationId: id, clientId, body } = decode(requestHeader, bytes.subarray(4))
-    const api = apis.find(api => api.key === key && api.version === version)
-    if (!api) throw new Error(`the simulated broker has no API ${key} in version ${version}`)
+    const { api, correlationId: id, clientId, request } = decodeRequest(bytes)
     const log = (text: string, error?: number) => {
       const result = error === undefined ? '' : ` = ${errorName(error)}`
       cluster.log(`b${broker.id} < ${link.process.name} ${api.name} ${text}${result}`)
     }
     const loss = link.process.lossOf?.(api.name)
     if (loss?.what === 'request') return link.lose(loss)
-    const exchange = { api: api.name, link, sentAt, request: decode(api.schema, body) } as Exchange
+    const exchange = { api: api.name, link, sentAt, request } as Exchange
     const respond = (response: object) => {
       busy = false
       cluster.onExchange?.({ ...exchange, response } as Exchange)

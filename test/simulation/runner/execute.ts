@@ -6,9 +6,10 @@ import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { runDifferential } from '../differential/run'
 import { watchLoops } from '../driver/leftovers'
-import type { Modules, Trace } from '../driver/simulation'
+import type { Modules, Outputs } from '../driver/simulation'
 import { runningProcess } from '../runtime/clock'
 import { simulateHosts } from '../runtime/host'
+import type { Entry } from '../runtime/transcript'
 import { Config } from '../scenarios/harness/config'
 import { runScenario } from '../scenarios/harness/run'
 import { type Scenario, toFile } from '../scenarios/harness/scenario'
@@ -21,16 +22,24 @@ const print = (text: string) => writeSync(1, `${text}\n`)
 /** Loads the build of the package in the folder `module`, and its kafkajs. */
 export function modulesOf(module: string): Modules {
   const require = createRequire(resolve(module, 'package.json'))
-  const modules: Modules = { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
-  watchLoops(require(resolve(module, 'dist/records/consume-loop.js')).ConsumeLoop, runningProcess)
-  return modules
+  return { kafkajs: require('kafkajs'), plugin: require(resolve(module)) }
 }
 
 /** Runs one task against the build of the package in the folder `module`. */
-export function execute(task: Task, module: string, trace?: Trace): Promise<Result> {
+export function execute(task: Task, module: string, outputs: Outputs = {}): Promise<Result> {
   const modules = modulesOf(module)
+  watchLoops(require(resolve(module, 'dist/records/consume-loop.js')).ConsumeLoop, runningProcess)
   const copy = structuredClone(task)
-  return 'steps' in copy ? runScenario(copy, modules, trace) : runDifferential(copy, modules, trace)
+  return 'steps' in copy ? runScenario(copy, modules, outputs) : runDifferential(copy, modules, outputs)
+}
+
+/** Runs a task only for its transcript. That needs nothing but the exports of the build, whose files may be others. */
+export async function transcribe(task: Task, module: string): Promise<Entry[]> {
+  const entries: Entry[] = []
+  const copy = structuredClone(task)
+  if ('steps' in copy) await runScenario(copy, modulesOf(module), { entries })
+  else await runDifferential(copy, modulesOf(module), { entries, onlyTranscript: true })
+  return entries
 }
 
 /** Prints everything that happens in a run. Returns whether there was a violation. */
@@ -42,8 +51,8 @@ export async function trace(task: Task, module: string) {
       const { clientId, what, state } = message as Record<string, string>
       print(`${' '.repeat(9)} ${clientId} ${what}: ${state}`)
     })
-  const { violations, hash, excuses } = await execute(task, module, print)
-  print(`seed ${task.seed} hash ${hash.toString(16)}, excuses ${JSON.stringify(excuses)}`)
+  const { violations, excuses } = await execute(task, module, { trace: print })
+  print(`seed ${task.seed}, excuses ${JSON.stringify(excuses)}`)
   for (const { kind, text } of violations) print(`${kind}: ${text}`)
   return violations.length > 0
 }

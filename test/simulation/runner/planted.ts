@@ -3,8 +3,14 @@ import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { join } from 'node:path'
 import { root } from '../../support/root'
 
-/** Each bug replaces the one match of a pattern in the built files, and has to cause a violation of that `kind`. */
-export const plantedBugs: Record<string, { pattern: RegExp; replacement: string; kind: string }> = {
+/** Replaces the one match of a pattern in the built files. */
+export interface Edit {
+  pattern: RegExp
+  replacement: string
+}
+
+/** Each bug has to cause a violation of that `kind`. */
+export const plantedBugs: Record<string, Edit & { kind: string }> = {
   'the session is ignored': {
     pattern: /get hasLease\(\) \{/,
     replacement: '$& return true;',
@@ -43,8 +49,7 @@ export const plantedBugs: Record<string, { pattern: RegExp; replacement: string;
 }
 
 /** Copies the build in the folder `module`, plants the bug, and returns the copy's folder. */
-export function plant(bug: string, module: string) {
-  const { pattern, replacement } = plantedBugs[bug]!
+export function plant(bug: string, module: string, { pattern, replacement }: Edit = plantedBugs[bug]!) {
   const folder = join(root, 'build/planted', bug.replace(/\W+/g, '-'))
   rmSync(folder, { recursive: true, force: true })
   for (const name of ['dist', 'package.json']) cpSync(join(module, name), join(folder, name), { recursive: true })

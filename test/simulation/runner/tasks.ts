@@ -5,14 +5,23 @@ import { scripts } from '../differential/scripts/index'
 import type { Scenario } from '../scenarios/harness/scenario'
 
 export type DifferentialTask = { name: string; seed: number; script?: string; calls?: true }
-/** A task that runs `twice` must give the same hash both times. */
+/** A task that runs `twice` must give the same transcript and number of events both times. */
 export type Task = (Scenario | DifferentialTask) & { twice?: boolean }
+
+/** What a worker process is sent. */
+export interface Request {
+  task: Task
+  /** The folder of the package under test. */
+  module: string
+  /** The folder of a build to compare it with. */
+  otherModule?: string | undefined
+}
 
 export interface Result {
   /** The broken guarantees. `at` is a virtual time. */
   violations: { kind: string; text: string; at?: number }[]
-  /** A hash of all that happened. */
-  hash: number
+  /** The first difference from the run with the other build, or null. Is missing if the two were not compared. */
+  difference?: string | null
   hours: number
   events: number
   records: number

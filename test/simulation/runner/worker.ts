@@ -1,8 +1,10 @@
 // A worker process: runs the tasks that pool.ts sends, one at a time.
 import { Worker } from 'node:worker_threads'
 import { progress } from '../runtime/clock'
-import { execute } from './execute'
-import type { Task } from './tasks'
+import type { Entry } from '../runtime/transcript'
+import { firstDifference } from './difference'
+import { execute, transcribe } from './execute'
+import type { Request } from './tasks'
 
 // A watchdog thread kills this process when one event has used 10 s of CPU time, a sign of an endless loop. It
 // sends SIGTERM if the event is a stock kafkajs consumer's, otherwise SIGKILL. The signal tells pool.ts who is to
@@ -18,9 +20,16 @@ setInterval(() => {
 }, 1000)`
 new Worker(watchdog, { eval: true, workerData: progress }).unref()
 
-process.on('message', async ({ task, module }: { task: Task; module: string }) => {
-  const result = await execute(task, module)
-  const { hash } = task.twice ? await execute(task, module) : result
-  if (hash !== result.hash) result.violations.push({ kind: 'not deterministic', text: `${result.hash} and ${hash}` })
+process.on('message', async ({ task, module, otherModule }: Request) => {
+  const entries: Entry[] = []
+  const result = await execute(task, module, task.twice || otherModule ? { entries } : {})
+  if (task.twice) {
+    const again: Entry[] = []
+    const { events } = await execute(task, module, { entries: again })
+    const difference = firstDifference(entries, again)
+    const text = `${result.events} and ${events} events\n${difference ?? ''}`
+    if (difference || events !== result.events) result.violations.push({ kind: 'not deterministic', text })
+  }
+  if (otherModule) result.difference = firstDifference(entries, await transcribe(task, otherModule))
   process.send?.(result)
 })

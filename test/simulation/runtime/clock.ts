@@ -38,7 +38,6 @@ export class Clock {
   /** Sorted with the next event last. */
   private readonly queue: ClockEvent[] = []
   running: Process | null = null
-  hash = 0
   random: () => number
   readonly randomCost: () => number
   constructor(readonly seed: number) {
@@ -104,7 +103,6 @@ export class Clock {
     if (process && !process.admits(event)) return true
     this.events++
     progress[0]!++
-    this.hash = mix(this.hash, event.time * 1000 + (process ? process.id : 0))
     this.dispatch(event, process)
     drainMicrotasks()
     return true

@@ -3,6 +3,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { EventEmitter } from 'node:events'
 import type { Clock, Process } from './clock'
 import type { Random } from './random'
+import type { Transcript } from './transcript'
 
 let ids = 0
 
@@ -55,6 +56,7 @@ export class Network {
     readonly clock: Clock,
     readonly random: Random,
     public latency: readonly [min: number, max: number],
+    readonly transcript: Transcript | undefined,
   ) {
     ids = 1_000_000
   }
@@ -115,6 +117,7 @@ export class Link {
   ) {
     this.socket = new Socket(this)
     network.links.add(this)
+    this.note('opens')
     if (onConnect) this.socket.once('connect', onConnect)
     this.toServer(() => {
       // A broker whose host is down never completes the TCP handshake. For a frozen broker the kernel still completes
@@ -126,6 +129,14 @@ export class Link {
       this.peer = server.accept(this)
       this.toClient(() => this.socket.connected())
     })
+  }
+
+  get name() {
+    return `${this.process.name} socket ${this.id} to b${this.server?.id}`
+  }
+  /** Notes what happens at the client's end. */
+  note(what: string, ...values: unknown[]) {
+    this.network.transcript?.note(`${this.name} ${what}`, ...values)
   }
 
   private send(direction: 0 | 1, process: Process | null, run: () => void) {
@@ -176,6 +187,7 @@ class Socket extends EventEmitter {
 
   connected() {
     if (this.destroyed) return
+    this.link.note('is connected')
     this.connecting = false
     this.emit('connect')
     for (const send of this.waiting.splice(0)) send()
@@ -185,6 +197,7 @@ class Socket extends EventEmitter {
     else send()
   }
   receive(bytes: Buffer) {
+    this.link.note('receives', bytes)
     this.bytesRead += bytes.length
     if (!this.destroyed) this.emit('data', bytes)
   }
@@ -201,6 +214,7 @@ class Socket extends EventEmitter {
   }
   close() {
     if (this.destroyed) return
+    this.link.note('is closed')
     this.destroyed = true
     this.link.network.links.delete(this.link)
     setImmediate(() => this.emit('close', false))
@@ -212,12 +226,16 @@ class Socket extends EventEmitter {
       queueMicrotask(() => this.fail('ERR_STREAM_WRITE_AFTER_END'))
       return false
     }
+    this.link.network.transcript?.noteRequest(`${this.link.name} sends`, bytes)
     const sentAt = this.link.network.clock.now
     this.whenOpen(() => this.link.toServer(() => this.link.peer?.receive({ bytes, sentAt })))
     return true
   }
   end() {
-    if (!this.destroyed && !this.ended) this.whenOpen(() => this.link.toServer(() => this.link.peer?.receive(null)))
+    if (!this.destroyed && !this.ended) {
+      this.link.note('ends')
+      this.whenOpen(() => this.link.toServer(() => this.link.peer?.receive(null)))
+    }
     this.ended = true
     return this
   }

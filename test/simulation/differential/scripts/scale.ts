@@ -44,7 +44,7 @@ function costsTheSame(usage: Usage): Script {
     const few = await callsPerPartition(sim, usage, 2)
     const many = await callsPerPartition(sim, usage, 25)
     // The partitions grow twelvefold. The second group also reads for longer, and each heartbeat looks at them all.
-    sim.check('growth', many / few, below(2))
+    sim.checkInternal('growth', many / few, below(2))
   }
 }
 

@@ -3,7 +3,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { RebalanceReport } from '../../../../src'
 import { Callbacks } from '../../driver/callbacks'
 import { leftoversOf } from '../../driver/leftovers'
-import type { Modules, Trace } from '../../driver/simulation'
+import type { Modules, Outputs } from '../../driver/simulation'
 import type { Exchange } from '../../kafka/cluster'
 import { Assignments } from './assignments'
 import { Deploys } from './deploy'
@@ -198,12 +198,13 @@ class GroupSimulation extends World<Pod> {
   }
 }
 
-/** Runs a scenario and returns its violations and statistics. The optional function `trace` receives each log line. */
-export async function runScenario(scenario: Scenario, modules: Modules, trace?: Trace) {
-  const sim = new GroupSimulation(scenario, modules, trace)
+/** Runs a scenario and returns its violations and statistics. */
+export async function runScenario(scenario: Scenario, modules: Modules, outputs: Outputs) {
+  const sim = new GroupSimulation(scenario, modules, outputs)
   const { clock, violations, recorder, channels } = sim
   const onRejection = (error: Error | undefined) => {
     const who = clock.running?.name ?? 'the simulation'
+    sim.transcript?.note(`${who} unhandled rejection`, error)
     sim.quote(`${who} unhandled rejection: ${error?.stack ?? error}`)
     sim.fail('unhandled rejection', `${who}: ${error}`, { member: sim.named(who) })
   }
@@ -219,7 +220,6 @@ export async function runScenario(scenario: Scenario, modules: Modules, trace?: 
   const totals = { records: recorder.count, events: clock.events, hours: clock.now / 3.6e6 }
   return {
     violations,
-    hash: clock.hash,
     removals: sim.restarts.removals,
     moves: sim.moves.total,
     excuses: recorder.excuses,

@@ -2,7 +2,7 @@
 
 import type { Excuse } from '../../../support/excuses'
 import { Intervals } from '../../driver/intervals'
-import { type Modules, Simulation, type Trace } from '../../driver/simulation'
+import { type Modules, type Outputs, Simulation } from '../../driver/simulation'
 import { partitionsOf } from '../../kafka/protocol'
 import { createRandom, mix, type Random } from '../../runtime/random'
 import type { Config, Milestone, Setup } from './config'
@@ -39,8 +39,8 @@ export class World<Pod extends Member = Member> extends Simulation {
   private readonly random: Random
   private readonly withProducer = new WeakSet<object>()
 
-  constructor({ seed, config, reaches = [] }: Setup, modules: Modules, trace: Trace | undefined) {
-    super({ ...config, seed, modules, trace })
+  constructor({ seed, config, reaches = [] }: Setup, modules: Modules, outputs: Outputs) {
+    super({ ...config, seed, modules, ...outputs })
     this.config = config
     this.group.issuesIds = config.issuesIds
     this.cluster.minSessionTimeout = config.minSessionTimeout
@@ -72,6 +72,7 @@ export class World<Pod extends Member = Member> extends Simulation {
   /** Logs a fact: what a broker or a step has done, or a message on one of the package's diagnostics channels. */
   override log(text: string) {
     super.log(text)
+    this.transcript?.note(text)
     for (const trigger of this.triggers) if (text.match(trigger.pattern) && this.triggers.delete(trigger)) trigger.run()
     const [next] = this.unreached
     const [pattern, by = Infinity] = typeof next === 'string' ? [next] : (next ?? [])
