@@ -26,6 +26,16 @@ test('autoCommitThreshold counts the uncommitted offsets of all partitions that 
   expect([isDueAt(b, 20n), isDueAt(a, 8n)]).toEqual([false, true])
 })
 
+test("a partition whose seek is being looked up does not hold back the others' autoCommitThreshold", () => {
+  const { commits, seeks, a, b } = fakeRun({ autoCommit: false, autoCommitThreshold: 5 })
+  a.committed = 100n
+  commits.resolve(a, 101n)
+  seeks.request(a.name, -2n)
+  seeks.update(a)
+  commits.resolve(b, 5n)
+  expect(commits.isDue).toBe(true)
+})
+
 test('autoCommitInterval counts from the last commit, automatic or manual', async () => {
   const fake = fakeRun({ autoCommitInterval: overdueMs })
   for (const restart of [() => fake.commits.autoCommit(), () => commit(fake, 1), () => {}]) {
