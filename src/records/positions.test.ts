@@ -105,17 +105,25 @@ test.each<[string, (setting: Setting) => unknown, number]>([
 })
 
 test.each([
-  [kafkaError(6), 2, 0],
-  [kafkaError(6), 1, 1e9],
-  [null, 2, 1e9],
-])('a new leader ends only a back-off that a failed request has caused (%#)', (error, leader, retryAt) => {
+  [2, 0],
+  [1, 1e9],
+])('a new leader ends the back-off that a failed request has caused (%#)', (leader, retryAt) => {
   const { a, update, leaders } = start(null)
   update()
   a.retryAt = 1e9
-  a.backoff.error = error
   leaders.fill(leader)
   update()
   expect([a.retryAt, a.lookup]).toEqual([retryAt, leader === 2 ? 'bounds' : null])
+})
+
+test('a new leader does not end the wait for a seek, even after a failed request', () => {
+  const { a, update, leaders, retries, requests } = start(null)
+  update()
+  retries.requestFailed(a, kafkaError(6))
+  Object.assign(a, { lookup: 'rewind', awaitsSeekUntil: 1e9 })
+  leaders.fill(2)
+  update()
+  expect([a.lookupDueAt, requests]).toEqual([1e9, []])
 })
 
 test('the response of a former leader is ignored, and so is one that a seek has overtaken', async () => {

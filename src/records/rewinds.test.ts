@@ -35,7 +35,7 @@ test.each<[string, Options, ((fake: FakeRun) => unknown)[], number, string | nul
   const fake = start(options)
   for (const [i, step] of steps.entries()) setTimeout(() => step(fake), 25 + 20 * i)
   expectSoonAfter(await durationOf(fake.rewinds.around(async () => {})), ms)
-  expect([fake.a.lookup, fake.b.lookup, fake.a.retryAt]).toEqual([lookup, null, 0])
+  expect([fake.a.lookup, fake.b.lookup, fake.a.lookupDueAt]).toEqual([lookup, null, 0])
 })
 
 test.each<[((fake: FakeRun) => unknown)[], number]>([
@@ -57,7 +57,7 @@ test.each([
   seeks.wasCalled = wasCalled
   a.committed = BigInt(committed)
   const [startedAt, ms] = [now(), await durationOf(rewinds.around(async () => {}))]
-  expect([a.retryAt, a.buffer.fetchOffset]).toEqual([waits ? startedAt + ms + ownOffsetMs : 0, 5n])
+  expect([a.lookupDueAt, a.buffer.fetchOffset]).toEqual([waits ? startedAt + ms + ownOffsetMs : 0, 5n])
 })
 
 test('uncommittedOffsets() lists a partition that is to be rewound only during the REBALANCING event', async () => {

@@ -2,7 +2,7 @@
 import type { Batch } from 'kafkajs'
 import type { EachMessage, RunOptions, Service, ServiceOptions } from '../../driver/service'
 import { after, asStock, at, atMost, joinsInTraffic, oneByOne, quick, range, sleep, topic } from '../helpers'
-import type { Script, Scripts } from '../script'
+import { type Script, type Scripts, withoutStock } from '../script'
 
 const patient = { ...quick, sessionTimeout: 30_000 }
 
@@ -133,6 +133,30 @@ function neverCommits(ms: number, options?: ServiceOptions): Script {
     await sleep(10_000)
     sim.expect({ handled: 20 })
   }
+}
+
+/**
+ * A service keeps its offsets in a store, and its GROUP_JOIN listener needs 1.5 s to seek to them. Its partitions' leader
+ * fails just before a rebalance, and another broker takes over while the listener is at work.
+ */
+const leaderFailsBeforeSeek: Script = async testbed => {
+  const sim = testbed({ brokers: 2, partitions: 4 })
+  for (const partition of sim.cluster.partitions) sim.cluster.moveLeader(partition, 2)
+  await sleep(500)
+  const stored = [0, 0, 0, 0]
+  const service = sim.service(quick).on('GROUP_JOIN', async () => {
+    await sleep(1500)
+    for (const id of service.assigned) service.consumer.seek(at(stored[id]!, id))
+  })
+  await service.start({ autoCommit: false, eachMessage: each => (stored[each.partition] = Number(after(each).offset)) })
+  await sleep(3000)
+  // The other partitions need no rewind, so their failing fetches make the member look for a new leader.
+  sim.send(0, 50)
+  await sleep(3000)
+  sim.cluster.stop(2, { failOverMs: 600 })
+  await sim.start({ autoCommit: false, eachBatch() {} }, quick)
+  await sleep(10_000)
+  sim.expect({ duplicates: 0, unhandled: 0 })
 }
 
 export default {
@@ -290,4 +314,6 @@ export default {
     await sleep(3000)
     sim.check('early', early, 0)
   },
+
+  'a change of leader repeats no records while a listener is about to seek': withoutStock(leaderFailsBeforeSeek),
 } satisfies Scripts
