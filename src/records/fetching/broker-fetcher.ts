@@ -1,0 +1,303 @@
+import { retriableError, typeOf } from '../../cluster/failures'
+import {
+  type Address,
+  byName,
+  byTopic,
+  type Connection,
+  errorOf,
+  type FetchedPartition,
+  isolationLevels,
+} from '../../cluster/requests'
+import { now, whileOverdue } from '../../timing'
+import type { Retries } from '../retries'
+import type { PartitionState, RunState } from '../state'
+import { fetchBudget } from './fetch-budget'
+import { FetchEvents } from './fetch-events'
+
+/**
+ * While all workers are busy, partitions without a backlog are fetched no sooner than this long after the broker's
+ * previous response. No worker could take their records anyway, and the delay makes the batches larger.
+ */
+export const lingerMs = 100
+/**
+ * The bounds of `maxWaitTime` in a short poll, which is a Fetch that must return soon (see `BrokerFetcher`). The wait
+ * starts at `minMs`, doubles with each empty response up to `maxMs`, and returns to `minMs` when records arrive.
+ */
+export const shortWait = { minMs: 10, maxMs: 200 }
+/** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
+export const overdueMs = 500
+/** A broker's timer may end a Fetch's wait this much too soon. */
+export const timerErrorMs = 2
+
+/** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if any. */
+interface FetchConnection {
+  readonly connection: Connection
+  inFlight: ReadonlyMap<PartitionState, bigint> | null
+}
+
+const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
+  inFlight?.get(state) === state.buffer.fetchOffset
+
+/** Whether a response lets the fetch offset advance. A batch that ends before `offset` does so only within the log. */
+const advances = (fetched: FetchedPartition | undefined, offset: bigint) =>
+  fetched !== undefined && fetched.records.length > 0 && (fetched.nextOffset > offset || offset < fetched.highWatermark)
+
+/** Which partitions of one broker can be fetched at this moment, and with which size limits. */
+interface Demand {
+  /** The partitions to read: those with a known fetch offset that are not paused, revoked or backing off. */
+  readonly wanted: readonly PartitionState[]
+  /** The partitions in `wanted` for which there is room (`fetchBudget`). */
+  readonly fetchable: readonly PartitionState[]
+  /** Whether the buffers have no room for prefetching. */
+  readonly isFull: boolean
+  /** Whether the start offsets of further partitions are being looked up. */
+  readonly isStarting: boolean
+  readonly size: { minBytes: number; maxBytes: number }
+}
+
+/**
+ * Fetches from one broker, over two connections. The main connection sends long polls: Fetch requests that wait at the
+ * broker for up to the consumer's `maxWaitTimeInMs`. A waiting Fetch can be neither changed nor cancelled, and
+ * meanwhile other partitions may become fetchable, through an assignment, `resume()`, `seek()`, or new room in their
+ * buffer. The second connection fetches those partitions with short polls: Fetch requests with a short `maxWaitTime`.
+ */
+export class BrokerFetcher {
+  private readonly main: FetchConnection
+  private readonly second: FetchConnection
+  private readonly events: FetchEvents
+  private shortWaitMs = shortWait.minMs
+  private respondedAt = 0
+  /**
+   * When `shortPoll()` first skipped a partition, which now waits for the next long poll; null if none. `longPoll()`
+   * subtracts the elapsed time from its own wait, so the partition waits at most `maxWaitTimeInMs` in all.
+   */
+  private leftOutAt: number | null = null
+  /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last one succeeded. */
+  private retryAt = 0
+  /** How many responses in a row have come early and empty, and until when no Fetch is sent for that reason. */
+  private early = { count: 0, pausedUntil: 0 }
+  private isClosed = false
+
+  constructor(
+    readonly address: Address,
+    private readonly run: RunState,
+    private readonly retries: Retries,
+  ) {
+    this.main = { connection: run.cluster.connect(address), inFlight: null }
+    this.second = { connection: run.cluster.connect(address), inFlight: null }
+    this.events = new FetchEvents(address.nodeId, run)
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.main.connection.close()
+    this.second.connection.close()
+    this.events.ended()
+  }
+
+  update(states: readonly PartitionState[]): void {
+    const demand = this.canSend && this.demandOf(states)
+    if (demand && this.main.inFlight) this.shortPoll(demand)
+    else if (demand) this.longPoll(demand)
+    this.events.update(states, this.main.inFlight !== null)
+  }
+
+  private get canSend(): boolean {
+    if (this.main.inFlight && this.second.inFlight) return false
+    return this.run.isDueOrWake(Math.max(this.retryAt, this.early.pausedUntil))
+  }
+
+  /** Whether the partition has no records, and no Fetch asks for any although one could be sent. */
+  isStarved(state: PartitionState): boolean {
+    const { buffer, lookup, retryAt } = state
+    if (!buffer.isEmpty || isInFlight(this.main, state) || isInFlight(this.second, state)) return false
+    if (this.leftOutAt !== null && !buffer.mayHaveBacklog) return false
+    return this.canSend && !lookup && !this.isSuspended(state) && this.run.isDueOrWake(retryAt)
+  }
+
+  /** Determines which of this broker's partitions can be fetched now. Returns null if no Fetch should be sent yet. */
+  private demandOf(states: readonly PartitionState[]): Demand | null {
+    const { service, idleWorkers, turns } = this.run
+    const { minBytes } = service.fetch
+    const running = states.filter(state => !this.isSuspended(state))
+    const wanted = running.filter(({ lookup, retryAt }) => !lookup && this.run.isDueOrWake(retryAt))
+    // The start offsets of these partitions are being looked up, so they will be added to `wanted` shortly.
+    const starting = running.filter(({ lookup, lookupDueAt, name }) => lookup && lookupDueAt === 0 && !turns.has(name))
+    const { expectedBytes } = this
+    const { fetchable, maxBytes, isFull } = fetchBudget(service, { states, wanted, expectedBytes, idleWorkers })
+    if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
+    // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is
+    // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So await the lookup.
+    if (minBytes > 1 && starting.some(({ lookup }) => lookup === 'earliest')) return null
+    const isStarting = starting.length > 0
+    // Lower `minBytes` to 1 while any partition has a backlog, or may have one once its start offset is known. Stock
+    // kafkajs fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch
+    // may leave out the partition with the backlog, and the others would then wait longer than with stock kafkajs.
+    const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
+    const size = { maxBytes, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes }
+    return { wanted, fetchable, isFull, isStarting, size }
+  }
+
+  /** Sends a Fetch on the main connection. It normally waits at the broker up to the consumer's `maxWaitTimeInMs`. */
+  private longPoll({ wanted, fetchable, isStarting, size }: Demand): void {
+    const { main, second } = this
+    const { maxWaitTime, minBytes } = this.run.service.fetch
+    // If a short poll is fetching a partition that may have a backlog, leave it out, or its records would come twice.
+    // Keep the short poll's other partitions in, so that they are still being fetched after it has returned.
+    const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
+    if (!this.isNeeded(due)) return
+    let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
+    this.leftOutAt = null
+    // Shorten the wait if other partitions may need this connection soon. Either this Fetch leaves partitions out, and
+    // the second connection is busy too, or more partitions can be fetched as soon as their start offsets are known.
+    if (second.inFlight && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
+    else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
+    else this.shortWaitMs = shortWait.minMs
+    this.run.inBackground(() => this.fetch(main, due, size, waitMs))
+  }
+
+  /** Sends a Fetch with a short wait on the second connection, for partitions the main connection is not fetching. */
+  private shortPoll({ wanted, fetchable, isFull, size }: Demand): void {
+    const { maxWaitTime, minBytes } = this.run.service.fetch
+    const lacking = fetchable.filter(state => !isInFlight(this.main, state))
+    // A service that sets `minBytes` prefers large batches, and a Fetch with a short wait would return small ones. So
+    // in that case partitions without a backlog are skipped here, and wait for the next Fetch on the main connection.
+    const due = lacking.filter(({ buffer }) => minBytes <= 1 || buffer.mayHaveBacklog)
+    if (due.length < lacking.length) this.leftOutAt ??= now()
+    // A Fetch of partitions without a backlog may block this connection for all of `maxWaitTime`. A partition with a
+    // backlog that gets buffer room meanwhile would wait. So delay such a Fetch briefly, to let that one join.
+    const wouldDelayBacklog =
+      !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
+      wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
+    if (wouldDelayBacklog && !this.run.isDueOrWake(this.respondedAt + shortWait.minMs)) return
+    // The handler of a backlog that cannot be prefetched would be idle until this Fetch returns.
+    const isUrgent = wanted.some(({ buffer, resolvesInPart }) => resolvesInPart || (isFull && buffer.hasBacklog))
+    const waitMs = isUrgent ? shortWait.minMs : this.shortWaitMs
+    if (this.isNeeded(due))
+      this.run.inBackground(() => this.fetch(this.second, due, size, Math.min(waitMs, maxWaitTime)))
+  }
+
+  /** Whether a Fetch is due: a partition may have a backlog or its buffer is empty. `lingerMs` can delay the latter. */
+  private isNeeded(states: readonly PartitionState[]): boolean {
+    if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
+    if (!states.some(({ buffer }) => buffer.isEmpty)) return false
+    return this.run.idleWorkers > 0 || this.run.isDueOrWake(this.respondedAt + lingerMs)
+  }
+
+  private isSuspended(state: PartitionState): boolean {
+    return !this.run.isWanted(state) || this.retries.isBackingOff(state)
+  }
+
+  /** The Fetch requests in flight are expected to return a full batch for each partition with a backlog. */
+  private get expectedBytes(): number {
+    const asked = [this.main, this.second].flatMap(({ inFlight }) => [...(inFlight?.keys() ?? [])])
+    return asked.filter(({ buffer }) => buffer.hasBacklog).length * this.run.service.maxBytesPerPartition
+  }
+
+  /** Frees memory for others: discards the buffers of paused or backing-off partitions, to refetch them later. */
+  private makeRoom(states: readonly PartitionState[]): void {
+    for (const state of states) {
+      if (!this.isSuspended(state) || state.buffer.isEmpty || this.run.turns.has(state.name)) continue
+      state.refetchFrom(state.buffer.startOffset)
+      this.run.wake()
+    }
+  }
+
+  private async fetch(via: FetchConnection, states: PartitionState[], size: Demand['size'], maxWaitTime: number) {
+    const { service, cluster } = this.run
+    const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
+    // The partitions to which the response still applies. If a seek or the other connection's Fetch has changed a
+    // partition's fetch offset since this request was sent, the result for that partition is ignored. So it is during a
+    // lookup, which may move the position back: a handler could commit the newer records, and so skip older ones.
+    const isCurrent = (state: PartitionState) =>
+      offsets.get(state) === state.buffer.fetchOffset && !state.lookup && state.partition.phase !== 'gone'
+    const current = () => (this.isClosed ? [] : states.filter(isCurrent))
+    const topics = byTopic(states, ({ partition, buffer }) => ({
+      partition: partition.id,
+      fetchOffset: String(buffer.fetchOffset),
+      maxBytes: service.maxBytesPerPartition,
+    }))
+    const sentAt = now()
+    via.inFlight = offsets
+    try {
+      // If the Fetch may not wait at the broker, `pace()` does the waiting.
+      const response = via.connection.send(
+        (broker, mayWait) =>
+          broker.fetch({ ...service.fetch, ...size, maxWaitTime: mayWait ? maxWaitTime : 0, topics }),
+        'fetch',
+      )
+      const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
+      const results = byName(await whileOverdue(response, timing, () => cluster.refresh(states)))
+      const hasRecords = [...offsets].some(([{ name }, offset]) => advances(results.get(name), offset))
+      this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)
+      this.retryAt = 0
+      const hasNews = hasRecords || [...results.values()].some(({ error }) => error)
+      this.pace(hasNews || size.minBytes <= 0 ? 0 : sentAt + maxWaitTime - now())
+      for (const state of current()) {
+        const result = results.get(state.name)
+        if (result?.error) this.failed(state, result.error)
+        else if (result) this.received(state, result, hasRecords)
+        // A broker over its quota leaves partitions out. That is no failure, but `status()` has to show it if it lasts.
+        else state.backoff.error = errorOf(result)
+      }
+    } catch (error) {
+      for (const state of current()) {
+        this.failed(state, error)
+        this.retryAt = Math.max(this.retryAt, state.retryAt)
+      }
+    }
+    via.inFlight = null
+    this.respondedAt = now()
+    if (via === this.main) this.events.ended()
+    this.run.wake()
+  }
+
+  /**
+   * Backs off from a broker that keeps responding without records, `earlyByMs` before the request's wait is over. Once
+   * is normal, for example to name a read replica.
+   */
+  private pace(earlyByMs: number): void {
+    const count = earlyByMs > timerErrorMs ? this.early.count + 1 : 0
+    const pauseMs = Math.min(earlyByMs, shortWait.maxMs, shortWait.minMs * 2 ** (count - 2))
+    this.early = { count, pausedUntil: count > 1 ? now() + pauseMs : 0 }
+  }
+
+  private received(state: PartitionState, fetched: FetchedPartition, responseHasRecords: boolean): void {
+    const { buffer, backoff } = state
+    const { preferredReadReplica, lastStableOffset, highWatermark } = fetched
+    const hasRecords = advances(fetched, buffer.fetchOffset)
+    // Apache Kafka names a replica only instead of sending records, and never itself. Other brokers do both.
+    if (preferredReadReplica >= 0 && preferredReadReplica !== this.address.nodeId && !hasRecords) {
+      this.redirected(state, preferredReadReplica)
+      return
+    }
+    backoff.succeeded()
+    state.retryAt = 0
+    if (!state.log.accepts(fetched, state.committed)) return
+    if (hasRecords) buffer.add(fetched)
+    const readsCommitted = this.run.service.fetch.isolationLevel === isolationLevels.readCommitted
+    const end = readsCommitted && lastStableOffset >= 0n ? lastStableOffset : highWatermark
+    // If the broker sent no records for any partition, no size limit can have held records back. So this partition has
+    // nothing left to read, even if its fetch offset is below `end`.
+    buffer.hasBacklog = responseHasRecords && end > buffer.fetchOffset
+    if (!responseHasRecords && end > buffer.fetchOffset)
+      backoff.error = retriableError(`No records come from offset ${buffer.fetchOffset}, but the log ends at ${end}`)
+  }
+
+  /** Follows the leader to a read replica (KIP-392). A replica that sends the consumer on again counts as failing. */
+  private redirected(state: PartitionState, nodeId: number): void {
+    const { service, cluster } = this.run
+    const isFromReplica = state.readReplica?.nodeId === this.address.nodeId
+    if (nodeId !== state.readReplica?.nodeId) service.events.readReplicaChanged(state.partition, nodeId)
+    state.readReplica = { nodeId, until: now() + cluster.maxAgeMs }
+    if (!cluster.brokers.has(nodeId))
+      this.retries.requestFailed(state, retriableError(`Replica ${nodeId} is not in the metadata`))
+    else if (isFromReplica) this.retries.requestFailed(state, retriableError(`The replica refers to broker ${nodeId}`))
+  }
+
+  private failed(state: PartitionState, error: unknown): void {
+    state.readReplica = null
+    if (typeOf(error) === 'OFFSET_OUT_OF_RANGE') state.lookup = 'range'
+    else this.retries.requestFailed(state, error)
+  }
+}

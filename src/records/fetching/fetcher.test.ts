@@ -1,0 +1,70 @@
+import { expect, test } from '@jest/globals'
+import { fakeRun, records } from '../testing/fake-run'
+import { Fetcher } from './fetcher'
+
+/** A member with 22 partitions, all of which broker 1 is being asked for. */
+function start() {
+  const fake = fakeRun()
+  for (let id = 2; id < 22; id++) {
+    fake.leaders.push(1)
+    fake.assign(id)
+  }
+  const fetcher = new Fetcher(fake.run, fake.retries)
+  fetcher.update()
+  return { ...fake, fetcher }
+}
+
+test('with many partitions, all are looked at only after enough changes, or after large batches', () => {
+  const { fetcher, a, b } = start()
+  expect([a, b, a].map(state => fetcher.isUpdateDue([state]))).toEqual([false, false, true])
+  const isDueAfter = (openBytes: number) => {
+    fetcher.update()
+    a.buffer.openBytes = openBytes
+    return fetcher.isUpdateDue([a])
+  }
+  expect([isDueAfter(400), isDueAfter(399)]).toEqual([true, false])
+})
+
+test('a partition that nothing fetches calls for an update as soon as a worker is idle', () => {
+  const { fetcher, run, a, b, occupy } = start()
+  occupy(b)
+  a.moveTo(5n)
+  expect(fetcher.isUpdateDue([a, b])).toBe(false)
+  run.turns.clear()
+  expect(fetcher.isUpdateDue([])).toBe(true)
+  fetcher.update()
+  expect(fetcher.isUpdateDue([])).toBe(false)
+})
+
+test('a partition that full buffers have kept from being fetched is not forgotten', () => {
+  const { fetcher, run, a, b, occupy } = start()
+  occupy(b)
+  b.buffer.add(records(0, 100))
+  a.moveTo(5n)
+  fetcher.update()
+  run.turns.clear()
+  expect(fetcher.isUpdateDue([])).toBe(true)
+})
+
+test('a partition without a leader has the metadata refreshed, and calls for no update', () => {
+  const { fetcher, a, leaders, cluster } = start()
+  expect([cluster.refresh.mock.calls, fetcher.isUpdateDue([])]).toEqual([[], false])
+  leaders[0] = -1
+  a.moveTo(5n)
+  expect(fetcher.isUpdateDue([a])).toBe(false)
+  fetcher.update()
+  expect(cluster.refresh).toHaveBeenCalledWith([a])
+})
+
+test('the two connections to a broker last until it has moved or gone, or the consumer stops', () => {
+  const { fetcher, cluster, close } = start()
+  const countsAfter = (change: () => unknown) => {
+    change()
+    fetcher.update()
+    return [cluster.connect.mock.calls.length, close.mock.calls.length]
+  }
+  expect(countsAfter(() => {})).toEqual([4, 0])
+  expect(countsAfter(() => cluster.brokers.set(1, { nodeId: 1, host: 'moved', port: 1 }))).toEqual([6, 2])
+  expect(countsAfter(() => cluster.brokers.delete(2))).toEqual([6, 4])
+  expect(countsAfter(() => fetcher.close())).toEqual([6, 6])
+})

@@ -1,0 +1,62 @@
+import { keyOf } from '../../cluster/cluster'
+import { groupBy } from '../../cluster/requests'
+import type { Retries } from '../retries'
+import type { PartitionState, RunState } from '../state'
+import { BrokerFetcher } from './broker-fetcher'
+
+/**
+ * `Fetcher.update()` looks at all partitions, so it follows every turn only if there are at most `free`. Otherwise it
+ * waits until the turns have paid for it: each change of a partition pays for looking at `perChange` partitions, and
+ * its batch for one more with each `bytesPerPartition`, which take about as long to decode.
+ */
+const credit = { free: 16, perChange: 2, bytesPerPartition: 100 }
+
+/** Fetches records into the partitions' buffers while the handlers run. Keeps one `BrokerFetcher` for each broker. */
+export class Fetcher {
+  private readonly brokers = new Map<number, BrokerFetcher>()
+  /** For how many partitions the changes since the last `update()` have paid. */
+  private credit = 0
+  private hasStarvedPartition = false
+
+  constructor(
+    private readonly run: RunState,
+    private readonly retries: Retries,
+  ) {}
+
+  /** Whether changes of single partitions call for an `update()`: they have paid for it, or a worker lacks records. */
+  isUpdateDue(changed: readonly PartitionState[]): boolean {
+    const { run, brokers } = this
+    for (const state of changed) {
+      this.credit += credit.perChange + state.buffer.openBytes / credit.bytesPerPartition
+      this.hasStarvedPartition ||= brokers.get(run.brokerOf(state) ?? -1)?.isStarved(state) ?? false
+    }
+    return this.credit >= run.partitions.size || (this.hasStarvedPartition && run.idleWorkers > 0)
+  }
+
+  update(): void {
+    const { run, brokers } = this
+    const { cluster } = run
+    this.credit = credit.free
+    this.hasStarvedPartition = false
+    for (const [nodeId, fetcher] of brokers) {
+      const address = cluster.brokers.get(nodeId)
+      if (address && keyOf(address) === keyOf(fetcher.address)) continue
+      fetcher.close()
+      brokers.delete(nodeId)
+    }
+    const byBroker = groupBy(run.partitions.values(), state => run.brokerOf(state))
+    if (byBroker.has(undefined)) void cluster.refresh(byBroker.get(undefined))
+    for (const [nodeId, address] of cluster.brokers) {
+      if (!brokers.has(nodeId)) brokers.set(nodeId, new BrokerFetcher(address, run, this.retries))
+      const fetcher = brokers.get(nodeId)!
+      const states = byBroker.get(nodeId) ?? []
+      fetcher.update(states)
+      this.hasStarvedPartition ||= states.some(state => fetcher.isStarved(state))
+    }
+  }
+
+  /** Closes the fetch connections, without waiting for the responses to Fetch requests in flight. */
+  close(): void {
+    for (const fetcher of this.brokers.values()) fetcher.close()
+  }
+}

@@ -1,0 +1,83 @@
+import type { FetchedPartition } from '../../cluster/requests'
+
+/** What a partition's leader reports of its log. */
+export interface LogBounds {
+  readonly start: bigint
+  /** The end for this consumer. With `read_committed`, an open transaction keeps it below the high watermark. */
+  readonly end: bigint
+  readonly highWatermark: bigint
+  /** Where the records of `KnownLog.epoch` end in the leader's log (KIP-320). Negative if the leader does not say. */
+  readonly epochEnd: bigint
+  /** True if the leader is known to have a later epoch than `KnownLog.epoch`, so that there has been an election. */
+  readonly hasLaterEpoch?: boolean
+}
+
+/**
+ * What a member has seen of one partition's log, to notice when that may no longer be true. A replica that becomes the
+ * leader in an unclean election may lack the last records, and then gives their offsets to new ones.
+ */
+export class KnownLog {
+  /** True from a sign that the log has changed until `OffsetLookups` has asked the leader for its bounds. */
+  needsCheck = false
+  /** How often OffsetForLeaderEpoch has had an error for this partition since the last complete check. */
+  epochErrors = 0
+  /** The leader epoch of the last fetched record batch; negative if there is none, or its format has no epochs. */
+  epoch = -1
+  /** The offset after that batch. */
+  private fetchedTo = -1n
+  private newestEpoch = -1
+  private leader: number | undefined
+  private wasFetched = false
+
+  /** Notes the leader that the metadata name, if any, and returns whether it replaces another. */
+  isNewLeader(nodeId: number | undefined): boolean {
+    const before = this.leader
+    this.leader = nodeId ?? before
+    const isNew = before !== undefined && before !== this.leader
+    this.needsCheck ||= isNew
+    return isNew
+  }
+
+  /**
+   * Notes a Fetch response, and returns false if the log has to be checked before that can be used:
+   * - if it begins with records of a new leader. The metadata may not tell for minutes, as any replica serves fetches;
+   * - if it is the first, and the log ends before the committed offset. After a seek, no error would show that.
+   */
+  accepts({ firstEpoch, lastEpoch, nextOffset, highWatermark }: FetchedPartition, committed: bigint): boolean {
+    const hasNewLeader = this.epoch >= 0 && firstEpoch > this.newestEpoch
+    const isCommitBeyond = !this.wasFetched && committed > highWatermark && highWatermark >= 0n
+    this.wasFetched = true
+    this.newestEpoch = Math.max(this.newestEpoch, hasNewLeader ? firstEpoch : lastEpoch)
+    this.needsCheck ||= hasNewLeader || isCommitBeyond
+    if (this.needsCheck) return false
+    if (nextOffset >= 0n) {
+      this.epoch = lastEpoch
+      this.fetchedTo = nextOffset
+    }
+    return true
+  }
+
+  /** Whether `offset` is beyond the log's end, or follows fetched records that the log has lost since. */
+  isCutOff(offset: bigint, { highWatermark, epochEnd }: LogBounds): boolean {
+    return offset > highWatermark || this.hasLost(offset, epochEnd)
+  }
+
+  /** Whether the log has lost fetched records before `offset`. */
+  hasLost(offset: bigint, epochEnd: LogBounds['epochEnd']): boolean {
+    return epochEnd >= 0n && epochEnd < offset && offset <= this.fetchedTo
+  }
+
+  /** Where a reader at `position` has to go on. */
+  resumeAt(position: bigint, log: LogBounds, fromBeginning: boolean): bigint {
+    const { start, end, highWatermark, epochEnd, hasLaterEpoch } = log
+    // If retention has deleted the offset, resume at the oldest record even with `fromBeginning: false`. A jump to the
+    // end would also skip the records that still exist.
+    if (position < start) return start
+    if (!this.isCutOff(position, log)) return position
+    // Unless an election explains a shorter log, it may be that of a recreated topic, in which every record is new.
+    if (position > highWatermark && fromBeginning && !hasLaterEpoch) return start
+    if (epochEnd < 0n || epochEnd >= this.fetchedTo || epochEnd > end) return end
+    if (epochEnd < start) return start
+    return epochEnd
+  }
+}

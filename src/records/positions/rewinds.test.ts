@@ -1,0 +1,94 @@
+import { expect, test } from '@jest/globals'
+import { pass } from '../../group/testing/fake-timers'
+import { now } from '../../timing'
+import { commit, durationOf, type FakeRun, fakeRun, type Options } from '../testing/fake-run'
+import { listenerMs, ownOffsetMs, pollMs, Rewinds } from './rewinds'
+
+/** A handler has returned from the first five records of `a`, which are not committed. */
+function start(options?: Options) {
+  const fake = fakeRun({ autoCommit: false, ...options })
+  fake.a.delivering(0n, 5n)
+  fake.commits.resolve(fake.a, 5n)
+  return { ...fake, rewinds: new Rewinds(fake.run, fake.commits, fake.seeks) }
+}
+
+/** `Rewinds` notices what has happened at `ms` only with its next look. */
+function expectSoonAfter(actualMs: number, ms: number) {
+  expect(actualMs).toBeGreaterThanOrEqual(ms)
+  expect(actualMs).toBeLessThan(ms + pollMs)
+}
+
+const committing = (fake: FakeRun) => void commit(fake, 5)
+const respond = ({ requests }: FakeRun) => void requests[0]!.respond()
+const seek = (id: number) => (fake: FakeRun) => fake.seeks.request(`t-${id}`, 2n)
+const revoke = ({ b }: FakeRun) => (b.partition.phase = 'draining')
+
+test.each<[string, Options, ((fake: FakeRun) => unknown)[], number, string | null]>([
+  ['nothing happens', {}, [], listenerMs, 'rewind'],
+  ['autoCommit is on', { autoCommit: true }, [], 0, null],
+  ['a transaction has committed', { takeTransactionOffset: () => 5n }, [], 0, 'rewind'],
+  ['a commit is pending', {}, [committing], listenerMs, null],
+  ['a commit is accepted', {}, [committing, respond], 45, null],
+  ['the partition is sought', {}, [seek(0)], 25, null],
+  ['the consumer stops', {}, [({ run }) => run.stop()], 25, 'rewind'],
+])('how long handlers wait for the listeners of a rebalance if %s', async (_, options, steps, ms, lookup) => {
+  const fake = start(options)
+  for (const [i, step] of steps.entries()) setTimeout(() => step(fake), 25 + 20 * i)
+  expectSoonAfter(await durationOf(fake.rewinds.around(async () => {})), ms)
+  expect([fake.a.lookup, fake.b.lookup, fake.a.lookupDueAt]).toEqual([lookup, null, 0])
+})
+
+test.each<[((fake: FakeRun) => unknown)[], number]>([
+  [[seek(0)], listenerMs],
+  [[seek(0), seek(1)], 0],
+  [[seek(0), revoke], 0],
+])('a service that has sought before gets time to seek each of its active partitions (%#)', async (steps, ms) => {
+  const fake = start()
+  seek(1)(fake)
+  expectSoonAfter(await durationOf(fake.rewinds.around(async () => void steps.map(step => step(fake)))), ms)
+})
+
+test.each([
+  [true, -1, true],
+  [true, 0, false],
+  [false, -1, false],
+])('a rewind waits for a seek only without a commit: seeks %p, committed %i', async (wasCalled, committed, waits) => {
+  const { rewinds, seeks, a } = start()
+  seeks.wasCalled = wasCalled
+  a.committed = BigInt(committed)
+  const [startedAt, ms] = [now(), await durationOf(rewinds.around(async () => {}))]
+  expect([a.lookupDueAt, a.buffer.fetchOffset]).toEqual([waits ? startedAt + ms + ownOffsetMs : 0, 5n])
+})
+
+test('uncommittedOffsets() lists a partition that is to be rewound only during the REBALANCING event', async () => {
+  const { rewinds, commits, a } = start()
+  const counts: number[] = []
+  const look = () => void counts.push(commits.uncommitted().topics.length)
+  void rewinds.around(async () => look())
+  look()
+  await pass(listenerMs + pollMs)
+  look()
+  a.lookup = null
+  look()
+  expect(counts).toEqual([1, 0, 0, 1])
+})
+
+test('handlers are told to hurry only while the events wait for them', async () => {
+  const { rewinds, run, a, occupy, membership } = start()
+  occupy(a)
+  const finished = rewinds.finishCalls()
+  expect(run.eventsDueAt).toBe(now())
+  run.turns.clear()
+  membership.changed.notify()
+  await finished
+  expect(run.eventsDueAt).toBe(Number.POSITIVE_INFINITY)
+})
+
+test('handlers start again only for the partitions that GROUP_JOIN has listed', async () => {
+  const { rewinds, a, b, passes } = start()
+  await rewinds.finishCalls()
+  expect([a.awaitsEvents, b.awaitsEvents]).toEqual([true, true])
+  rewinds.announced(new Set([a.partition]))
+  await pass()
+  expect([a.awaitsEvents, b.awaitsEvents, passes]).toEqual([false, true, ['all']])
+})
