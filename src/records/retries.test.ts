@@ -11,7 +11,7 @@ const error = new Error('no')
 async function backoffOf({ retries }: FakeRun, state: PartitionState, thrown: unknown = error) {
   const failedAt = now()
   retries.failed(state, thrown)
-  while (retries.isBackingOff(state) && now() - failedAt < 5000) await pass(50)
+  while (!retries.mayAttemptOrWake(state) && now() - failedAt < 5000) await pass(50)
   return now() - failedAt
 }
 
@@ -102,7 +102,7 @@ test('during a back-off, a further error uses up no retry, and the partition can
   const { retries, a } = fakeRun()
   const second = new Error('again')
   for (const each of [error, second]) retries.failed(a, each)
-  expect([retries.errorOf(a), retries.isBackingOff(a)]).toEqual([second, true])
+  expect([retries.errorOf(a), retries.mayAttemptOrWake(a)]).toEqual([second, false])
   retries.endStreak(a)
-  expect([retries.errorOf(a), retries.isBackingOff(a)]).toEqual([undefined, false])
+  expect([retries.errorOf(a), retries.mayAttemptOrWake(a)]).toEqual([undefined, true])
 })

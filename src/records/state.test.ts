@@ -44,7 +44,7 @@ test('resuming a topic wakes the partitions that were found paused, once', async
   paused.add(0).add(1)
   run.pauseChanged('t')
   run.pauseChanged('t', [7])
-  expect([a, b, assign(2)].map(state => run.isWanted(state))).toEqual([false, false, true])
+  expect([a, b, assign(2)].map(state => run.isWantedOrWake(state))).toEqual([false, false, true])
   for (const _ of [1, 2]) {
     run.pauseChanged('t')
     await pass()

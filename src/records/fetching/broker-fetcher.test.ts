@@ -49,7 +49,7 @@ test.each<[string, (setting: Setting) => unknown, boolean]>([
   const setting = start()
   change(setting)
   await pass()
-  expect(setting.fetcher.isStarved(setting.a)).toBe(isStarved)
+  expect(setting.fetcher.isStarvedOrWake(setting.a)).toBe(isStarved)
 })
 
 test('a partition that the waiting Fetch lacks gets short polls, which grow longer while they are empty', async () => {
@@ -71,7 +71,7 @@ test('with minBytes, a partition that misses a Fetch waits no longer than maxWai
   await pass(2000)
   update(a, b)
   c.buffer.hasBacklog = null
-  expect([fetcher.isStarved(b), fetcher.isStarved(c)]).toEqual([false, true])
+  expect([fetcher.isStarvedOrWake(b), fetcher.isStarvedOrWake(c)]).toEqual([false, true])
   for (const ms of [3000, 2000]) {
     await pass(ms)
     update(a, b)
@@ -261,7 +261,7 @@ test.each<[string, (setting: Setting) => unknown]>([
   ['a seek', ({ a }) => a.moveTo(1n)],
   ['the start of a lookup', ({ a }) => (a.lookup = 'rewind')],
   ['the loss of the partition', ({ a }) => (a.partition.phase = 'gone')],
-  ['a sign that the log has changed', ({ a }) => (a.log.needsCheck = true)],
+  ['a sign that the log has changed', ({ a }) => [a.log.noteLeader(1), a.log.noteLeader(2)]],
   ['the stop', ({ fetcher }) => fetcher.close()],
 ])('records that come after %s are ignored', async (_, change) => {
   const setting = start()

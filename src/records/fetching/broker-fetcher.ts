@@ -96,30 +96,30 @@ export class BrokerFetcher {
   }
 
   update(states: readonly PartitionState[]): void {
-    const demand = this.canSend && this.demandOf(states)
+    const demand = this.canSendOrWake() && this.demandOf(states)
     if (demand && this.main.inFlight) this.shortPoll(demand)
     else if (demand) this.longPoll(demand)
     this.events.update(states, this.main.inFlight !== null)
   }
 
-  private get canSend(): boolean {
+  private canSendOrWake(): boolean {
     if (this.main.inFlight && this.second.inFlight) return false
     return this.run.isDueOrWake(Math.max(this.retryAt, this.early.pausedUntil))
   }
 
   /** Whether the partition has no records, and no Fetch asks for any although one could be sent. */
-  isStarved(state: PartitionState): boolean {
+  isStarvedOrWake(state: PartitionState): boolean {
     const { buffer, lookup, retryAt } = state
     if (!buffer.isEmpty || isInFlight(this.main, state) || isInFlight(this.second, state)) return false
     if (this.leftOutAt !== null && !buffer.mayHaveBacklog) return false
-    return this.canSend && !lookup && !this.isSuspended(state) && this.run.isDueOrWake(retryAt)
+    return this.canSendOrWake() && !lookup && this.mayReadOrWake(state) && this.run.isDueOrWake(retryAt)
   }
 
   /** Determines which of this broker's partitions can be fetched now. Returns null if no Fetch should be sent yet. */
   private demandOf(states: readonly PartitionState[]): Demand | null {
     const { service, idleWorkers, turns } = this.run
     const { minBytes } = service.fetch
-    const running = states.filter(state => !this.isSuspended(state))
+    const running = states.filter(state => this.mayReadOrWake(state))
     const wanted = running.filter(({ lookup, retryAt }) => !lookup && this.run.isDueOrWake(retryAt))
     // The start offsets of these partitions are being looked up, so they will be added to `wanted` shortly.
     const starting = running.filter(({ lookup, lookupDueAt, name }) => lookup && lookupDueAt === 0 && !turns.has(name))
@@ -145,7 +145,7 @@ export class BrokerFetcher {
     // If a short poll is fetching a partition that may have a backlog, leave it out, or its records would come twice.
     // Keep the short poll's other partitions in, so that they are still being fetched after it has returned.
     const due = fetchable.filter(state => !(state.buffer.mayHaveBacklog && isInFlight(second, state)))
-    if (!this.isNeeded(due)) return
+    if (!this.isNeededOrWake(due)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
     // Shorten the wait if other partitions may need this connection soon. Either this Fetch leaves partitions out, and
@@ -173,19 +173,19 @@ export class BrokerFetcher {
     // The handler of a backlog that cannot be prefetched would be idle until this Fetch returns.
     const isUrgent = wanted.some(({ buffer, resolvesInPart }) => resolvesInPart || (isFull && buffer.hasBacklog))
     const waitMs = isUrgent ? shortWait.minMs : this.shortWaitMs
-    if (this.isNeeded(due))
+    if (this.isNeededOrWake(due))
       this.run.inBackground(() => this.fetch(this.second, due, size, Math.min(waitMs, maxWaitTime)))
   }
 
   /** Whether a Fetch is due: a partition may have a backlog or its buffer is empty. `lingerMs` can delay the latter. */
-  private isNeeded(states: readonly PartitionState[]): boolean {
+  private isNeededOrWake(states: readonly PartitionState[]): boolean {
     if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
     if (!states.some(({ buffer }) => buffer.isEmpty)) return false
     return this.run.idleWorkers > 0 || this.run.isDueOrWake(this.respondedAt + lingerMs)
   }
 
-  private isSuspended(state: PartitionState): boolean {
-    return !this.run.isWanted(state) || this.retries.isBackingOff(state)
+  private mayReadOrWake(state: PartitionState): boolean {
+    return this.run.isWantedOrWake(state) && this.retries.mayAttemptOrWake(state)
   }
 
   /** The Fetch requests in flight are expected to return a full batch for each partition with a backlog. */
@@ -197,7 +197,7 @@ export class BrokerFetcher {
   /** Frees memory for others: discards the buffers of paused or backing-off partitions, to refetch them later. */
   private makeRoom(states: readonly PartitionState[]): void {
     for (const state of states) {
-      if (!this.isSuspended(state) || state.buffer.isEmpty || this.run.turns.has(state.name)) continue
+      if (this.mayReadOrWake(state) || state.buffer.isEmpty || this.run.turns.has(state.name)) continue
       state.refetchFrom(state.buffer.startOffset)
       this.run.wake()
     }
@@ -273,7 +273,8 @@ export class BrokerFetcher {
     }
     backoff.succeeded()
     state.retryAt = 0
-    if (!state.log.accepts(fetched, state.committed)) return
+    state.log.noteResponse(fetched, state.committed)
+    if (state.log.needsCheck) return
     if (hasRecords) buffer.add(fetched)
     const readsCommitted = this.run.service.fetch.isolationLevel === isolationLevels.readCommitted
     const end = readsCommitted && lastStableOffset >= 0n ? lastStableOffset : highWatermark

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import type { PartitionState } from '../state'
 import { fakeRun, records } from '../testing/fake-run'
 import { Fetcher } from './fetcher'
 
@@ -14,13 +15,18 @@ function start() {
   return { ...fake, fetcher }
 }
 
+function callsForUpdate(fetcher: Fetcher, changed: PartitionState[]): boolean {
+  fetcher.noteChanges(changed)
+  return fetcher.isUpdateDue
+}
+
 test('with many partitions, all are looked at only after enough changes, or after large batches', () => {
   const { fetcher, a, b } = start()
-  expect([a, b, a].map(state => fetcher.isUpdateDue([state]))).toEqual([false, false, true])
+  expect([a, b, a].map(state => callsForUpdate(fetcher, [state]))).toEqual([false, false, true])
   const isDueAfter = (openBytes: number) => {
     fetcher.update()
     a.buffer.openBytes = openBytes
-    return fetcher.isUpdateDue([a])
+    return callsForUpdate(fetcher, [a])
   }
   expect([isDueAfter(400), isDueAfter(399)]).toEqual([true, false])
 })
@@ -29,11 +35,11 @@ test('a partition that nothing fetches calls for an update as soon as a worker i
   const { fetcher, run, a, b, occupy } = start()
   occupy(b)
   a.moveTo(5n)
-  expect(fetcher.isUpdateDue([a, b])).toBe(false)
+  expect(callsForUpdate(fetcher, [a, b])).toBe(false)
   run.turns.clear()
-  expect(fetcher.isUpdateDue([])).toBe(true)
+  expect(fetcher.isUpdateDue).toBe(true)
   fetcher.update()
-  expect(fetcher.isUpdateDue([])).toBe(false)
+  expect(fetcher.isUpdateDue).toBe(false)
 })
 
 test('a partition that full buffers have kept from being fetched is not forgotten', () => {
@@ -43,15 +49,15 @@ test('a partition that full buffers have kept from being fetched is not forgotte
   a.moveTo(5n)
   fetcher.update()
   run.turns.clear()
-  expect(fetcher.isUpdateDue([])).toBe(true)
+  expect(fetcher.isUpdateDue).toBe(true)
 })
 
 test('a partition without a leader has the metadata refreshed, and calls for no update', () => {
   const { fetcher, a, leaders, cluster } = start()
-  expect([cluster.refresh.mock.calls, fetcher.isUpdateDue([])]).toEqual([[], false])
+  expect([cluster.refresh.mock.calls, fetcher.isUpdateDue]).toEqual([[], false])
   leaders[0] = -1
   a.moveTo(5n)
-  expect(fetcher.isUpdateDue([a])).toBe(false)
+  expect(callsForUpdate(fetcher, [a])).toBe(false)
   fetcher.update()
   expect(cluster.refresh).toHaveBeenCalledWith([a])
 })

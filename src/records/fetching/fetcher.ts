@@ -24,13 +24,16 @@ export class Fetcher {
   ) {}
 
   /** Whether changes of single partitions call for an `update()`: they have paid for it, or a worker lacks records. */
-  isUpdateDue(changed: readonly PartitionState[]): boolean {
+  get isUpdateDue(): boolean {
+    return this.credit >= this.run.partitions.size || (this.hasStarvedPartition && this.run.idleWorkers > 0)
+  }
+
+  noteChanges(changed: readonly PartitionState[]): void {
     const { run, brokers } = this
     for (const state of changed) {
       this.credit += credit.perChange + state.buffer.openBytes / credit.bytesPerPartition
-      this.hasStarvedPartition ||= brokers.get(run.brokerOf(state) ?? -1)?.isStarved(state) ?? false
+      this.hasStarvedPartition ||= brokers.get(run.brokerOf(state) ?? -1)?.isStarvedOrWake(state) ?? false
     }
-    return this.credit >= run.partitions.size || (this.hasStarvedPartition && run.idleWorkers > 0)
   }
 
   update(): void {
@@ -51,7 +54,7 @@ export class Fetcher {
       const fetcher = brokers.get(nodeId)!
       const states = byBroker.get(nodeId) ?? []
       fetcher.update(states)
-      this.hasStarvedPartition ||= states.some(state => fetcher.isStarved(state))
+      this.hasStarvedPartition ||= states.some(state => fetcher.isStarvedOrWake(state))
     }
   }
 

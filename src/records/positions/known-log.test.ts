@@ -4,20 +4,31 @@ import { KnownLog } from './known-log'
 
 const epochs = (firstEpoch: number, lastEpoch = firstEpoch) => records(0, 20, { firstEpoch, lastEpoch })
 
+/** Notes a Fetch response, and returns whether its records may be used. */
+function receive(log: KnownLog, ...response: Parameters<KnownLog['noteResponse']>): boolean {
+  log.noteResponse(...response)
+  return !log.needsCheck
+}
+
 test('only a leader that replaces another calls for a check, even after a time without any', () => {
   const log = new KnownLog()
-  expect([undefined, 1, 1, undefined, 1].some(nodeId => log.isNewLeader(nodeId) || log.needsCheck)).toBe(false)
-  expect([undefined, 2, 2].map(nodeId => log.isNewLeader(nodeId))).toEqual([false, true, false])
+  const changesTo = (nodeId: number | undefined) => {
+    const isNew = log.isNewLeader(nodeId)
+    log.noteLeader(nodeId)
+    return isNew
+  }
+  expect([undefined, 1, 1, undefined, 1].some(nodeId => changesTo(nodeId) || log.needsCheck)).toBe(false)
+  expect([undefined, 2, 2].map(nodeId => changesTo(nodeId))).toEqual([false, true, false])
   expect(log.needsCheck).toBe(true)
 })
 
 test('a response that begins with records of a new leader is refused until the log has been checked, once', () => {
   const log = new KnownLog()
-  expect([log.accepts(epochs(0), 0n), log.accepts(records(20, 20), 0n), log.epoch]).toEqual([true, true, 0])
-  expect([log.accepts(epochs(1, 3), 0n), log.accepts(epochs(0), 0n), log.epoch]).toEqual([false, false, 0])
-  log.needsCheck = false
-  expect([log.accepts(epochs(1, 3), 0n), log.accepts(epochs(3), 0n), log.epoch]).toEqual([true, true, 3])
-  expect(new KnownLog().accepts(epochs(5), 0n)).toBe(true)
+  expect([receive(log, epochs(0), 0n), receive(log, records(20, 20), 0n), log.epoch]).toEqual([true, true, 0])
+  expect([receive(log, epochs(1, 3), 0n), receive(log, epochs(0), 0n), log.epoch]).toEqual([false, false, 0])
+  log.checked()
+  expect([receive(log, epochs(1, 3), 0n), receive(log, epochs(3), 0n), log.epoch]).toEqual([true, true, 3])
+  expect(receive(new KnownLog(), epochs(5), 0n)).toBe(true)
 })
 
 test.each([
@@ -29,9 +40,9 @@ test.each([
   'the first response is refused if the log ends before the committed offset (%#)',
   (committed, highWatermark, isOk) => {
     const log = new KnownLog()
-    expect(log.accepts(records(0, 0, { highWatermark }), committed)).toBe(isOk)
-    log.needsCheck = false
-    expect(log.accepts(records(0, 0, { highWatermark }), committed)).toBe(true)
+    expect(receive(log, records(0, 0, { highWatermark }), committed)).toBe(isOk)
+    log.checked()
+    expect(receive(log, records(0, 0, { highWatermark }), committed)).toBe(true)
   },
 )
 
@@ -51,7 +62,7 @@ test.each<[string, number, number[], boolean, number]>([
   ['sought past the lost records', 21, [5, 30, 30, 12], false, 21],
 ])('where a reader goes on whose position is %s', (_, position, offsets, fromBeginning, expected) => {
   const log = new KnownLog()
-  log.accepts(epochs(0), 0n)
+  receive(log, epochs(0), 0n)
   const [start, end, highWatermark, epochEnd] = offsets.map(BigInt) as [bigint, bigint, bigint, bigint]
   expect(log.resumeAt(BigInt(position), { start, end, highWatermark, epochEnd }, fromBeginning)).toBe(BigInt(expected))
 })

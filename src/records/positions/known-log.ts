@@ -17,44 +17,60 @@ export interface LogBounds {
  * leader in an unclean election may lack the last records, and then gives their offsets to new ones.
  */
 export class KnownLog {
-  /** True from a sign that the log has changed until `OffsetLookups` has asked the leader for its bounds. */
-  needsCheck = false
-  /** How often OffsetForLeaderEpoch has had an error for this partition since the last complete check. */
-  epochErrors = 0
-  /** The leader epoch of the last fetched record batch; negative if there is none, or its format has no epochs. */
-  epoch = -1
-  /** The offset after that batch. */
+  #needsCheck = false
+  #epoch = -1
+  /** The offset after the last fetched record batch. */
   private fetchedTo = -1n
   private newestEpoch = -1
   private leader: number | undefined
   private wasFetched = false
+  private epochErrors = 0
 
-  /** Notes the leader that the metadata name, if any, and returns whether it replaces another. */
+  /** True from a sign that the log has changed until `checked()`. No fetched records may be used meanwhile. */
+  get needsCheck(): boolean {
+    return this.#needsCheck
+  }
+
+  /** The leader epoch of the last fetched record batch; negative if there is none, or its format has no epochs. */
+  get epoch(): number {
+    return this.#epoch
+  }
+
+  /** Whether the leader that the metadata name, if any, replaces the one that was last noted. */
   isNewLeader(nodeId: number | undefined): boolean {
-    const before = this.leader
-    this.leader = nodeId ?? before
-    const isNew = before !== undefined && before !== this.leader
-    this.needsCheck ||= isNew
-    return isNew
+    return nodeId !== undefined && this.leader !== undefined && nodeId !== this.leader
+  }
+
+  noteLeader(nodeId: number | undefined): void {
+    this.#needsCheck ||= this.isNewLeader(nodeId)
+    this.leader = nodeId ?? this.leader
   }
 
   /**
-   * Notes a Fetch response, and returns false if the log has to be checked before that can be used:
+   * Notes a Fetch response. It calls for a check:
    * - if it begins with records of a new leader. The metadata may not tell for minutes, as any replica serves fetches;
    * - if it is the first, and the log ends before the committed offset. After a seek, no error would show that.
    */
-  accepts({ firstEpoch, lastEpoch, nextOffset, highWatermark }: FetchedPartition, committed: bigint): boolean {
+  noteResponse({ firstEpoch, lastEpoch, nextOffset, highWatermark }: FetchedPartition, committed: bigint): void {
     const hasNewLeader = this.epoch >= 0 && firstEpoch > this.newestEpoch
     const isCommitBeyond = !this.wasFetched && committed > highWatermark && highWatermark >= 0n
     this.wasFetched = true
     this.newestEpoch = Math.max(this.newestEpoch, hasNewLeader ? firstEpoch : lastEpoch)
-    this.needsCheck ||= hasNewLeader || isCommitBeyond
-    if (this.needsCheck) return false
-    if (nextOffset >= 0n) {
-      this.epoch = lastEpoch
-      this.fetchedTo = nextOffset
-    }
-    return true
+    this.#needsCheck ||= hasNewLeader || isCommitBeyond
+    if (this.needsCheck || nextOffset < 0n) return
+    this.#epoch = lastEpoch
+    this.fetchedTo = nextOffset
+  }
+
+  /** Counts this partition's error in OffsetForLeaderEpoch, and returns how many there were since the last check. */
+  countEpochError(): number {
+    return ++this.epochErrors
+  }
+
+  /** Called when the leader has reported the log's bounds. */
+  checked(): void {
+    this.#needsCheck = false
+    this.epochErrors = 0
   }
 
   /** Whether `offset` is beyond the log's end, or follows fetched records that the log has lost since. */
