@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import { backoffMs, deniedMs, retriableError } from '../cluster/failures'
 import { pass } from '../group/testing/fake-timers'
 import { now } from '../timing'
-import type { PartitionState } from './state'
+import type { PartitionState } from './partition-state'
 import { type FakeRun, fakeRun, kafkaError } from './testing/fake-run'
 
 const error = new Error('no')
@@ -20,7 +20,7 @@ test('a failed request joins the running back-off, unless that is more than twic
   const delayOf = (state: PartitionState, failures: number) => {
     state.backoff.failures = failures
     retries.requestFailed(state, retriableError('no'))
-    return state.retryAt - now()
+    return state.backoff.retryAt - now()
   }
   expect([delayOf(a, 1), delayOf(b, 0), delayOf(b, 4)]).toEqual(Array(3).fill(backoffMs(2)))
   await pass(backoffMs(2))
@@ -51,7 +51,7 @@ test.each([({ run }: FakeRun) => run.stop(), ({ a }: FakeRun) => (a.partition.ph
     end(fake)
     fake.retries.requestFailed(fake.a, retriableError('no'))
     fake.retries.failed(fake.a, error)
-    expect([fake.a.retryAt, fake.retries.errorOf(fake.a)]).toEqual([0, undefined])
+    expect([fake.a.backoff.retryAt, fake.retries.errorOf(fake.a)]).toEqual([0, undefined])
   },
 )
 

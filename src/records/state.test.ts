@@ -61,12 +61,12 @@ test('a read replica is used while it is in the metadata and has not expired', (
 
 test('records are uncommitted from the earliest that a handler got, and control records never are', () => {
   const { a } = fakeRun({ autoCommit: false })
-  a.delivering(5n, 6n)
-  a.position = 5n
+  a.committed.delivering(5n, 6n)
+  a.cursor.resolved(5n)
   expect(a.hasUncommitted).toBe(false)
-  a.delivering(0n, 1n)
-  a.delivering(1n, 2n)
-  expect([a.uncommittedFrom, a.hasUncommitted]).toEqual([0n, true])
-  a.uncommittedFrom = 2n
+  a.committed.delivering(0n, 1n)
+  a.committed.delivering(1n, 2n)
+  expect([a.firstUncommitted, a.hasUncommitted]).toEqual([0n, true])
+  a.committed.commitQueued(2n)
   expect(a.hasUncommitted).toBe(false)
 })

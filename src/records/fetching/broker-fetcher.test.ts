@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals'
 import { backoffMs } from '../../cluster/failures'
 import { pass } from '../../group/testing/fake-timers'
 import { now } from '../../timing'
-import { fakeRun, kafkaError, type Options, records } from '../testing/fake-run'
+import { fakeRun, kafkaError, needLookup, type Options, records } from '../testing/fake-run'
 import { BrokerFetcher, lingerMs, overdueMs, shortWait, timerErrorMs } from './broker-fetcher'
 
 /** Makes a fetcher and partitions without a backlog. `sent()` has each Fetch's partitions and wait, as `0,1 5000`. */
@@ -10,7 +10,7 @@ function start(options?: Options) {
   const fake = fakeRun(options)
   const { a, b, run, cluster, retries, requests } = fake
   const c = fake.assign(2)
-  for (const { buffer } of [a, b, c]) buffer.hasBacklog = false
+  for (const { cursor } of [a, b, c]) cursor.backlogSeen(false)
   const fetcher = new BrokerFetcher(cluster.brokers.get(1)!, run, retries)
   const update = (...states: (typeof a)[]) => fetcher.update(states)
   const sent = () => requests.map(({ ids, maxWaitTime }) => `${ids} ${maxWaitTime}`)
@@ -38,13 +38,13 @@ const growing = Array.from({ length: Math.ceil(Math.log2(maxMs / minMs)) + 1 }, 
 test.each<[string, (setting: Setting) => unknown, boolean]>([
   ['that nothing fetches', () => {}, true],
   ['that the waiting Fetch lacks', ({ update, b }) => update(b), true],
-  ['with records', ({ a }) => a.buffer.add(records(0, 1)), false],
+  ['with records', ({ a }) => a.cursor.recordsFetched(records(0, 1)), false],
   ['in a long poll', ({ update, a }) => update(a), false],
   ['in a short poll', ({ update, a, b, requests }) => [update(b), update(a), requests[0]!.respond(nothing)], false],
   ['without a free connection', ({ update, b, c }) => [update(b), update(c)], false],
-  ['without a position', ({ a }) => (a.lookup = 'latest'), false],
+  ['without a position', ({ a }) => needLookup(a, 'latest'), false],
   ['that is paused', ({ paused }) => paused.add(0), false],
-  ['that backs off', ({ a }) => (a.retryAt = now() + 1), false],
+  ['that backs off', ({ a }) => a.backoff.waitUntil(now() + 1), false],
 ])('whether a partition %s is starved', async (_, change, isStarved) => {
   const setting = start()
   change(setting)
@@ -56,7 +56,7 @@ test('a partition that the waiting Fetch lacks gets short polls, which grow long
   const { a, b, update, sent, respond, requests } = start()
   update(a)
   for (const result of [...growing.map(() => nothing), records(0, 1), nothing]) {
-    b.buffer.hasBacklog = null
+    b.cursor.bufferOutdated()
     update(a, b)
     await pass(requests.at(-1)!.maxWaitTime)
     await respond(result)
@@ -70,7 +70,7 @@ test('with minBytes, a partition that misses a Fetch waits no longer than maxWai
   update(a)
   await pass(2000)
   update(a, b)
-  c.buffer.hasBacklog = null
+  c.cursor.bufferOutdated()
   expect([fetcher.isStarvedOrWake(b), fetcher.isStarvedOrWake(c)]).toEqual([false, true])
   for (const ms of [3000, 2000]) {
     await pass(ms)
@@ -84,21 +84,21 @@ test('with minBytes, a partition that misses a Fetch waits no longer than maxWai
 test('with minBytes, a partition that may have a backlog is still fetched at once', () => {
   const { a, b, c, update, sent } = start({ minBytes: 500 })
   update(a)
-  b.buffer.hasBacklog = null
+  b.cursor.bufferOutdated()
   update(a, b, c)
   expect(sent()).toEqual(['0 5000', `1 ${minMs}`])
 })
 
 test.each<[string, number, (setting: Setting) => unknown, number[] | undefined]>([
   ['nothing', 500, () => {}, [500, 5000]],
-  ['a backlog', 500, ({ b }) => (b.buffer.hasBacklog = true), [1, 5000]],
-  ['a backlog', 0, ({ b }) => (b.buffer.hasBacklog = true), [0, 5000]],
-  ['a lookup', 500, ({ b }) => (b.lookup = 'latest'), [1, minMs]],
-  ['a lookup of the log start', 500, ({ b, c }) => ([b.lookup, c.lookup] = ['earliest', 'latest']), undefined],
-  ['a lookup of the log start', 1, ({ b }) => (b.lookup = 'earliest'), [1, minMs]],
-  ['a failed lookup', 500, ({ b }) => Object.assign(b, { lookup: 'earliest', retryAt: 1 }), [500, 5000]],
-  ['a lookup behind a handler', 500, ({ b, occupy }) => [occupy(b), (b.lookup = 'bounds')], [500, 5000]],
-  ['a paused lookup', 500, ({ b, paused }) => [paused.add(1), (b.lookup = 'earliest')], [500, 5000]],
+  ['a backlog', 500, ({ b }) => b.cursor.backlogSeen(true), [1, 5000]],
+  ['a backlog', 0, ({ b }) => b.cursor.backlogSeen(true), [0, 5000]],
+  ['a lookup', 500, ({ b }) => needLookup(b, 'latest'), [1, minMs]],
+  ['a lookup of the log start', 500, ({ b, c }) => [needLookup(b, 'earliest'), needLookup(c, 'latest')], undefined],
+  ['a lookup of the log start', 1, ({ b }) => needLookup(b, 'earliest'), [1, minMs]],
+  ['a failed lookup', 500, ({ b }) => [needLookup(b, 'earliest'), b.backoff.waitUntil(1)], [500, 5000]],
+  ['a lookup behind a handler', 500, ({ b, occupy }) => [occupy(b), needLookup(b, 'bounds')], [500, 5000]],
+  ['a paused lookup', 500, ({ b, paused }) => [paused.add(1), needLookup(b, 'earliest')], [500, 5000]],
 ])('what %s beside it does to the minBytes (%i) and the wait of a Fetch', (_, minBytes, change, expected) => {
   const setting = start({ minBytes })
   change(setting)
@@ -113,7 +113,7 @@ test.each([
 ])('a long poll that leaves a backlog to a short poll returns soon (%#)', async (minBytes, hasBacklog, expected) => {
   const { a, b, update, sent, requests } = start({ minBytes })
   update(a)
-  b.buffer.hasBacklog = hasBacklog
+  b.cursor.backlogSeen(hasBacklog)
   update(a, b)
   await requests[0]!.respond(nothing)
   update(a, b)
@@ -124,9 +124,9 @@ test('a long poll without a full partition waits as usual, and short polls then 
   const { a, b, update, sent, respond } = start()
   update(a)
   await respond(nothing)
-  b.buffer.add(records(0, 9))
+  b.cursor.recordsFetched(records(0, 9))
   update(a, b)
-  b.refetchFrom(0n)
+  b.cursor.bufferEvicted()
   update(a, b)
   expect(sent()).toEqual(['0 5000', '0 5000', `1 ${minMs}`])
 })
@@ -134,9 +134,9 @@ test('a long poll without a full partition waits as usual, and short polls then 
 test.each<[string, (setting: Setting) => unknown, number | null]>([
   ['a worker is idle', () => {}, 0],
   ['all workers are busy', ({ occupy, c }) => occupy(c), lingerMs],
-  ['it has a backlog', ({ occupy, a, c }) => [occupy(c), (a.buffer.hasBacklog = true)], 0],
-  ['it has records and no backlog', ({ a }) => a.buffer.add(records(0, 1)), null],
-  ['it backs off', ({ a }) => (a.retryAt = now() + 70), 70],
+  ['it has a backlog', ({ occupy, a, c }) => [occupy(c), a.cursor.backlogSeen(true)], 0],
+  ['it has records and no backlog', ({ a }) => a.cursor.recordsFetched(records(0, 1)), null],
+  ['it backs off', ({ a }) => a.backoff.waitUntil(now() + 70), 70],
   ['its handler backs off', ({ retries, a }) => retries.failed(a, new Error('no')), null],
 ])('how soon after a response a partition is fetched if %s', async (_, change, ms) => {
   const setting = start()
@@ -149,9 +149,9 @@ test.each<[string, (setting: Setting) => unknown, number | null]>([
 
 test.each<[(setting: Setting) => unknown, number]>([
   [() => {}, 0],
-  [({ a }) => (a.buffer.hasBacklog = true), minMs],
+  [({ a }) => a.cursor.backlogSeen(true), minMs],
   [({ a }) => (a.resolvesInPart = true), minMs],
-  [({ a, b }) => (a.buffer.hasBacklog = b.buffer.hasBacklog = true), 0],
+  [({ a, b }) => [a.cursor.backlogSeen(true), b.cursor.backlogSeen(true)], 0],
 ])('a short poll without a backlog waits briefly for a partition that has one (%#)', async (change, ms) => {
   const setting = start()
   const { a, b, c } = setting
@@ -160,7 +160,7 @@ test.each<[(setting: Setting) => unknown, number]>([
   setting.update(c)
   change(setting)
   const d = setting.assign(3)
-  d.buffer.hasBacklog = false
+  d.cursor.backlogSeen(false)
   expect(setting.delayOf(a, b, c, d)).toBe(ms)
 })
 
@@ -171,7 +171,7 @@ test.each([
 ])('a Fetch in flight counts towards maxBytes for each backlog (%#)', (hasBacklog, maxBytes, fetches) => {
   const { a, b, c, update, occupy, requests } = start({ maxBytes })
   occupy(c)
-  a.buffer.hasBacklog = hasBacklog
+  a.cursor.backlogSeen(hasBacklog)
   update(a)
   update(a, b)
   expect(requests).toHaveLength(fetches)
@@ -180,12 +180,12 @@ test.each([
 test.each<[string, (setting: Setting) => unknown, number]>([
   ['gives its memory to one that has no records', () => {}, 0],
   ['keeps its records while its handler runs', ({ a, occupy }) => occupy(a), 500],
-  ['keeps its records if nobody lacks any', ({ b }) => b.buffer.add(records(0, 1)), 500],
-  ['keeps its records while there is room', ({ c }) => c.refetchFrom(0n), 500],
+  ['keeps its records if nobody lacks any', ({ b }) => b.cursor.recordsFetched(records(0, 1)), 500],
+  ['keeps its records while there is room', ({ c }) => c.cursor.bufferEvicted(), 500],
 ])('a paused partition %s', async (_, change, bytes) => {
   const setting = start()
   const { a, b, c, paused, passes } = setting
-  for (const { buffer } of [a, c]) buffer.add(records(0, 50))
+  for (const { cursor } of [a, c]) cursor.recordsFetched(records(0, 50))
   paused.add(0).add(3)
   change(setting)
   setting.update(a, b, c, setting.assign(3))
@@ -205,7 +205,7 @@ test.each<[string, Options, number, object, (number | null)[]]>([
   for (const ms of pauses) {
     await pass(afterMs)
     await respond(nothing, result)
-    b.retryAt = 0
+    b.backoff.end()
     expect(delayOf(a, b)).toBe(ms)
   }
 })
@@ -224,7 +224,7 @@ test('an overdue Fetch has the metadata refreshed, and sooner after a failure, w
   await respond(nothing)
   expect([delayOf(a), await refreshesWithin(overdueMs + 10)]).toEqual([0, 0])
   await respond(nothing)
-  expect([a.retryAt, a.backoff.error]).toEqual([0, null])
+  expect([a.backoff.retryAt, a.backoff.error]).toEqual([0, null])
 })
 
 test.each<[string, number, object, number, boolean]>([
@@ -258,8 +258,8 @@ test('status() can tell of a partition that gets no records although it has some
 })
 
 test.each<[string, (setting: Setting) => unknown]>([
-  ['a seek', ({ a }) => a.moveTo(1n)],
-  ['the start of a lookup', ({ a }) => (a.lookup = 'rewind')],
+  ['a seek', ({ a }) => a.cursor.sought(1n)],
+  ['the start of a lookup', ({ a }) => needLookup(a, 'rewind')],
   ['the loss of the partition', ({ a }) => (a.partition.phase = 'gone')],
   ['a sign that the log has changed', ({ a }) => [a.log.noteLeader(1), a.log.noteLeader(2)]],
   ['the stop', ({ fetcher }) => fetcher.close()],

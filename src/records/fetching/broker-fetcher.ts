@@ -9,8 +9,9 @@ import {
   isolationLevels,
 } from '../../cluster/requests'
 import { now, whileOverdue } from '../../timing'
+import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
-import type { PartitionState, RunState } from '../state'
+import type { RunState } from '../state'
 import { fetchBudget } from './fetch-budget'
 import { FetchEvents } from './fetch-events'
 
@@ -109,10 +110,10 @@ export class BrokerFetcher {
 
   /** Whether the partition has no records, and no Fetch asks for any although one could be sent. */
   isStarvedOrWake(state: PartitionState): boolean {
-    const { buffer, lookup, retryAt } = state
+    const { buffer, cursor, backoff } = state
     if (!buffer.isEmpty || isInFlight(this.main, state) || isInFlight(this.second, state)) return false
     if (this.leftOutAt !== null && !buffer.mayHaveBacklog) return false
-    return this.canSendOrWake() && !lookup && this.mayReadOrWake(state) && this.run.isDueOrWake(retryAt)
+    return this.canSendOrWake() && !cursor.lookup && this.mayReadOrWake(state) && this.run.isDueOrWake(backoff.retryAt)
   }
 
   /** Determines which of this broker's partitions can be fetched now. Returns null if no Fetch should be sent yet. */
@@ -120,15 +121,15 @@ export class BrokerFetcher {
     const { service, idleWorkers, turns } = this.run
     const { minBytes } = service.fetch
     const running = states.filter(state => this.mayReadOrWake(state))
-    const wanted = running.filter(({ lookup, retryAt }) => !lookup && this.run.isDueOrWake(retryAt))
+    const wanted = running.filter(({ cursor, backoff }) => !cursor.lookup && this.run.isDueOrWake(backoff.retryAt))
     // The start offsets of these partitions are being looked up, so they will be added to `wanted` shortly.
-    const starting = running.filter(({ lookup, lookupDueAt, name }) => lookup && lookupDueAt === 0 && !turns.has(name))
+    const starting = running.filter(state => state.cursor.lookup && state.lookupDueAt === 0 && !turns.has(state.name))
     const { expectedBytes } = this
     const { fetchable, maxBytes, isFull } = fetchBudget(service, { states, wanted, expectedBytes, idleWorkers })
     if (isFull && wanted.some(({ buffer }) => buffer.isEmpty)) this.makeRoom(states)
     // The broker holds a Fetch until all its partitions together have `minBytes`. A partition whose earliest offset is
     // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So await the lookup.
-    if (minBytes > 1 && starting.some(({ lookup }) => lookup === 'earliest')) return null
+    if (minBytes > 1 && starting.some(({ cursor }) => cursor.lookup === 'earliest')) return null
     const isStarting = starting.length > 0
     // Lower `minBytes` to 1 while any partition has a backlog, or may have one once its start offset is known. Stock
     // kafkajs fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch
@@ -198,7 +199,7 @@ export class BrokerFetcher {
   private makeRoom(states: readonly PartitionState[]): void {
     for (const state of states) {
       if (this.mayReadOrWake(state) || state.buffer.isEmpty || this.run.turns.has(state.name)) continue
-      state.refetchFrom(state.buffer.startOffset)
+      state.cursor.bufferEvicted()
       this.run.wake()
     }
   }
@@ -206,11 +207,9 @@ export class BrokerFetcher {
   private async fetch(via: FetchConnection, states: PartitionState[], size: Demand['size'], maxWaitTime: number) {
     const { service, cluster } = this.run
     const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
-    // The partitions to which the response still applies. If a seek or the other connection's Fetch has changed a
-    // partition's fetch offset since this request was sent, the result for that partition is ignored. So it is during a
-    // lookup, which may move the position back: a handler could commit the newer records, and so skip older ones.
+    // A seek, a lookup or the other connection's Fetch may overtake this request for some of its partitions.
     const isCurrent = (state: PartitionState) =>
-      offsets.get(state) === state.buffer.fetchOffset && !state.lookup && state.partition.phase !== 'gone'
+      state.cursor.takesFetchAt(offsets.get(state)!) && state.partition.phase !== 'gone'
     const current = () => (this.isClosed ? [] : states.filter(isCurrent))
     const topics = byTopic(states, ({ partition, buffer }) => ({
       partition: partition.id,
@@ -243,7 +242,7 @@ export class BrokerFetcher {
     } catch (error) {
       for (const state of current()) {
         this.failed(state, error)
-        this.retryAt = Math.max(this.retryAt, state.retryAt)
+        this.retryAt = Math.max(this.retryAt, state.backoff.retryAt)
       }
     }
     via.inFlight = null
@@ -263,7 +262,7 @@ export class BrokerFetcher {
   }
 
   private received(state: PartitionState, fetched: FetchedPartition, responseHasRecords: boolean): void {
-    const { buffer, backoff } = state
+    const { cursor, buffer, backoff } = state
     const { preferredReadReplica, lastStableOffset, highWatermark } = fetched
     const hasRecords = advances(fetched, buffer.fetchOffset)
     // Apache Kafka names a replica only instead of sending records, and never itself. Other brokers do both.
@@ -272,15 +271,15 @@ export class BrokerFetcher {
       return
     }
     backoff.succeeded()
-    state.retryAt = 0
-    state.log.noteResponse(fetched, state.committed)
+    backoff.end()
+    state.log.noteResponse(fetched, state.committed.offset)
     if (state.log.needsCheck) return
-    if (hasRecords) buffer.add(fetched)
+    if (hasRecords) cursor.recordsFetched(fetched)
     const readsCommitted = this.run.service.fetch.isolationLevel === isolationLevels.readCommitted
     const end = readsCommitted && lastStableOffset >= 0n ? lastStableOffset : highWatermark
     // If the broker sent no records for any partition, no size limit can have held records back. So this partition has
     // nothing left to read, even if its fetch offset is below `end`.
-    buffer.hasBacklog = responseHasRecords && end > buffer.fetchOffset
+    cursor.backlogSeen(responseHasRecords && end > buffer.fetchOffset)
     if (!responseHasRecords && end > buffer.fetchOffset)
       backoff.error = retriableError(`No records come from offset ${buffer.fetchOffset}, but the log ends at ${end}`)
   }
@@ -298,7 +297,7 @@ export class BrokerFetcher {
 
   private failed(state: PartitionState, error: unknown): void {
     state.readReplica = null
-    if (typeOf(error) === 'OFFSET_OUT_OF_RANGE') state.lookup = 'range'
+    if (typeOf(error) === 'OFFSET_OUT_OF_RANGE') state.cursor.offsetOutOfRange()
     else this.retries.requestFailed(state, error)
   }
 }

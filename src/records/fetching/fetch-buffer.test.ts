@@ -3,8 +3,8 @@ import { pass } from '../../group/testing/fake-timers'
 import { fakeRun, records } from '../testing/fake-run'
 
 test.each([{ maxBytesPerPartition: 50 }, { maxBytes: 50 }])('responses are merged into batches of %p', async limit => {
-  const { buffer, partition } = fakeRun(limit).a
-  for (const each of [records(0, 2), records(2, 3), records(3, 5), records(5, 11)]) buffer.add(each)
+  const { buffer, cursor, partition } = fakeRun(limit).a
+  for (const each of [records(0, 2), records(2, 3), records(3, 5), records(5, 11)]) cursor.recordsFetched(each)
   const open = await buffer.take()
   expect(open.rest).toEqual({ partition, size: 5, firstOffset: 0n, lastOffset: 4n, nextOffset: 5n, highWatermark: 5n })
   expect([buffer.bytes, buffer.waitingBytes, buffer.startOffset]).toEqual([110, 60, 0n])
@@ -16,23 +16,23 @@ test.each([{ maxBytesPerPartition: 50 }, { maxBytes: 50 }])('responses are merge
 
 test('a batch that compaction has emptied spans the offsets that were fetched', async () => {
   const { a } = fakeRun()
-  a.moveTo(3n)
-  a.buffer.add(records(3, 8, { records: Buffer.alloc(1) }))
+  a.cursor.sought(3n)
+  a.cursor.recordsFetched(records(3, 8, { records: Buffer.alloc(1) }))
   expect((await a.buffer.take()).rest).toMatchObject({ size: 0, firstOffset: 3n, lastOffset: 7n, nextOffset: 8n })
 })
 
 test.each([4, 5])('a batch that ends at %i, not after the fetch offset, advances that by one', end => {
   const { a } = fakeRun()
-  a.moveTo(5n)
-  a.buffer.add(records(0, end))
+  a.cursor.sought(5n)
+  a.cursor.recordsFetched(records(0, end))
   expect(a.buffer.fetchOffset).toBe(6n)
 })
 
 test('records are decoded ahead once, and an error of that is thrown when they are taken', async () => {
   const decode = jest.fn(() => Promise.reject(new Error('corrupt')))
-  const { buffer } = fakeRun({ decode }).a
+  const { buffer, cursor } = fakeRun({ decode }).a
   buffer.decodeAhead()
-  buffer.add(records(0, 1))
+  cursor.recordsFetched(records(0, 1))
   buffer.decodeAhead()
   await pass()
   expect(decode).toHaveBeenCalledTimes(1)

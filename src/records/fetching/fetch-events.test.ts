@@ -35,10 +35,10 @@ test('two FETCH_START events without a batch between them mean that all partitio
     return starts() > before
   }
   expect(emitsAfter(() => {})).toBe(true)
-  expect(emitsAfter(() => (a.buffer.hasBacklog = false))).toBe(false)
+  expect(emitsAfter(() => a.cursor.backlogSeen(false))).toBe(false)
   expect(emitsAfter(() => b.batchesEnded++)).toBe(true)
-  expect(emitsAfter(() => (b.buffer.hasBacklog = false))).toBe(true)
-  expect(emitsAfter(() => b.buffer.add(records(0, 1)))).toBe(false)
+  expect(emitsAfter(() => b.cursor.backlogSeen(false))).toBe(true)
+  expect(emitsAfter(() => b.cursor.recordsFetched(records(0, 1)))).toBe(false)
   expect(emitsAfter(() => paused.add(1))).toBe(true)
 })
 

@@ -1,5 +1,6 @@
 import { now } from '../../timing'
-import type { PartitionState, RunState } from '../state'
+import type { PartitionState } from '../partition-state'
+import type { RunState } from '../state'
 
 /**
  * Decides when kafkajs' events FETCH_START and FETCH are emitted for one broker. They are not simply emitted around

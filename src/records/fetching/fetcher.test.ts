@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import type { PartitionState } from '../state'
+import type { PartitionState } from '../partition-state'
 import { fakeRun, records } from '../testing/fake-run'
 import { Fetcher } from './fetcher'
 
@@ -25,7 +25,9 @@ test('with many partitions, all are looked at only after enough changes, or afte
   expect([a, b, a].map(state => callsForUpdate(fetcher, [state]))).toEqual([false, false, true])
   const isDueAfter = (openBytes: number) => {
     fetcher.update()
-    a.buffer.openBytes = openBytes
+    a.buffer.closeBatch()
+    a.cursor.recordsFetched(records(0, 1, { records: Buffer.alloc(openBytes) }))
+    void a.buffer.take()
     return callsForUpdate(fetcher, [a])
   }
   expect([isDueAfter(400), isDueAfter(399)]).toEqual([true, false])
@@ -34,7 +36,7 @@ test('with many partitions, all are looked at only after enough changes, or afte
 test('a partition that nothing fetches calls for an update as soon as a worker is idle', () => {
   const { fetcher, run, a, b, occupy } = start()
   occupy(b)
-  a.moveTo(5n)
+  a.cursor.sought(5n)
   expect(callsForUpdate(fetcher, [a, b])).toBe(false)
   run.turns.clear()
   expect(fetcher.isUpdateDue).toBe(true)
@@ -45,8 +47,8 @@ test('a partition that nothing fetches calls for an update as soon as a worker i
 test('a partition that full buffers have kept from being fetched is not forgotten', () => {
   const { fetcher, run, a, b, occupy } = start()
   occupy(b)
-  b.buffer.add(records(0, 100))
-  a.moveTo(5n)
+  b.cursor.recordsFetched(records(0, 100))
+  a.cursor.sought(5n)
   fetcher.update()
   run.turns.clear()
   expect(fetcher.isUpdateDue).toBe(true)
@@ -56,7 +58,7 @@ test('a partition without a leader has the metadata refreshed, and calls for no 
   const { fetcher, a, leaders, cluster } = start()
   expect([cluster.refresh.mock.calls, fetcher.isUpdateDue]).toEqual([[], false])
   leaders[0] = -1
-  a.moveTo(5n)
+  a.cursor.sought(5n)
   expect(callsForUpdate(fetcher, [a])).toBe(false)
   fetcher.update()
   expect(cluster.refresh).toHaveBeenCalledWith([a])

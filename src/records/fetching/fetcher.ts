@@ -1,7 +1,8 @@
 import { keyOf } from '../../cluster/cluster'
 import { groupBy } from '../../cluster/requests'
+import type { PartitionState } from '../partition-state'
 import type { Retries } from '../retries'
-import type { PartitionState, RunState } from '../state'
+import type { RunState } from '../state'
 import { BrokerFetcher } from './broker-fetcher'
 
 /**

@@ -2,15 +2,15 @@ import { expect, jest, test } from '@jest/globals'
 import type { EachBatchPayload } from 'kafkajs'
 import { pass } from '../../group/testing/fake-timers'
 import { now } from '../../timing'
-import { type FakeRun, fakeRun, type Options, records } from '../testing/fake-run'
+import { type FakeRun, fakeRun, needLookup, type Options, records } from '../testing/fake-run'
 import { graceMs, HandlerTurn, turnMs, yieldMs } from './handlers'
 
 /** Begins a turn of `a`, whose batch has five messages from `first` on, and then a control record. */
 async function start(options: Options, first = 0n) {
   const fake = fakeRun(options)
   const { a, run } = fake
-  a.moveTo(first)
-  a.buffer.add(records(0, 5, { nextOffset: first + 6n }))
+  a.cursor.sought(first)
+  a.cursor.recordsFetched(records(0, 5, { nextOffset: first + 6n }))
   const turn = new HandlerTurn(a, run, fake.commits, fake.seeks)
   run.turns.set(a.name, turn)
   return { ...fake, turn, open: await a.buffer.take() }
@@ -54,7 +54,7 @@ test.each([
   const { turn, open, a } = await start({ eachMessage: () => jest.advanceTimersByTime(turnMs / 2) })
   const summary = turn.eachMessage(open, () => othersWait)
   await pass(10)
-  expect([await summary, a.position, a.buffer.open?.rest]).toMatchObject([handled, handled.nextOffset, rest])
+  expect([await summary, a.cursor.position, a.buffer.open?.rest]).toMatchObject([handled, handled.nextOffset, rest])
 })
 
 test('a handler that blocks the event loop lets it run now and then, for a heartbeat that is late', async () => {
@@ -82,20 +82,20 @@ test.each<[string, (fake: FakeRun) => unknown, number]>([
   ['a seek', seek, 0],
   ['a revocation', revoke, 1],
   ['a rebalance event', ({ a }) => (a.awaitsEvents = true), 1],
-  ['a lookup', ({ a }) => (a.lookup = 'bounds'), 1],
+  ['a lookup', ({ a }) => needLookup(a, 'bounds'), 1],
   ['the end of the lease', ({ membership }) => (membership.mayConsume = false), 1],
 ])('eachMessage gets no further message after %s', async (_, change, position) => {
   const eachMessage = jest.fn(() => [jest.advanceTimersByTime(1), change(fake)])
   const fake = await start({ eachMessage })
   await fake.turn.eachMessage(fake.open, () => false)
-  expect([eachMessage.mock.calls.length, fake.a.position]).toEqual([1, BigInt(position)])
+  expect([eachMessage.mock.calls.length, fake.a.cursor.position]).toEqual([1, BigInt(position)])
 })
 
 test('eachMessage waits for the commit that autoCommitThreshold calls for, and stops if the lease ends', async () => {
   const { turn, open, a, requests, membership, sentCommits } = await start({ eachMessage() {}, autoCommitThreshold: 2 })
   const ended = turn.eachMessage(open, () => false)
   await pass()
-  expect([a.position, sentCommits()]).toEqual([2n, ['0@2']])
+  expect([a.cursor.position, sentCommits()]).toEqual([2n, ['0@2']])
   membership.mayConsume = false
   await requests[0]!.respond()
   expect((await ended).size).toBe(2)
@@ -105,7 +105,7 @@ test('offsets beyond the precision of a number stay exact', async () => {
   const first = 2n ** 53n
   const { turn, open, a } = await start({ eachMessage() {} }, first + 1n)
   await turn.eachMessage(open, () => false)
-  expect(a.deliveredTo).toBe(first + 6n)
+  expect(a.committed.lastDelivered).toBe(first + 5n)
 })
 
 test.each([
@@ -115,10 +115,10 @@ test.each([
   ['8', 9, null],
 ])('after resolveOffset(%p), the next Fetch begins at %i', async (offset, position, hasBacklog) => {
   const { payload, finish, a } = await inBatch({ eachBatchAutoResolve: false })
-  a.buffer.add(records(6, 7))
+  a.cursor.recordsFetched(records(6, 7))
   if (offset) payload.resolveOffset(offset)
   await finish()
-  expect([a.position, a.buffer.startOffset]).toEqual([BigInt(position), BigInt(position)])
+  expect([a.cursor.position, a.buffer.startOffset]).toEqual([BigInt(position), BigInt(position)])
   expect([a.buffer.hasBacklog, a.resolvesInPart, !a.buffer.isEmpty]).toEqual([hasBacklog, position < 6, position === 6])
 })
 
@@ -138,7 +138,7 @@ test.each<[string, (fake: InBatch) => unknown, bigint]>([
   const fake = await inBatch()
   await act(fake)
   await fake.finish()
-  expect(fake.a.position).toBe(position)
+  expect(fake.a.cursor.position).toBe(position)
 })
 
 test.each<[string, boolean, ((fake: InBatch) => unknown)[], boolean[]]>([
@@ -150,7 +150,7 @@ test.each<[string, boolean, ((fake: InBatch) => unknown)[], boolean[]]>([
   ['revoked eagerly', true, [revoke, ({ membership }) => (membership.revokedAllAt = now())], [false, false, true]],
   ['revoked, resolved in part', true, [revoke, resolveFirst], [true, true, true]],
   ['revoked, resolved in part', false, [revoke, resolveFirst], [false, false, true]],
-  ['revoked, committed in part', false, [revoke, resolveFirst, ({ a }) => (a.committed = 1n)], [true, true, true]],
+  ['revoked, committed in part', false, [revoke, resolveFirst, ({ a }) => a.committed.stored(1n)], [true, true, true]],
 ])(
   'when heartbeat() rejects for a partition that is %s, with autoCommit %p',
   async (_, autoCommit, steps, expected) => {
@@ -211,11 +211,11 @@ test('resolveOffset() counts as progress, and works after the handler has return
   await pass()
   lose(fake)
   payload.resolveOffset('2')
-  expect([a.position, passes]).toEqual([2n, [[0]]])
+  expect([a.cursor.position, passes]).toEqual([2n, [[0]]])
   a.partition.phase = 'active'
-  a.moveTo(-1n)
+  a.cursor.sought('latest')
   payload.resolveOffset('2')
-  expect(a.position).toBe(-1n)
+  expect(a.cursor.position).toBeNull()
 })
 
 test.each([
@@ -248,7 +248,7 @@ test("a seek during a batch's last message leaves that message unresolved", asyn
   let calls = 0
   const fake: Awaited<ReturnType<typeof start>> = await start({ eachMessage: () => ++calls === 5 && seek(fake) })
   await fake.turn.eachMessage(fake.open, () => false)
-  expect(fake.a.position).toBe(4n)
+  expect(fake.a.cursor.position).toBe(4n)
 })
 
 test('a fast handler has the lease checked once per ms, not for each message', async () => {

@@ -1,15 +1,14 @@
 import { expect, test } from '@jest/globals'
 import { Partition } from '../../group/partitions'
 import { now } from '../../timing'
-import type { PartitionState } from '../state'
-import { type FakeRun, fakeRun, records } from '../testing/fake-run'
+import { type FakeRun, fakeRun, type LaterLookup, needLookup, records } from '../testing/fake-run'
 import { Progress } from './progress'
 
 /** Broker 1 leads `a`, whose handler has been silent for `ms`, and broker 2 leads `b`. A session lasts 30 s. */
 function start(ms: number, concurrency: number, changes: Change[]) {
   const fake = fakeRun({ concurrency })
   fake.leaders[1] = 2
-  fake.a.buffer.add(records(0, 1))
+  fake.a.cursor.recordsFetched(records(0, 1))
   fake.occupy(fake.a, now() - ms)
   for (const change of changes) change(fake)
   return new Progress(fake.run, fake.retries, fake.assignedCalls)
@@ -19,7 +18,7 @@ type Change = (fake: FakeRun) => unknown
 const limited: Change = ({ membership }) => (membership.options.isMaxPollIntervalSet = true)
 const committing: Change = ({ run }) => run.turns.get('t-0')!.pendingCommits++
 const revoked: Change = ({ a }) => (a.partition.phase = 'draining')
-const otherHasRecords: Change = ({ b }) => b.buffer.add(records(0, 1))
+const otherHasRecords: Change = ({ b }) => b.cursor.recordsFetched(records(0, 1))
 const otherSilentFor = (ms: number) => (fake: FakeRun) => fake.occupy(fake.b, now() - ms)
 const stoppedFor = (ms: number) => (fake: FakeRun) => (fake.run.stoppedAt = now() - ms)
 const syncedBefore = (ms: number) => (fake: FakeRun) => (fake.membership.syncedAt = now() - ms)
@@ -64,12 +63,13 @@ test.each<[number, number, Change[], boolean]>([
 })
 
 const error = new Error('no')
-const withBacklog = ({ a }: FakeRun) => (a.buffer.hasBacklog = true)
+const withBacklog = ({ a }: FakeRun) => a.cursor.backlogSeen(true)
 const failing = ({ retries, a }: FakeRun) => retries.failed(a, error)
 const refused = ({ a }: FakeRun) => (a.backoff.error = error)
 const handling = ({ a, occupy }: FakeRun) => occupy(a)
 const withoutLease = ({ membership }: FakeRun) => Object.assign(membership, { hasLease: false, mayConsume: false })
-const lookingUp = (lookup: PartitionState['lookup']) => (each: FakeRun) => (each.a.lookup = lookup)
+const lookingUp = (lookup: LaterLookup) => (each: FakeRun) => needLookup(each.a, lookup)
+const initializing = (each: FakeRun) => (each.a = each.gain(0))
 const leaderless = ({ leaders }: FakeRun) => leaders.fill(-1)
 
 test.each<[Change[], unknown]>([
@@ -97,7 +97,7 @@ test.each<[string | undefined, Change[]]>([
   ['onPartitionsAssigned has not returned', [({ a }) => (a.partition.phase = 'waiting')]],
   ['its revocation waits', [({ a }) => (a.partition.phase = 'draining')]],
   ['its GROUP_JOIN event waits', [({ a }) => (a.awaitsEvents = true)]],
-  ['its committed offset cannot be read: Error: no', [lookingUp('committed'), refused]],
+  ['its committed offset cannot be read: Error: no', [initializing, refused]],
   ['its committed offset cannot be read', [lookingUp('rewind')]],
   ['it has no leader', [leaderless]],
   ['it cannot be fetched from broker 1: Error: no', [refused]],
@@ -105,7 +105,7 @@ test.each<[string | undefined, Change[]]>([
   ['it waits for the handlers of other partitions', [withBacklog]],
 ])('why a partition stands still (%#): %s', (reason, changes) => {
   const fake = fakeRun()
-  fake.a.buffer.hasBacklog = false
+  fake.a.cursor.backlogSeen(false)
   for (const change of changes) change(fake)
   const obstacle = new Progress(fake.run, fake.retries, fake.assignedCalls).obstacleOf(fake.a.partition)
   expect(obstacle ? `${obstacle.reason}: ${obstacle.error}` : undefined).toEqual(

@@ -1,3 +1,4 @@
+import { retriableError } from '../../cluster/failures'
 import type { FetchedPartition } from '../../cluster/requests'
 
 /** What a partition's leader reports of its log. */
@@ -51,9 +52,9 @@ export class KnownLog {
    * - if it begins with records of a new leader. The metadata may not tell for minutes, as any replica serves fetches;
    * - if it is the first, and the log ends before the committed offset. After a seek, no error would show that.
    */
-  noteResponse({ firstEpoch, lastEpoch, nextOffset, highWatermark }: FetchedPartition, committed: bigint): void {
+  noteResponse({ firstEpoch, lastEpoch, nextOffset, highWatermark }: FetchedPartition, committed: bigint | null): void {
     const hasNewLeader = this.epoch >= 0 && firstEpoch > this.newestEpoch
-    const isCommitBeyond = !this.wasFetched && committed > highWatermark && highWatermark >= 0n
+    const isCommitBeyond = !this.wasFetched && committed !== null && committed > highWatermark && highWatermark >= 0n
     this.wasFetched = true
     this.newestEpoch = Math.max(this.newestEpoch, hasNewLeader ? firstEpoch : lastEpoch)
     this.#needsCheck ||= hasNewLeader || isCommitBeyond
@@ -96,4 +97,10 @@ export class KnownLog {
     if (epochEnd < start) return start
     return epochEnd
   }
+}
+
+/** Returns an offset that a leader has reported. Throws for -1, which it reports for one that it does not know yet. */
+export function known(offset: bigint): bigint {
+  if (offset < 0n) throw retriableError('The leader does not know the offset yet')
+  return offset
 }

@@ -7,7 +7,7 @@ import { listenerMs, ownOffsetMs, pollMs, Rewinds } from './rewinds'
 /** A handler has returned from the first five records of `a`, which are not committed. */
 function start(options?: Options) {
   const fake = fakeRun({ autoCommit: false, ...options })
-  fake.a.delivering(0n, 5n)
+  fake.a.committed.delivering(0n, 5n)
   fake.commits.resolve(fake.a, 5n)
   return { ...fake, rewinds: new Rewinds(fake.run, fake.commits, fake.seeks) }
 }
@@ -35,7 +35,7 @@ test.each<[string, Options, ((fake: FakeRun) => unknown)[], number, string | nul
   const fake = start(options)
   for (const [i, step] of steps.entries()) setTimeout(() => step(fake), 25 + 20 * i)
   expectSoonAfter(await durationOf(fake.rewinds.around(async () => {})), ms)
-  expect([fake.a.lookup, fake.b.lookup, fake.a.lookupDueAt]).toEqual([lookup, null, 0])
+  expect([fake.a.cursor.lookup, fake.b.cursor.lookup, fake.a.lookupDueAt]).toEqual([lookup, null, 0])
 })
 
 test.each<[((fake: FakeRun) => unknown)[], number]>([
@@ -55,7 +55,7 @@ test.each([
 ])('a rewind waits for a seek only without a commit: seeks %p, committed %i', async (wasCalled, committed, waits) => {
   const { rewinds, seeks, a } = start()
   seeks.wasCalled = wasCalled
-  a.committed = BigInt(committed)
+  a.committed.stored(BigInt(committed))
   const [startedAt, ms] = [now(), await durationOf(rewinds.around(async () => {}))]
   expect([a.lookupDueAt, a.buffer.fetchOffset]).toEqual([waits ? startedAt + ms + ownOffsetMs : 0, 5n])
 })
@@ -68,7 +68,7 @@ test('uncommittedOffsets() lists a partition that is to be rewound only during t
   look()
   await pass(listenerMs + pollMs)
   look()
-  a.lookup = null
+  a.cursor.rewound(null)
   look()
   expect(counts).toEqual([1, 0, 0, 1])
 })

@@ -55,7 +55,7 @@ const topicNamedConstructor: Script = async testbed => {
   sim.expect({ crashes: 1, members: 0 })
 }
 
-/** Makes the next `calls` of a method of the build throw, such as `Commits.flush`. Returns whether all have. */
+/** Makes the next `calls` of a method of the build throw, such as `Commits.autoCommit`. Returns whether all have. */
 function plantException({ modules }: Testbed, method: string, calls = 1): () => boolean {
   const [className, name] = method.split('.') as [string, string]
   const loaded = Object.values(require.cache).flatMap(each => each ?? [])
