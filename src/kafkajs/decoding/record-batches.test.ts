@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib'
-import { expect, test } from '@jest/globals'
+import { expect, jest, test } from '@jest/globals'
 import fc from 'fast-check'
 import { decodeRecords } from './record-batches'
 
@@ -14,6 +14,7 @@ const modules = {
   Decoder,
   decodeMessageSet: require('kafkajs/src/protocol/messageSet/decoder'),
   compression: require('kafkajs/src/protocol/message/compression'),
+  gzip: require('kafkajs/src/protocol/message/compression/gzip'),
 }
 
 async function expectSameAsKafkaJS(bytes: Buffer) {
@@ -21,14 +22,46 @@ async function expectSameAsKafkaJS(bytes: Buffer) {
   expect(await decodeRecords('t-0', bytes, modules)).toStrictEqual(stock)
 }
 
+type Header = [name: Buffer | string | null, value: string | null]
+
+/** kafkajs' encoder of records takes headers as an object, which cannot have every name in every order. */
+function recordOf({ offsetDelta = 0, timestampDelta = 0n, key = null, value = null, headers = [] }: RecordFields) {
+  const fields = new Encoder().writeInt8(0).writeVarLong(timestampDelta).writeVarInt(offsetDelta)
+  fields.writeVarIntBytes(key).writeVarIntBytes(value).writeVarInt(headers.length)
+  for (const field of headers.flat()) fields.writeVarIntBytes(field)
+  return new Encoder().writeVarIntBytes(fields.buffer)
+}
+
+interface RecordFields {
+  offsetDelta?: number
+  timestampDelta?: bigint
+  key?: string | null
+  value?: string | null
+  headers?: Header[]
+}
+
+const batchOf = async (records: RecordFields[], header = {}): Promise<Buffer> =>
+  (await RecordBatch({ ...header, records: records.map(recordOf) })).buffer
+
+/** The integers around each power of two. There a varint gains a byte, 32 bits overflow, or numbers become inexact. */
+const boundaries = Array.from({ length: 62 }, (_, bits) => 2n ** BigInt(bits))
+  .flatMap(power => [power - 1n, power, power + 1n])
+  .flatMap(value => [value, -value])
+
+/** Names that differ in one byte or only in length, and others whose bytes are not their character codes. */
+const headerNames = [
+  ...['', '1', 'a', 'b', 'ab', 'ac', 'bb', 'null', null],
+  ...['é', 'Ã©', 'š', '🙂', Buffer.from('é', 'latin1')],
+]
+
 const bytes = fc.option(fc.string({ unit: 'binary', maxLength: 100 }))
-const long = fc.bigInt({ min: -1n, max: 2n ** 61n })
+const long = fc.oneof(fc.constantFrom(...boundaries), fc.bigInt({ min: -1n, max: 2n ** 61n }))
 const record = fc.record({
-  offsetDelta: fc.nat(2 ** 20),
-  timestampDelta: fc.oneof(fc.integer({ min: -200, max: 200 }), long),
+  offsetDelta: fc.nat(),
+  timestampDelta: fc.oneof(fc.bigInt({ min: -2n, max: 2n }), long),
   key: bytes,
   value: bytes,
-  headers: fc.dictionary(fc.constantFrom('a', 'é', '1', ''), fc.array(fc.string(), { maxLength: 3 })),
+  headers: fc.array(fc.tuple(fc.constantFrom(...headerNames), fc.option(fc.string())), { maxLength: 6 }),
 })
 const batch = fc.record({
   compression: fc.constantFrom(0, 1),
@@ -49,14 +82,46 @@ test('record batches are decoded as kafkajs decodes them', () =>
     fc.asyncProperty(fc.array(batch, { minLength: 1, maxLength: 3 }), async batches => {
       const encoded: Buffer[] = []
       for (const { records, flags, ...header } of batches) {
-        const { buffer } = await RecordBatch({ ...header, records: records.map(Record) })
-        buffer[22] |= flags << 3
+        const buffer = await batchOf(records, header)
+        buffer[22]! |= flags << 3
         encoded.push(buffer)
       }
       await expectSameAsKafkaJS(Buffer.concat(encoded))
     }),
-    { numRuns: 40 },
+    { numRuns: 200 },
   ))
+
+test('offsets, timestamps and producer ids are exact on both sides of each power of two', async () => {
+  for (const value of boundaries) {
+    const records = [0, 1, 2 ** 31 - 1].map(delta => ({ offsetDelta: delta, timestampDelta: BigInt(delta) }))
+    const header = { firstOffset: value, firstTimestamp: value, maxTimestamp: value, producerId: value }
+    await expectSameAsKafkaJS(await batchOf([{ timestampDelta: value }, ...records], header))
+  }
+})
+
+test('a header keeps its name after any other: in the next record, the next batch and the same record', async () => {
+  const withNames = (...names: Header[0][]) => ({ headers: names.map((name, i): Header => [name, String(i)]) })
+  for (const first of headerNames)
+    for (const second of headerNames) {
+      const batch = await batchOf([withNames(first), withNames(second, first, second, second)])
+      await expectSameAsKafkaJS(Buffer.concat([batch, batch]))
+    }
+})
+
+// kafkajs takes the inherited property for an earlier header, and gives handlers an array that begins with it.
+test.each(['__proto__', 'constructor', 'toString'])('a header named %s is like any other', async name => {
+  for (const values of [['x'], [null], [null, 'x', 'y']]) {
+    const batch = await batchOf([{ headers: [['a', null], ...values.map((value): Header => [name, value])] }])
+    const [message] = await decodeRecords('t-0', batch, modules)
+    const { headers } = Object(message)
+    const buffers = values.map(value => value && Buffer.from(value))
+    expect(Object.getPrototypeOf(headers)).toBe(Object.prototype)
+    expect(Object.entries(headers)).toEqual([
+      ['a', null],
+      [name, buffers.length > 1 ? buffers : buffers[0]],
+    ])
+  }
+})
 
 test.each([0, 1])('messages of format %i are decoded as kafkajs decodes them', messageVersion =>
   expectSameAsKafkaJS(MessageSet({ messageVersion, entries: [{ key: 'k', value: 'v' }, { value: 'w' }] }).buffer),
@@ -97,6 +162,23 @@ test.each<[string, number, (records: Buffer) => Buffer]>([
       name: 'RangeError',
       message: expect.stringContaining('at offset 5 of t-0 is damaged'),
     })
+})
+
+test('a batch that is shorter than a header is undecodable', async () => {
+  const empty = await batchOf([])
+  const short = Buffer.from(empty.subarray(0, -1))
+  short.writeInt32BE(short.length - 12, 8)
+  for (const bytes of [short, Buffer.concat([short, empty])])
+    await expect(decodeRecords('t-0', bytes, modules)).rejects.toMatchObject({ name: 'RangeError' })
+})
+
+test('a codec that replaces gzip after the first records gets the next ones', async () => {
+  const bytes = await batchOf([{ value: 'v' }], { compression: 1 })
+  const messages = await decodeRecords('t-0', bytes, modules)
+  const decompress = jest.fn(modules.gzip.decompress)
+  jest.spyOn(modules.compression.Codecs, '1').mockReturnValueOnce({ decompress })
+  expect(await decodeRecords('t-0', bytes, modules)).toEqual(messages)
+  expect(decompress).toHaveBeenCalledTimes(1)
 })
 
 test.each([false, true])(
