@@ -65,18 +65,24 @@ async function warmBroker(row: Row): Promise<Broker> {
 
 /** Measures one row once, in a new process and a new group. */
 async function measure(broker: Broker, row: Row, client: Client, node?: string): Promise<Figures> {
-  const { load, roundTripMs = 0 } = row
+  const { load, warmUp, roundTripMs = 0 } = row
   const traffic = { ...steady, ...row.traffic }
   const groupId = randomUUID()
   const topic = typeof load === 'string' ? groupId : load.topic
   if (typeof load === 'string') await createTopic(broker, topic, traffic.partitions)
   else await ensureBacklog(broker, load)
+  if (warmUp) await ensureBacklog(broker, warmUp)
 
   const proxies = await startProxies(roundTripMs ? [broker.address] : [])
   for (const proxy of proxies) proxy.impairment = { delayMs: roundTripMs / 2 }
   const target = { client, broker: broker.address, groupId, ...(roundTripMs && { routes: routesOf(proxies) }) }
   const child = startChild<ServiceCommands>('bench/consumer/service.ts', node)
   try {
+    if (warmUp) {
+      const job = { ...target, groupId: randomUUID(), topic: warmUp.topic, row: { ...row, load: warmUp } }
+      await child.call('start', job)
+      await child.call('figures')
+    }
     await child.call('start', { ...target, topic, row })
     if (load !== 'steady') return await child.call(load === 'idle' ? 'countRequests' : 'figures')
     // Each record waits for the one before it, or else a slow client would fetch several at once, and so less often.

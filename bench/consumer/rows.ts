@@ -8,6 +8,7 @@ export const units = {
   recordsPerSecond: 'records a second',
   p99Wait: 'p99 wait, ms',
   peakMemory: 'peak memory, MB',
+  longestStall: 'longest stall of the event loop, ms',
   requestsPerMinute: 'requests a minute',
 }
 export type Figures = Partial<Record<keyof typeof units, number>>
@@ -16,6 +17,11 @@ export type Figures = Partial<Record<keyof typeof units, number>>
 export interface Row {
   load: Backlog | 'steady' | 'idle'
   shows: (keyof Figures)[]
+  /**
+   * A backlog that another consumer of the same process reads first. The clock then starts not at `run()`, but when
+   * the measured consumer has joined its group, and is about to fetch the first record.
+   */
+  warmUp?: Backlog
   /** How a `steady` load differs from the default. */
   traffic?: Partial<typeof steady>
   roundTripMs?: number
@@ -37,6 +43,8 @@ export const steady = { partitions: 12, warmUpRecords: 5000, perSecond: 300, set
 export const idle = { warmUpSeconds: 4, seconds: 5 }
 
 const deep: Backlog = { topic: 'deep', partitions: 12, records: 900_000, recordsPerBatch: 500, recordBytes: 100 }
+const json: Backlog = { ...deep, topic: 'json', records: 300_000, recordsPerBatch: 40, recordBytes: 300, isJson: true }
+const gzip: Backlog = { ...json, topic: 'gzip', recordsPerBatch: 10, isGzip: true }
 
 /** The same records spread over more or fewer partitions. Commits are off, as stock kafkajs waits for one per batch. */
 const spread = (partitions: number): Row => ({
@@ -80,6 +88,11 @@ export const rows: Record<string, Row> = {
     delay: { ms: 15, everyCalls: 1000 },
     shows: ['peakMemory'],
   },
+  'gzip-100': {
+    load: { ...gzip, topic: 'gzip-100', partitions: 100 },
+    run: { partitionsConsumedConcurrently: 100 },
+    shows: ['longestStall', 'recordsPerSecond', 'peakMemory'],
+  },
   'partitions-12': spread(12),
   'partitions-500': spread(500),
   'partitions-5000': spread(5000),
@@ -92,10 +105,20 @@ const trickle = (traffic?: Row['traffic']): Row => ({
   shows: ['cpuPerRecord', 'p99Wait'],
 })
 
+/** The warm-up has a topic of its own, or else a client could decode the measured records before its clock starts. */
+const backlog = (load: Backlog): Row => ({
+  load,
+  warmUp: { ...load, topic: `${load.topic}-warm-up`, records: load.records / 5 },
+  shows: ['recordsPerSecond', 'peakMemory'],
+})
+
 /** The rows of `--other-clients`. They set no option that only kafkajs has. */
 export const rowsOfAllClients: Record<string, Row> = {
-  backlog: { load: deep, shows: ['recordsPerSecond', 'cpuPerRecord', 'peakMemory'] },
-  batches: { load: deep, eachBatch: true, shows: ['recordsPerSecond'] },
+  backlog: { ...backlog(deep), shows: ['recordsPerSecond', 'cpuPerRecord', 'peakMemory'] },
+  json: backlog(json),
+  'json-unbatched': backlog({ ...json, topic: 'json-unbatched', records: 180_000, recordsPerBatch: 1 }),
+  'json-gzip': backlog(gzip),
+  batches: { ...backlog(deep), eachBatch: true, shows: ['recordsPerSecond'] },
   trickle: trickle(),
   // Most of the work of these fetches is done for each partition, and that code is optimized after fewer fetches.
   'trickle-300': trickle({ partitions: 300, warmUpRecords: 3000 }),

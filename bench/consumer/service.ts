@@ -1,5 +1,6 @@
 /** The child process that `npm run bench:consumer` measures. It runs one consumer, configured by a row of rows.ts. */
 import { createRequire } from 'node:module'
+import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Readable } from 'node:stream'
 import type { Consumer, ConsumerRunConfig, KafkaMessage } from 'kafkajs'
 import { percentile } from '../../test/support/figures'
@@ -10,7 +11,8 @@ import type { Client, OtherClient } from './sides'
 
 let consumer: Consumer
 let finish: (figures: Figures) => void
-const figures = new Promise<Figures>(resolve => (finish = resolve))
+let figures: Promise<Figures>
+const loopDelay = monitorEventLoopDelay({ resolution: 1 })
 
 let received = 0
 let onReceived = () => {}
@@ -65,6 +67,8 @@ async function startKafkajs(contender: Contender, { topic, row, ...target }: Job
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
   await consumer.run(runConfigFor(row))
+  // `run()` resolves when the consumer has joined.
+  if (row.warmUp) startClock()
 }
 
 async function startConfluent({ folder, settings }: OtherClient, { broker, groupId, topic, row }: Job) {
@@ -88,13 +92,21 @@ async function startPlatformatic({ folder, settings }: OtherClient, { broker, gr
 
 const commands = {
   start({ client, ...job }: Job & { client: Client }) {
+    figures = new Promise(resolve => (finish = resolve))
+    // The monitor's timer would add to the CPU time of the other rows.
+    if (job.row.shows.includes('longestStall')) loopDelay.enable()
     if (typeof client === 'string') return startKafkajs(client, job)
     return client.name === 'confluent' ? startConfluent(client, job) : startPlatformatic(client, job)
   },
   async untilReceived(records: number) {
     while (received < records) await new Promise<void>(resolve => (onReceived = resolve))
   },
-  figures: () => figures,
+  async figures(): Promise<Figures> {
+    const measured = await figures
+    // The monitor learns of the last stall only when its timer runs again.
+    await sleep(2)
+    return { ...measured, longestStall: loopDelay.max / 1e6 }
+  },
   async countRequests(): Promise<Figures> {
     let requests = 0
     await sleep(idle.warmUpSeconds * 1000)

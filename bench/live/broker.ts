@@ -1,5 +1,6 @@
 /** Starts the broker for a benchmark, and produces the records that the measured consumers read. */
-import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { randomBytes, randomInt, randomUUID } from 'node:crypto'
+import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
 import { startKafka } from '../../test/support/kafka'
 import { createTopics } from '../../test/support/topics'
 import { now, sleep, until } from '../../test/support/wait'
@@ -30,22 +31,40 @@ export interface Backlog {
   /** The number of records in all partitions together. It must be a multiple of `partitions * recordsPerBatch`. */
   records: number
   recordsPerBatch: number
+  /** The size of a record's value. */
   recordBytes: number
+  /** Gives each record a key, a JSON value and three headers. Otherwise it has only a value of zeros. */
+  isJson?: true
+  isGzip?: true
+}
+
+/** A record as a service would write it. Its ids are random, so that it does not compress unusually well. */
+function jsonRecord(valueBytes: number) {
+  const hex = (bytes: number) => randomBytes(bytes).toString('hex')
+  const item = () => ({ sku: hex(4), quantity: randomInt(1, 10), cents: randomInt(100_000) })
+  const order = { id: randomUUID(), customer: randomUUID(), createdAt: new Date(), items: [item(), item()], note: '' }
+  order.note = ''.padEnd(valueBytes - JSON.stringify(order).length, 'Please leave the parcel at the door. ')
+  return {
+    key: order.id,
+    value: JSON.stringify(order),
+    headers: { 'content-type': 'application/json', type: 'order-placed', traceparent: `00-${hex(16)}-${hex(8)}-01` },
+  }
 }
 
 /** Creates the backlog's topic and fills it with records. Does nothing if an earlier measurement has created it. */
 export async function ensureBacklog(broker: Broker, backlog: Backlog): Promise<void> {
   const { admin, producer } = broker
-  const { topic, partitions, records, recordsPerBatch, recordBytes } = backlog
+  const { topic, partitions, records, recordsPerBatch, recordBytes, isJson, isGzip } = backlog
   if ((await admin.listTopics()).includes(topic)) return
   await createTopic(broker, topic, partitions)
   const value = Buffer.alloc(recordBytes)
   // One request has one batch for each partition.
   const messages = Array.from({ length: partitions * recordsPerBatch }, (_, i) => ({
-    value,
+    ...(isJson ? jsonRecord(recordBytes) : { value }),
     partition: i % partitions,
   }))
-  for (let sent = 0; sent < records; sent += messages.length) await producer.send({ topic, messages })
+  const compression = isGzip ? CompressionTypes.GZIP : CompressionTypes.None
+  for (let sent = 0; sent < records; sent += messages.length) await producer.send({ topic, messages, compression })
 }
 
 export interface Traffic {
