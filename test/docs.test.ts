@@ -1,10 +1,13 @@
 /** Checks the docs' links, and that they name exactly the existing options, exports, fields, metrics and log lines. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { inspect } from 'node:util'
 import { expect, test } from '@jest/globals'
 import * as client from 'prom-client'
 import { ReportedGroup } from '../src/group/testing/reported-group'
+import { requestedFallback } from '../src/modes/fallback'
 import { notStarted } from '../src/modes/status'
+import { memberOptions } from '../src/options'
 import { handOverLine } from '../src/report/log-lines'
 import { prometheusMetrics } from '../src/report/prometheus'
 import { now } from '../src/timing'
@@ -34,10 +37,33 @@ const registry = new client.Registry()
 const metrics = prometheusMetrics({ client, registry })
 const metricNames = registry.getMetricsAsArray().map(({ name }) => name)
 
+const options = found(source('options.ts'), /^ {2}readonly (\w+)\?:/gm)
+
 test('every option has a section in docs/api.md that starts with its default, and nothing else has', () => {
-  const options = found(source('options.ts'), /^ {2}readonly (\w+)\?:/gm)
   expect(options).toContain('plansOnly')
   expect(found(api, /^### `(\w+)`\n+Default: /gm)).toEqual(options)
+})
+
+test('the table of options has every option, and it and the sections give the default values of the code', () => {
+  const rows = [...api.matchAll(/^\| \[`(\w+)`\]\(#\w+\) \| (?:`(.+?)`)?/gm)]
+  expect(rows.map(([, name]) => name).sort()).toEqual(options)
+
+  const stormLimits = source('report/storm-watch.ts').matchAll(/(\w+)(?:: \w+)? = ([\d_]+)(?=.*\} = limits)/g)
+  const defaults: Record<string, unknown> = {
+    ...memberOptions({}, { heartbeatInterval: 3000, sessionTimeout: 30_000 }),
+    plansOnly: requestedFallback({}) !== undefined,
+    evenTopics: JSON.parse(found(source('planner/index.ts'), /evenTopics = (\w+) \}/g)[0]!),
+    stormWatch: Object.fromEntries(
+      [...stormLimits].map(([, name, value]) => [name, Number(value!.replaceAll('_', ''))]),
+    ),
+  }
+  // These depend on the environment or on the group, so the page describes them in words.
+  const described = ['version', 'stateDirectory', 'maxPollIntervalMs']
+  for (const [, name = '', value] of rows) {
+    if (described.includes(name)) continue
+    expect({ [name]: value ?? 'undefined' }).toEqual({ [name]: inspect(defaults[name]) })
+    if (value) expect(api).toContain(`### \`${name}\`\n\nDefault: \`${value}\``)
+  }
 })
 
 test('every export is named in docs/api.md', () => {
