@@ -19,6 +19,8 @@ Payload()(Orders.prototype, 'handle', 0)
 Ctx()(Orders.prototype, 'handle', 1)
 
 const assignor = cooperativeStickyAssignor({
+  // Nest listens to REBALANCING, but only to set its status. Without this, all partitions would pause for that event.
+  serviceKeepsUncommittedRecords: true,
   // Only for trying a hand-over by hand. In a Kubernetes Deployment, leave it unset: the pod's name has a better one.
   version: process.env.VERSION,
   onRebalance: ({ assigned }) => console.log('mine now', JSON.stringify(assigned)),
