@@ -103,6 +103,11 @@ const connectsInFailedRound: Trouble = (_, first, start) => {
 /** kafkajs begins its next fetch in the tick of the HEARTBEAT event. */
 const connectsAtHeartbeats: Trouble = (_, first) => first.on('HEARTBEAT', first.consumer.connect)
 
+const connectsAfterFailedSync: Trouble = (sim, first, start) => {
+  connectsAtHeartbeats(sim, first, start)
+  void inNextRound(sim, first, 'SyncGroup', () => first.sent('SyncGroup').at(-1)!.link.reset(true))
+}
+
 /**
  * The store is at offset 40 of 100 in each partition, and away for the first `awayMs`. Despite the `trouble`, the pods
  * handle all records from there on, and only while they have the partition's state.
@@ -315,6 +320,10 @@ const scripts: Scripts = {
   'there is no crash if JoinGroup is refused for 25 s': joinIsRefused,
   'no record is skipped if the service calls connect() after a failed round': readsFromStoredOffsets(
     connectsInFailedRound,
+    { loadMs: 8000 },
+  ),
+  'no record is skipped if the service calls connect() during a load whose round has failed': readsFromStoredOffsets(
+    connectsAfterFailedSync,
     { loadMs: 8000 },
   ),
   'no record is skipped if the service calls connect() during a load': readsFromStoredOffsets(connectsAtHeartbeats, {
