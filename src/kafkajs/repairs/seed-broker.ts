@@ -7,17 +7,14 @@ import type { Step } from '../steps'
  * microtasks, which `patchPools` uses up. Sharing only the creation is not enough: after a failure each call moves the
  * seed broker on to the next address, so two calls can keep skipping the one that works.
  *
- * With this step, **concurrent calls share one attempt to connect, with its retries**. If that fails without using them
- * up, the calls that joined it share a second one: in stock kafkajs, a failure of the service's `brokers` or SASL
- * function fails only one call.
+ * With this step, **concurrent calls share one attempt to connect, with its retries**. If that fails, the calls that
+ * joined it share a second one: in stock kafkajs each call has retries of its own, and a failure of the service's
+ * `brokers` or SASL function fails only one call.
  */
 export function shareConnect(): Step<() => Promise<void>> {
   let connecting: Promise<void> | undefined
   return connect => {
     const share = () => (connecting ??= connect().finally(() => (connecting = undefined)))
-    if (!connecting) return share()
-    return connecting.catch(error =>
-      error?.name === 'KafkaJSNumberOfRetriesExceeded' ? Promise.reject(error) : share(),
-    )
+    return connecting ? connecting.catch(share) : share()
   }
 }

@@ -1,6 +1,6 @@
 // Tests of services that do not await the calls with which they start.
 import { playStart, type Start } from '../careless-starts'
-import { asStock, atMost, outcome, range, topic } from '../helpers'
+import { asStock, atMost, outcome, range, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Setup } from '../testbed'
 
@@ -67,14 +67,27 @@ export default {
     { brokers: 3 },
   ),
 
-  'subscriptions that are not awaited report an outage as soon as with stock': async testbed => {
+  'calls that are not awaited report an outage as soon as with stock, and their retries do not add up':
+    async testbed => {
+      const sim = testbed()
+      // Both runs get the same backoffs.
+      sim.clock.random = () => 0.5
+      void sim.outage(120_000)
+      const { consumer } = sim.service()
+      const calls = [consumer.connect(), ...range(4).map(() => consumer.subscribe({ topic: new RegExp(topic) }))]
+      const [first, all] = [sim.time(outcome(Promise.all(calls))), sim.time(Promise.allSettled(calls))]
+      sim.check('ms until the first has failed', await first, atMost(1.1))
+      // Those that have joined the first call's attempt share one of their own.
+      sim.check('ms until all have failed', await all, atMost(2.1))
+    },
+
+  'a later subscribe() outlasts an outage that fails a connect() which is not awaited': async testbed => {
     const sim = testbed()
-    // Both runs get the same backoffs.
     sim.clock.random = () => 0.5
-    void sim.outage(120_000)
+    void sim.outage(11_000)
     const { consumer } = sim.service()
-    const calls = [consumer.connect(), ...range(4).map(() => consumer.subscribe({ topic: new RegExp(topic) }))]
-    sim.check('ms until all have failed', await sim.time(Promise.allSettled(calls)), atMost(1.1))
+    const calls = [consumer.connect(), sleep(5000).then(() => consumer.subscribe({ topic }))]
+    sim.check('outcomes', await Promise.all(calls.map(outcome)), ['rejects', 'resolves'])
   },
 
   'two subscriptions to a missing topic both fail when the first is not awaited': async testbed => {
