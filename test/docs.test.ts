@@ -135,14 +135,25 @@ test('all counters exist after the first rebalance, even on a follower', async (
   expect(counters.filter(({ values }) => values.length === 0).map(({ name }) => name)).toEqual([])
 })
 
+const pagesIn = (folder: string, recursive = false) =>
+  readdirSync(join(root, folder), { recursive, encoding: 'utf8' }).flatMap(file =>
+    file.endsWith('.md') ? join(folder, file) : [],
+  )
+
+/** The project's Markdown pages. Only docs/ is searched recursively, because other folders can hold node_modules. */
+const pages = [
+  ...pagesIn('docs', true),
+  ...['.', 'examples', 'bench', 'lab', 'test/simulation'].flatMap(folder => pagesIn(folder)),
+  ...readdirSync(join(root, 'examples'), { withFileTypes: true }).flatMap(entry =>
+    entry.isDirectory() ? pagesIn(join('examples', entry.name)) : [],
+  ),
+]
+
 /** The anchors that GitHub gives the headings of a page. */
 const anchorsOf = (page: string) =>
   found(read(page).toLowerCase(), /^#+ (.+)/gm).map(heading => heading.replace(/[^\w -]/g, '').replaceAll(' ', '-'))
 
 test('every link leads to a file of the project, and to a heading that it has', () => {
-  const pages = ['.', 'docs', 'examples', 'bench', 'test/simulation'].flatMap(folder =>
-    readdirSync(join(root, folder)).flatMap(file => (file.endsWith('.md') ? join(folder, file) : [])),
-  )
   const broken = pages.flatMap(page =>
     [...read(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)].flatMap(([link, path, anchor]) => {
       const target = path ? join(dirname(page), path) : page
@@ -150,6 +161,40 @@ test('every link leads to a file of the project, and to a heading that it has', 
     }),
   )
   expect(broken).toEqual([])
+})
+
+/** The code blocks of all pages. `path` is the file that a line `<!-- source: PATH -->` above the block names. */
+const codeBlocks = pages.flatMap(page =>
+  [...read(page).matchAll(/^(?: *<!-- source: (\S+) -->\n)? *```(\w*)\n(.*?)^ *```$/gms)].map(
+    ([, path, language, code = '']) => ({ page, path, language, code }),
+  ),
+)
+
+/** Removes the indentation of `text`, and puts a line break before and after each line. */
+const unindented = (text: string) => `\n${text.trim().replace(/^[ \t]+/gm, '')}\n`
+
+/** Returns the first part of `code` that `file` does not have in its place. A line `// …` or `# …` ends a part. */
+function missingPart(code: string, file: string): string | undefined {
+  let rest = unindented(file)
+  for (const part of code.split(/^ *(?:\/\/|#) …$/m).filter(part => part.trim())) {
+    const lines = unindented(part)
+    if (!rest.includes(lines)) return part
+    rest = rest.slice(rest.indexOf(lines) + lines.length - 1)
+  }
+  return undefined
+}
+
+test('every code block that names its source is an excerpt of that file', () => {
+  const differing = codeBlocks.flatMap(({ page, path, code }) => {
+    const missing = path && missingPart(code, read(path))
+    return missing ? { page, path, missing } : []
+  })
+  expect(differing).toEqual([])
+})
+
+test('every line that names a source stands directly above a code block', () => {
+  const named = pages.flatMap(page => found(read(page), /^ *<!-- source: (.*)/gm).map(() => page))
+  expect(codeBlocks.flatMap(({ page, path }) => (path ? page : []))).toEqual(named)
 })
 
 test('every source file that docs/design.md names exists', () => {
