@@ -12,5 +12,5 @@ test('a service that is bundled with kafkajs and minified rebalances cooperative
   const group = await startGroup({ topics: { bundled: 4 } })
   const { logs } = await group.addWith('a', {}, [process.execPath, outfile])
   await group.visit({}, [process.execPath, outfile])
-  expect(logs.filter(({ fields }) => fields.event === 'eager-instead')).toEqual([])
+  expect(logs.filter(({ fields }) => fields.event === 'fallback-to-kafkajs')).toEqual([])
 })

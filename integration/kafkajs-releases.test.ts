@@ -73,6 +73,6 @@ test.each(versions)('kafkajs %s has the internals that the package relies on', a
 })
 
 test('if kafkajs lacks an internal method, its own consume loop runs, and one warning names the method', async () => {
-  const warnings = ['eager-instead runner.commitOffsets']
+  const warnings = ['fallback-to-kafkajs runner.commitOffsets']
   expect(await consumeWith('2.2.4', 'commitOffsets')).toEqual({ ...expected, warnings })
 })

@@ -84,6 +84,6 @@ test('a process in a crash loop stays out, so that another member reads its part
   await next.stop()
 
   const warnings = next.logs.filter(({ level }) => level === 'WARN').map(({ fields }) => fields)
-  expect([next.joins, warnings]).toMatchObject([[], [{ event: 'crash-loop', deaths: 3, removed: 1 }]])
+  expect([next.joins, warnings]).toMatchObject([[], [{ event: 'crash-loop', crashes: 3, removed: 1 }]])
   await group.nothingLost()
 })

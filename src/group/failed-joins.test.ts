@@ -34,7 +34,11 @@ test.each([
   ['custom', 'add an assigner of that name to'],
   [undefined, 'something else'],
 ])('a member that lacks the protocol %s is told: %s', async (protocol, advice) => {
-  const fields = { event: 'protocol-refused', speaks: protocol ?? 'something else', offers: 'sticky, range' }
+  const fields = {
+    event: 'protocol-refused',
+    groupProtocol: protocol ?? 'something else',
+    memberProtocols: 'sticky, range',
+  }
   expect(await linesFor(createErrorFromCode(23), 4, protocol)).toMatchObject([
     { level: 'error', fields, message: expect.stringContaining(advice) },
   ])

@@ -14,12 +14,12 @@ export async function logFailedJoin(
 ): Promise<void> {
   if (failures < failuresToLog || !Number.isInteger(Math.log2(failures))) return
   if (isInconsistentProtocol(error)) {
-    const speaks = (await coordinator.describeGroup().catch(() => undefined))?.protocol ?? 'something else'
-    const offers = subscription.strategies.join(', ')
+    const groupProtocol = (await coordinator.describeGroup().catch(() => undefined))?.protocol ?? 'something else'
+    const memberProtocols = subscription.strategies.join(', ')
     reporter.error(
       'protocol-refused',
-      { speaks, offers },
-      `The group uses the protocol ${speaks}, and this member offers ${offers}: ${adviceFor(speaks)}; retrying`,
+      { groupProtocol, memberProtocols },
+      `The group uses the protocol ${groupProtocol}, and this member offers ${memberProtocols}: ${adviceFor(groupProtocol)}; retrying`,
     )
   } else if (typeOf(error) === 'UNKNOWN')
     reporter.error(

@@ -100,7 +100,7 @@ test('no heartbeat is sent without a generation or after a stop, which leaves no
   await pass(1000)
   pretend(coordinator, { generation: 0 })
   await pass(1000)
-  membership.enter('out')
+  membership.enter('stopped')
   await timed(running)
   expect([broker.heartbeat.mock.calls, jest.getTimerCount()]).toMatchObject([[[{ groupGenerationId: 0 }]], 0])
 })

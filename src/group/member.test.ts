@@ -164,8 +164,8 @@ test('a stop commits, leaves, logs that, and leaves no timer behind', async () =
   expect([await timed(member.stop()), jest.getTimerCount()]).toEqual([[undefined, 0], 0])
   expect(consumer.flush.mock.calls[0]![0]).toHaveLength(2)
   expect(coordinator.generation).toBe(-1)
-  expect(membership).toMatchObject({ state: 'out', failure: null, joinError: null })
-  expect(linesOf('left')).toMatchObject([{ message: 'Left the group and gave up 2 partitions' }])
+  expect(membership).toMatchObject({ state: 'stopped', failure: null, joinError: null })
+  expect(linesOf('left-group')).toMatchObject([{ message: 'Left the group and gave up 2 partitions' }])
 })
 
 test('a member that stops before its first round logs no departure', async () => {
@@ -174,7 +174,7 @@ test('a member that stops before its first round logs no departure', async () =>
   void member.start()
   await pass(10)
   await timed(member.stop())
-  expect([broker.leaveGroup.mock.calls.length, linesOf('left')]).toEqual([1, []])
+  expect([broker.leaveGroup.mock.calls.length, linesOf('left-group')]).toEqual([1, []])
 })
 
 test.each([
@@ -311,7 +311,7 @@ test('a stop waits for onPartitionsLost, but not for a heartbeat if no partition
   await pass(7000 - now())
   const stopping = member.stop()
   await pass(0)
-  expect([membership.state, await timed(stopping)]).toEqual(['out', [undefined, 1000]])
+  expect([membership.state, await timed(stopping)]).toEqual(['stopped', [undefined, 1000]])
 })
 
 test('a member keeps its partitions until a round turns out to be eager, and joins the next without them', async () => {

@@ -4,7 +4,7 @@ import { fakeGroup, fakeMember } from './testing/fake-group'
 import { timed } from './testing/fake-timers'
 
 test.each<[MemberState, boolean, boolean]>([
-  ['out', false, false],
+  ['stopped', false, false],
   ['joining', true, true],
   ['consuming', true, true],
   ['stuck', false, true],

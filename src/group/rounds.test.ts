@@ -137,7 +137,9 @@ test('a leader that cannot plan logs that, and repeats the round', async () => {
   broker.metadata.mockRejectedValue(new Error('a bug'))
   await expect(round(synced([]), leading)).rejects.toMatchObject({ message: 'planning failed', retriable: true })
   const fields = { event: 'plan-failed', strategy: 'cooperative-sticky', error: 'Error: a bug' }
-  expect(lines).toMatchObject([{ level: 'error', fields, message: 'Planning failed; the leader starts another round' }])
+  expect(lines).toMatchObject([
+    { level: 'error', fields, message: 'Computing the assignment failed; the leader starts another rebalance' },
+  ])
   broker.metadata.mockRejectedValue(kafkaError('TOPIC_AUTHORIZATION_FAILED'))
   await expect(round(synced([]), leading)).rejects.toMatchObject({ type: 'TOPIC_AUTHORIZATION_FAILED' })
 })
@@ -149,7 +151,7 @@ test('a leader reports who has joined since its last plan, unless another member
   await lead('a')
   coordinator.failed(kafkaError('GROUP_LOAD_IN_PROGRESS'))
   expect(coordinator.mayHaveReloaded).toBe(true)
-  expect(await lead('a', 'c')).toMatchObject({ joined: ['c'], left: [], fallback: false })
+  expect(await lead('a', 'c')).toMatchObject({ joined: ['c'], left: [], planFailed: false })
   expect(coordinator.mayHaveReloaded).toBe(false)
   await round()
   expect(await lead('a', 'd')).toMatchObject({ joined: [], left: ['b'] })

@@ -91,7 +91,7 @@ export class UnitWarnings {
     this.reporter.warnOnce(
       'topics-separated',
       { topics: separated.join(', ') },
-      `Equal partition numbers of ${separated.join(', ')} were on one member, and this plan separates them. If the service joins these topics, list them in the option coPartitioned`,
+      `Equal partition numbers of ${separated.join(', ')} were on one member, and this assignment separates them. If your application joins these topics, list them in the option coPartitioned`,
     )
   }
 }

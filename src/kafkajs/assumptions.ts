@@ -1,6 +1,6 @@
 /**
  * The internals of kafkajs that this package uses: for each kafkajs object, the paths of the properties that must
- * exist. They are checked before the package takes over a consumer. If one is missing, the warning `eager-instead`
+ * exist. They are checked before the package takes over a consumer. If one is missing, the warning `fallback-to-kafkajs`
  * names it, and kafkajs runs its own consume loop. The exceptions:
  * - `connection` is checked for each new connection. If that fails, the workarounds in `repairs/` are silently skipped.
  * - The fallback itself needs `cluster.findGroupCoordinator`, or `kafka.consumer()` throws.

@@ -31,7 +31,7 @@ export function fallbackUnless(useInternals: () => void): Fallback | undefined {
 export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'warnOnce'>): void {
   if (fallback.reason === 'option') return
   reporter.warnOnce(
-    'eager-instead',
+    'fallback-to-kafkajs',
     fallback,
     `kafkajs runs its own consume loop, and this package only computes assignments: all partitions pause in a rebalance, there are no hand-overs, and groupInstanceId has no effect. ${explain(fallback)}`,
   )

@@ -17,7 +17,7 @@ export interface ConsumerStatus {
    * How long, in ms, a partition has been stalled so far, for example by a hanging handler or a missing leader. If
    * several are stalled, this is the longest of their times; if none is, 0. Partitions are checked once a second.
    */
-  readonly standstillMs: number
+  readonly stalledMs: number
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
   readonly ready: boolean
   /**
@@ -31,15 +31,15 @@ export interface ConsumerStatus {
 }
 
 export const notStarted: ConsumerStatus = {
-  state: 'out',
+  state: 'stopped',
   since: null,
   handOver: null,
   partitions: 0,
   lastHandledAt: null,
-  standstillMs: 0,
+  stalledMs: 0,
   ready: false,
   healthy: true,
-  reason: 'out',
+  reason: 'stopped',
 }
 
 /** Whether a crash makes a consumer unhealthy until it has joined again: no restart follows, or access is denied. */

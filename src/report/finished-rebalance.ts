@@ -9,7 +9,7 @@ export interface PlannedRound extends Pick<RebalanceReport, 'plan' | 'reason'> {
   readonly startedAt: number
 }
 
-type Causes = Omit<FinishedRebalance, 'moved' | 'kept' | 'minimumMoves' | 'noReaderMs' | 'durationMs'>
+type Causes = Omit<FinishedRebalance, 'moved' | 'kept' | 'minimumMoves' | 'pausedMs' | 'durationMs'>
 
 const noCauses: Causes = {
   rounds: 0,
@@ -18,7 +18,7 @@ const noCauses: Causes = {
   left: [],
   handedOver: [],
   rejectedClaims: [],
-  fallback: false,
+  planFailed: false,
 }
 
 /**
@@ -58,7 +58,7 @@ export class RebalanceCauses {
       kept: plan.partitions - plan.withheld - firstAssigned - moved,
       minimumMoves: Math.max(0, moved - avoidable),
       durationMs: now - startedAt,
-      noReaderMs: moved > 0 && unreadSince > 0 && !isOwnerGone ? now - unreadSince : null,
+      pausedMs: moved > 0 && unreadSince > 0 && !isOwnerGone ? now - unreadSince : null,
     }
   }
 }
@@ -70,7 +70,7 @@ const withRound = (earlier: Causes, plan: GroupPlanReport, reason: string): Caus
   left: [...without(earlier.left, plan.joined), ...without(plan.left, earlier.joined)],
   handedOver: [...new Set([...earlier.handedOver, ...handingOver(plan)])],
   rejectedClaims: [...earlier.rejectedClaims, ...plan.rejectedClaims],
-  fallback: earlier.fallback || plan.fallback,
+  planFailed: earlier.planFailed || plan.planFailed,
 })
 
 /** The leaving members that have to revoke partitions in this round. */

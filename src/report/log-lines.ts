@@ -35,7 +35,7 @@ export function rebalanceLine(
   const group = { event: 'rebalance', generation, strategy, members, partitions }
   // Stock kafkajs members do not report their previous partitions, so moves cannot be counted and are left out.
   if (strategy === stockName) {
-    const message = `${cause}: all partitions were paused and reassigned, because a member runs stock kafkajs`
+    const message = `${cause}: all partitions were paused and reassigned, because a member runs plain kafkajs`
     return { ...group, ...unlessEmpty({ joined, left }), message }
   }
   const byReason = new Map<string, number>()
@@ -44,7 +44,7 @@ export function rebalanceLine(
     rejectedClaims: [...byReason].map(([reason, count]) => `${reason} ${count}`).join(', '),
     missingTopics: list(plan.missingTopics),
     unreadableMembers: list(plan.unreadableMembers.map(({ memberId }) => memberId)),
-    fallback: finished.fallback ? 'round robin' : '',
+    planFailed: finished.planFailed ? 'round robin was used' : '',
   }
   const wasAvoidable = minimumMoves < moved
   const least = wasAvoidable ? ` (least possible ${minimumMoves})` : ''
@@ -62,15 +62,15 @@ export function rebalanceLine(
   }
 }
 
-/** Builds the log line `round`. The leader writes it when partitions must first be revoked, or a member is ready. */
+/** Builds the log line `rebalance-round`. The leader writes it when partitions must first be revoked, or a member is ready. */
 export function roundLine(generation: number, { withheld, handOver }: GroupPlanReport): LogLine {
   const { waiting = [], warming = [], leaving = [] } = handOver ?? {}
   const roles = unlessEmpty({ waiting: clients(waiting), warming: clients(warming), leaving: clients(leaving) })
   const message =
     withheld > 0
-      ? `${counted(withheld, 'partition')} will move in the next round, once revoked`
+      ? `${counted(withheld, 'partition')} will be assigned in the next round of this rebalance, once revoked`
       : 'A hand-over is being prepared'
-  return { event: 'round', generation, withheld, ...roles, message }
+  return { event: 'rebalance-round', generation, withheld, ...roles, message }
 }
 
 /** The way of a partition to this member. The times are values of `now()`. */
@@ -111,19 +111,19 @@ export function handOverLine(
  */
 export function assignmentLine(report: RebalanceReport): LogLine | null {
   const { generation, assigned, gained, lostMembership, role, strategy } = report
-  const gaveUp = lostMembership ? {} : report.gaveUp
-  const [got, gave] = [sizeOf(gained), sizeOf(gaveUp)]
+  const revoked = lostMembership ? {} : report.revoked
+  const [got, gave] = [sizeOf(gained), sizeOf(revoked)]
   if (got + gave === 0) return null
-  const parts = [got && `got ${describePartitions(gained, 60)}`, gave && `gives up ${describePartitions(gaveUp, 60)}`]
+  const parts = [got && `got ${describePartitions(gained, 60)}`, gave && `gives up ${describePartitions(revoked, 60)}`]
   return {
     event: 'assignment',
     generation,
     assigned: sizeOf(assigned),
-    ...unlessEmpty({ gained: got, gaveUp: gave }),
+    ...unlessEmpty({ gained: got, revoked: gave }),
     message:
       `Has ${counted(sizeOf(assigned), 'partition')}: ${parts.filter(Boolean).join(', ')}` +
       (role === 'broker-assigned' ? '; the broker assigns this group (KIP-848), strategies do not apply' : '') +
-      (strategy === stockName ? '; a member runs stock kafkajs, so each rebalance pauses the whole group' : ''),
+      (strategy === stockName ? '; a member runs plain kafkajs, so each rebalance pauses the whole group' : ''),
   }
 }
 
@@ -145,19 +145,24 @@ export function memberDiedLine(
   return { event: 'member-died', deadMember, removed: removed.length, partitions, message }
 }
 
-/** Builds the log line `crash-loop`, which takes the place of `member-died`. `deadMember` was the last of `deaths`. */
-export function crashLoopLine(deadMember: string, removed: readonly string[], deaths: number, waitMs: number): LogLine {
-  const message = `${clients([deadMember])} is in a crash loop: it has died ${deaths} times in a row soon after its start. This process stays out of the group for ${Math.ceil(waitMs / 1000)} s, so that the other members read its partitions`
-  return { event: 'crash-loop', deadMember, removed: removed.length, deaths, message }
+/** Builds the log line `crash-loop`, which takes the place of `member-died`. `deadMember` was the last of `crashes`. */
+export function crashLoopLine(
+  deadMember: string,
+  removed: readonly string[],
+  crashes: number,
+  waitMs: number,
+): LogLine {
+  const message = `${clients([deadMember])} is in a crash loop: it has crashed ${crashes} times in a row soon after its start. This process stays out of the group for ${Math.ceil(waitMs / 1000)} s, so that the other members read its partitions`
+  return { event: 'crash-loop', deadMember, removed: removed.length, crashes, message }
 }
 
-/** Builds the log line of a consumer that has stopped: `away` if it `remains` in the group, otherwise `left`. */
-export function leftLine(gaveUp: number, remains: boolean): LogLine {
-  const partitions = counted(gaveUp, 'partition')
-  if (!remains && gaveUp === 0) return { event: 'left', message: 'Left the group' }
-  if (!remains) return { event: 'left', gaveUp, message: `Left the group and gave up ${partitions}` }
+/** Builds the log line of a consumer that has stopped, and has left its group unless it `remains` a member. */
+export function leftLine(revoked: number, remains: boolean): LogLine {
+  const partitions = counted(revoked, 'partition')
+  if (!remains && revoked === 0) return { event: 'left-group', message: 'Left the group' }
+  if (!remains) return { event: 'left-group', partitions: revoked, message: `Left the group and gave up ${partitions}` }
   const message = `Stopped, but stays a member until its session times out, and keeps ${partitions}`
-  return { event: 'away', partitions: gaveUp, message }
+  return { event: 'stopped-without-leaving', partitions: revoked, message }
 }
 
 /** Builds the log line of a consumer that has stopped, and that the coordinator may still take for a member. */

@@ -130,11 +130,11 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
   }
 
   return {
-    rebalanced(consumer, labels, { durationMs, phasesMs, assigned, gaveUp, lostMembership, countedMoves }) {
+    rebalanced(consumer, labels, { durationMs, phasesMs, assigned, revoked, lostMembership, countedMoves }) {
       startAtZero(labels)
       setAssigned(consumer, labels, assigned)
       add(metrics.moved, labels, countedMoves)
-      add(metrics.lost, labels, lostMembership ? sizeOf(gaveUp) : 0)
+      add(metrics.lost, labels, lostMembership ? sizeOf(revoked) : 0)
       for (const [phase, ms] of Object.entries({ total: durationMs, ...phasesMs }))
         metrics.durations.observe({ ...labels, phase }, ms / 1000)
     },

@@ -47,7 +47,7 @@ export interface RebalanceReport {
   /** The partitions that are new to this member. If `lostMembership` is true, all its partitions count as new. */
   readonly gained: PartitionsByTopic
   /** The partitions this member no longer has. If `lostMembership` is true, these are all its previous partitions. */
-  readonly gaveUp: PartitionsByTopic
+  readonly revoked: PartitionsByTopic
   /** Whether the member dropped out of the group since the last round, losing partitions with no chance to commit. */
   readonly lostMembership: boolean
   /**
@@ -84,10 +84,10 @@ export interface FinishedRebalance {
    * `onPartitionsAssigned`. Null if nothing moved, if the leader has just joined, or if a member has left: the leader
    * cannot know when that one stopped reading.
    */
-  readonly noReaderMs: number | null
+  readonly pausedMs: number | null
   /** The partitions that members reported as theirs, but that the leader did not accept as theirs, over all rounds. */
   readonly rejectedClaims: readonly RejectedClaims[]
-  readonly fallback: boolean
+  readonly planFailed: boolean
 }
 
 /** How a plan changes the owners of partitions. */
@@ -108,7 +108,7 @@ export interface GroupPlanReport extends Omit<PlanReport, 'moved'>, OwnerChanges
   /** Milliseconds from decoding subscriptions to encoding assignments, including the topic metadata request. */
   readonly planMs: number
   /** True if planning failed and a plain round robin over the subscriptions was sent instead. */
-  readonly fallback: boolean
+  readonly planFailed: boolean
   /** The members whose subscription bytes were malformed, wholly or in part. */
   readonly unreadableMembers: readonly UnreadableMember[]
   /**

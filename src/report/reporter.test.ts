@@ -46,13 +46,13 @@ test('a cooperative rebalance logs one line with the moves of all its rounds', (
   const stableAt = now
   now += 300
   group.round([a, b], topics, { stableAt })
-  expect(group.takeLines().map(({ fields }) => fields)).toEqual([expect.objectContaining({ assigned: 6, gaveUp: 6 })])
+  expect(group.takeLines().map(({ fields }) => fields)).toEqual([expect.objectContaining({ assigned: 6, revoked: 6 })])
   now += 100
   group.round([a, b], topics, { stableAt: now })
   const fields = { generation: 3, moved: 6, kept: 6, durationMs: 112, joined: 'orders-2' }
   const message = 'orders-2 joined: moved 6 of 12 partitions; the rebalance took 0.1 s'
   expect(group.takeLines()).toMatchObject([{ level: 'info', fields, message }])
-  expect(group.reports.at(-1)!.finished).toMatchObject({ rounds: 2, joined: [b], left: [], noReaderMs: 100 })
+  expect(group.reports.at(-1)!.finished).toMatchObject({ rounds: 2, joined: [b], left: [], pausedMs: 100 })
 })
 
 test('no line, report or metric claims to know the pause of a member that has left, and may have been killed', () => {
@@ -62,8 +62,8 @@ test('no line, report or metric claims to know the pause of a member that has le
   group.round([a], topics, { stableAt: now - 700 })
   const [line] = group.takeLines()
   expect(line!.message).toBe('orders-2 left: moved 6 of 12 partitions; the rebalance took 0.0 s')
-  expect(line!.fields).not.toHaveProperty('noReaderMs')
-  expect([group.reports.at(-1)!.finished!.noReaderMs, metrics.paused.mock.calls]).toEqual([null, []])
+  expect(line!.fields).not.toHaveProperty('pausedMs')
+  expect([group.reports.at(-1)!.finished!.pausedMs, metrics.paused.mock.calls]).toEqual([null, []])
 })
 
 test.each([
@@ -96,13 +96,13 @@ test('the moves of a hand-over are put down to the member that hands over', () =
   ])
 })
 
-test('a leader that never saw the group stable omits noReaderMs', () => {
+test('a leader that never saw the group stable omits pausedMs', () => {
   const group = new ReportedGroup('sticky')
   group.round([a], topics, { leaderId: b })
   group.round([a, c], topics)
   const [, rebalance] = group.takeLines()
   expect(rebalance!.fields).toMatchObject({ event: 'rebalance', moved: 6, kept: 6 })
-  expect(group.reports.at(-1)!.finished!.noReaderMs).toBeNull()
+  expect(group.reports.at(-1)!.finished!.pausedMs).toBeNull()
 })
 
 test('moves are not counted while a member runs stock kafkajs', () => {
@@ -114,7 +114,7 @@ test('moves are not counted while a member runs stock kafkajs', () => {
     message: expect.stringMatching(/^orders-3 joined, orders-2 left: all partitions were paused/),
   })
   group.round([a], topics)
-  expect(eventsOf(group)).toContain('changed-over')
+  expect(eventsOf(group)).toContain('migration-complete')
 })
 
 test('partitions added to a topic do not count as moved', () => {
@@ -151,8 +151,8 @@ test('after a lost membership all assigned partitions are logged as gained', () 
   const group = pair()
   group.round([a, b], topics, { leaderId: b, afterLoss: true })
   expect(messagesOf(group)).toEqual([expect.stringMatching(/^Has 6 partitions: got orders [\d,-]+$/)])
-  const { gained, gaveUp, assigned } = group.reports.at(-1)!
-  expect([gained, gaveUp]).toEqual([assigned, assigned])
+  const { gained, revoked, assigned } = group.reports.at(-1)!
+  expect([gained, revoked]).toEqual([assigned, assigned])
 })
 
 test('a stopped member logs whether it left the group', () => {
@@ -169,8 +169,8 @@ test('a stopped member logs whether it left the group', () => {
 
 test.each([
   ['NOT_COORDINATOR', 'warn', 'leave-failed'],
-  ['UNKNOWN_MEMBER_ID', 'info', 'left'],
-  ['FENCED_INSTANCE_ID', 'info', 'left'],
+  ['UNKNOWN_MEMBER_ID', 'info', 'left-group'],
+  ['FENCED_INSTANCE_ID', 'info', 'left-group'],
 ])('a LeaveGroup that gets %s is logged at the level %s as %s', (type, level, event) => {
   const group = pair()
   group.reporter.left(6, { error: Object.assign(new Error(type), { type }) })
@@ -183,7 +183,7 @@ test('a logger that throws, rejects or has no debug method is ignored', async ()
   }
   const { reporter } = new ReportedGroup('sticky', { logger: { info: fails, warn: async () => fails(), error: fails } })
   for (const level of ['debug', 'info', 'warn', 'error'] as const)
-    expect(await reporter.log(level, { event: 'left', message: 'Left the group' })).toBeUndefined()
+    expect(await reporter.log(level, { event: 'left-group', message: 'Left the group' })).toBeUndefined()
 })
 
 test('a rolling deploy of 20 members triggers no storm warning', () => {
@@ -254,11 +254,11 @@ test('reports and changes of state are published on diagnostics channels', () =>
   for (const each of channels) each.subscribe(listener)
   const group = new ReportedGroup('sticky')
   group.round([a], topics)
-  group.reporter.stateChanged('member', 'out')
+  group.reporter.stateChanged('member', 'stopped')
   for (const each of channels) each.unsubscribe(listener)
   expect(published).toEqual([
     ...group.reports,
-    { groupId: 'orders-service', clientId: 'orders-1', what: 'member', state: 'out' },
+    { groupId: 'orders-service', clientId: 'orders-1', what: 'member', state: 'stopped' },
   ])
 })
 
@@ -266,9 +266,9 @@ test('a round that is not the last is logged for debugging, and the change from 
   const group = new ReportedGroup('cooperative-sticky')
   for (const _ of [1, 2]) group.round([a], topics, { protocol: stockName })
   for (const _ of [1, 2, 3]) group.round([a, b], topics)
-  expect(linesOf(group, 'round')).toMatchObject([{ level: 'debug', fields: { withheld: 6 } }])
+  expect(linesOf(group, 'rebalance-round')).toMatchObject([{ level: 'debug', fields: { withheld: 6 } }])
   const message = expect.stringContaining('uses cooperative-sticky now')
-  expect(linesOf(group, 'changed-over')).toMatchObject([
+  expect(linesOf(group, 'migration-complete')).toMatchObject([
     { level: 'info', fields: { strategy: 'cooperative-sticky' }, message },
   ])
 })
@@ -278,7 +278,7 @@ test('a follower that has seen the change from stock kafkajs does not log it whe
   group.round([a], topics, { protocol: stockName })
   group.round([a], topics, { leaderId: b })
   group.round([a], topics)
-  expect(eventsOf(group)).not.toContain('changed-over')
+  expect(eventsOf(group)).not.toContain('migration-complete')
 })
 
 test('a loss, a take-over and a stop are logged and measured', () => {
@@ -295,7 +295,7 @@ test('a loss, a take-over and a stop are logged and measured', () => {
       message: 'Lost the membership and 2 partitions (expelled)',
     },
     { level: 'info', fields: { event: 'hand-over' } },
-    { level: 'info', fields: { event: 'left' } },
+    { level: 'info', fields: { event: 'left-group' } },
   ])
   expect([metrics.ended.mock.calls.length, metrics.paused.mock.calls]).toEqual([2, [[labels, 5]]])
 })

@@ -4,7 +4,7 @@ import { type StormLimits, StormWatch } from './storm-watch'
 
 /** Builds a rebalance report with only the fields that StormWatch reads. */
 const report = (fields: Partial<RebalanceReport> = {}) =>
-  ({ gained: {}, gaveUp: {}, lostMembership: false, plan: null, finished: {}, ...fields }) as RebalanceReport
+  ({ gained: {}, revoked: {}, lostMembership: false, plan: null, finished: {}, ...fields }) as RebalanceReport
 
 const planned = (joined: string[], left: string[], unreadableMembers: { memberId: string }[] = []) =>
   report({ plan: { joined, left, unreadableMembers } as unknown as GroupPlanReport })
@@ -31,7 +31,7 @@ test.each([
 })
 
 test('names a partition that moves more often than the limit', () => {
-  const reports = [{ gained: { t: [1, 2] } }, { gaveUp: { t: [2] } }, { gained: { t: [2] } }].map(report)
+  const reports = [{ gained: { t: [1, 2] } }, { revoked: { t: [2] } }, { gained: { t: [2] } }].map(report)
   expect(warningsFor({ moves: 2 }, reports)).toMatchObject([null, null, { partition: 't-2', moves: 3, rebalances: 3 }])
 })
 

@@ -80,14 +80,14 @@ export class StormWatch {
 type RoundSummary = ReturnType<typeof summarize>
 
 const summarize = (
-  { plan, finished, gained, gaveUp, lostMembership }: RebalanceReport,
+  { plan, finished, gained, revoked, lostMembership }: RebalanceReport,
   at: number,
   isHandOver: boolean,
 ) => ({
   at,
   /** Whether the round counts as a rebalance: the member led it and it was the last, or its membership was lost. */
   isCounted: (finished !== null && !plan?.withheld && !isHandOver) || lostMembership,
-  changed: [gained, gaveUp].flatMap(namesOf),
+  changed: [gained, revoked].flatMap(namesOf),
   lostMembership,
   joined: plan?.joined.length ?? 0,
   left: plan?.left.length ?? 0,

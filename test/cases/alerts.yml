@@ -29,4 +29,4 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: { severity: info, group_id: new-pod, waiting_for: predecessor }
-            exp_annotations: { summary: Members of new-pod have waited in vain for a predecessor }
+            exp_annotations: { summary: Members of new-pod have timed out in a hand-over, waiting for a predecessor }

@@ -21,7 +21,7 @@ groups:
           ) > 0
         labels: { severity: info }
         annotations:
-          summary: Members of {{ $labels.group_id }} have waited in vain for a {{ $labels.waiting_for }}
+          summary: Members of {{ $labels.group_id }} have timed out in a hand-over, waiting for a {{ $labels.waiting_for }}
       - alert: ConsumerGroupRebalanceStorm
         expr: |
           sum by (group_id) (

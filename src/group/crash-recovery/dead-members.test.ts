@@ -134,7 +134,7 @@ test('with stateDirectory false nobody is removed, and a directory that cannot b
   const { lines } = await start(new Set('a'), { stateDirectory: '/dev/null' })
   await started.at(-1)!.replace(Promise.resolve(), leaseMs)
   const message = expect.stringMatching(
-    /^Cannot keep notes in .dev.null .+is no directory.+another directory.+the option stateDirectory/,
+    /^Cannot keep state files in .dev.null .+is no directory.+another directory.+the option stateDirectory/,
   )
   expect(lines).toMatchObject([{ event: 'state-directory-unusable', stateDirectory: '/dev/null', message }])
 })

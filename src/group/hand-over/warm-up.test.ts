@@ -50,7 +50,7 @@ test.each([
 const timeout = { event: 'hand-over-timeout', waitingFor: 'warm-up', timeoutMs: 1000 }
 const timedOut = {
   fields: timeout,
-  message: expect.stringMatching(/^Waited 1000 ms in vain. onWarmUp .+ 2 partitions will move/),
+  message: expect.stringMatching(/^The hand-over has timed out after 1000 ms. onWarmUp .+ 2 partitions will move/),
 }
 
 test.each<[string, MemberOptions['onWarmUp'], object[]]>([

@@ -37,7 +37,7 @@ test('if the planner throws, the leader falls back to round robin and still with
   const members = [member('a', { ownedPartitions: orders(0, 1, 2, 3), generationId: 1 }), member('b')]
   const { assignments, report } = (await leader.plan('cooperative-sticky', members))!
   expect(assignments.map(each => decodeAssignment(each.memberAssignment).partitions)).toEqual([orders(0, 2), []])
-  expect(report).toMatchObject({ fallback: true, kept: 2, withheld: 2, minimumMoves: 2 })
+  expect(report).toMatchObject({ planFailed: true, kept: 2, withheld: 2, minimumMoves: 2 })
   expect(lines.map(({ fields }) => fields.event)).toEqual(['plan-failed'])
 })
 

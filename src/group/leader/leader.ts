@@ -112,7 +112,11 @@ export class Leader {
   ): Promise<GroupPlan | null> {
     const start = timers.now()
     const logFailure = (error: unknown, consequence: string) =>
-      this.reporter.error('plan-failed', { strategy, error: describeError(error) }, `Planning failed; ${consequence}`)
+      this.reporter.error(
+        'plan-failed',
+        { strategy, error: describeError(error) },
+        `Computing the assignment failed; ${consequence}`,
+      )
     try {
       const group = await runInSlices(this.readGroup(members, strategy), yieldToEventLoop)
       this.warnOfMembers(group.unreadable)
@@ -128,11 +132,11 @@ export class Leader {
       const request = { strategy, topics: specs, members: group.members, evenTopics: this.evenTopics }
       const trace = { groupId: this.coordinator.groupId, strategy, members: members.length }
       const current = plannedGroup(request)
-      let fallback = false
+      let planFailed = false
       const planning = planChannel.tracePromise(() => planInSlices(request, yieldToEventLoop), trace)
       const plan = await planning.catch(error => {
-        fallback = true
-        logFailure(error, 'falling back to round robin')
+        planFailed = true
+        logFailure(error, 'round robin is used instead')
         return runInSlices(planBy(request, roundRobin), yieldToEventLoop)
       })
       if (isSticky(strategy)) this.unitWarnings.check(request, plan, !isSticky(previous.protocol))
@@ -146,7 +150,7 @@ export class Leader {
           ...planReport,
           ...ownerChanges,
           planMs: timers.now() - start,
-          fallback,
+          planFailed,
           unreadableMembers: group.unreadable,
           ...changesSince(this.last, current, previous.leaderId),
         },
@@ -159,7 +163,7 @@ export class Leader {
       }
     } catch (error) {
       if (kindOf(error) !== 'fatal') throw error
-      logFailure(error, 'the leader starts another round')
+      logFailure(error, 'the leader starts another rebalance')
       return null
     }
   }

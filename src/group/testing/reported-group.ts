@@ -57,7 +57,7 @@ export class ReportedGroup {
     this.owners = owners
     const changes = { ...changesSince(this.last, current, ''), ...ownerChanges }
     const { moved: _, ...planReport } = planned.report
-    const report = { ...planReport, ...changes, planMs: 1, fallback: false, unreadableMembers: [] }
+    const report = { ...planReport, ...changes, planMs: 1, planFailed: false, unreadableMembers: [] }
     const before = this.owned.get(own) ?? []
     this.owned = new Map(memberIds.map(memberId => [memberId, planned.assignment(memberId)]))
     const synced = this.reporter.synced({

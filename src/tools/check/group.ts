@@ -79,7 +79,7 @@ export class CheckGroup {
   private describe(): string {
     const members = this.running.map(({ assignor, held }) => {
       const { state, reason } = assignor.status()
-      return [`${state === 'out' ? 'connecting' : state} with ${held.size}`, ...kafkaErrorsIn(reason)].join(' and ')
+      return [`${state === 'stopped' ? 'connecting' : state} with ${held.size}`, ...kafkaErrorsIn(reason)].join(' and ')
     })
     return `the group has not shared out its ${this.partitionCount} partitions (members: ${members.join(', ')})`
   }

@@ -33,7 +33,7 @@ export async function handOver(group: CheckGroup, limit: TimeLimit): Promise<Fin
     await joined(successor, limit)
     if (successor.assignor.status().handOver !== 'waiting') return fails('the new member did not wait for the old one')
     const { outcome } = await limit.wait(old.assignor.handOver(), 'the hand-over has not ended')
-    if (outcome === 'timeout') return fails('the rounds took longer than handOver() waits by default')
+    if (outcome === 'timeout') return fails('the rebalances took longer than handOver() waits by default')
     if (outcome !== 'complete') return fails(`handOver() ended with "${outcome}"`)
   } finally {
     void old.stop()

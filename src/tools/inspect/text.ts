@@ -69,7 +69,7 @@ function togetherText({ topics, coPartitioned }: Verdict['together'][number], pr
   if (coPartitioned[0]?.length === topics.length) return `${names}; coPartitioned keeps them so`
   const only = coPartitioned.map(list => `[${list.join(', ')}]`).join(' and ')
   const why = only ? `coPartitioned has only ${only}` : 'by chance'
-  return `${names}; ${why}. A rebalance can separate them: if the service joins them, list them in coPartitioned`
+  return `${names}; ${why}. A rebalance can separate them: if your application joins them, list them in coPartitioned`
 }
 
 function verdictFields(verdict: Verdict, { members, protocol }: GroupReport) {

@@ -146,7 +146,7 @@ function scriptsFor(plansOnly: boolean): Scripts {
         sim.check('moveMs', await sim.until(() => sim.handled.length === 5), below(3000))
         sim.check('stopMs', await sim.time(service.consumer.disconnect()), below(1000))
         await sleep(5000)
-        sim.check('reason', service.status!.reason, 'out')
+        sim.check('reason', service.status!.reason, 'stopped')
         // kafkajs' own loop applies a seek only when it fetches.
         sim.expect({ unhandled: plansOnly ? 0 : 3, committed: [5, 5], crashes: 0 })
       },

@@ -95,7 +95,7 @@ const endsTheWait = (end: (service: Service) => Promise<unknown>) =>
     sim.check('staysOut', staysOut(service), true)
     sim.check('endMs', await sim.time(Promise.all([end(service), service.running])), below(500))
     await sleep(2 * sessionTimeout)
-    sim.check('reason', service.status!.reason, 'out')
+    sim.check('reason', service.status!.reason, 'stopped')
     sim.expect({ members: 1, crashes: 0 })
   })
 

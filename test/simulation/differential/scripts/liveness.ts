@@ -117,7 +117,7 @@ export default {
         sim.check(`${service.name} ${type}`, service.emitted(type, sim.now - 2000).length > 0, true)
   },
 
-  'after a seek past a failing record, status() reports no standstill': async testbed => {
+  'after a seek past a failing record, status() reports no stall': async testbed => {
     const sim = testbed({ records: 1 })
     const eachMessage = async () => {
       service.consumer.seek(at(1))
@@ -125,7 +125,7 @@ export default {
     }
     const service = await sim.start({ eachMessage })
     await sleep(120_000)
-    sim.check('standstillMs', service.status?.standstillMs ?? 0, 0)
+    sim.check('stalledMs', service.status?.stalledMs ?? 0, 0)
   },
 
   'a handler that awaits its commit in an outage stays healthy': async testbed => {

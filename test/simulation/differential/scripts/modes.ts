@@ -7,7 +7,7 @@ import type { Testbed } from '../testbed'
 
 interface Mode {
   options: ServiceOptions
-  /** The `reason` of the warning `eager-instead`, if one is due. */
+  /** The `reason` of the warning `fallback-to-kafkajs`, if one is due. */
   warns?: string
 }
 
@@ -83,7 +83,7 @@ function promisesIn({ options, warns }: Mode): Record<string, Script> {
         const { state, ready, healthy, partitions, since } = service.status!
         return [state, ready, healthy, partitions, since !== null]
       }
-      sim.check('before', status(), ['out', false, true, 0, false])
+      sim.check('before', status(), ['stopped', false, true, 0, false])
       for (const run of range(2)) {
         await service.start()
         await sleep(2000)
@@ -91,13 +91,13 @@ function promisesIn({ options, warns }: Mode): Record<string, Script> {
         sim.check(`described ${run}`, (await service.consumer.describeGroup()).members.length, 1)
         await service.consumer.disconnect()
         await sleep(1000)
-        sim.check(`after ${run}`, status(), ['out', false, true, 0, true])
+        sim.check(`after ${run}`, status(), ['stopped', false, true, 0, true])
         sim.check(`told ${run}`, service.told.splice(0), ['assigned orders 0,1', 'revoked orders 0,1'])
         const reports = service.reports.splice(0).map(({ reason, role, gained }) => [reason, role, gained[topic]])
         sim.check(`reports ${run}`, reports, [['first join', 'leader', [0, 1]]])
       }
       const warnings = service.lines.filter(({ label }) => label === 'WARN').map(({ event, reason }) => [event, reason])
-      sim.check('warnings', warnings, warns ? [['eager-instead', warns]] : [])
+      sim.check('warnings', warnings, warns ? [['fallback-to-kafkajs', warns]] : [])
     },
 
     'status() is unhealthy from a CRASH without a restart until the next run': async testbed => {
@@ -212,7 +212,7 @@ function promisesIn({ options, warns }: Mode): Record<string, Script> {
         const reports = services.flatMap(({ reports }) => reports.splice(0))
         counts.log.push(sum(reports.map(({ finished }) => finished?.moved ?? 0)))
         counts.metrics.push(sum(reports.map(({ countedMoves }) => countedMoves)))
-        counts.hasPause.push(reports.some(({ finished }) => finished?.noReaderMs))
+        counts.hasPause.push(reports.some(({ finished }) => finished?.pausedMs))
       }
       sim.check('log', counts.log, [0, 6, 4, 4, 4, 4])
       sim.check('metrics', counts.metrics, [0, 6, 4, 4, 4, 4])
