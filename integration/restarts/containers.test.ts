@@ -65,11 +65,11 @@ async function firstOf(stream: NodeJS.ReadableStream) {
   throw new Error('the stream has ended')
 }
 
-/** Waits until a note in `directory` has the partitions of `member`, who writes it some time after SyncGroup. */
-async function noted(service: Service, directory: string, member: { assignment: object }) {
-  const Cmd = ['sh', '-c', `for note in ${directory}/*/*.note; do read -r text < $note; echo "$text"; done`]
+/** Waits until a state file in `directory` has the partitions of `member`, who writes it some time after SyncGroup. */
+async function saved(service: Service, directory: string, member: { assignment: object }) {
+  const Cmd = ['sh', '-c', `for file in ${directory}/*/*.note; do read -r text < $file; echo "$text"; done`]
   const partitions = JSON.stringify(Object.values(member.assignment)[0])
-  await until('a note with the partitions', async () => {
+  await until('a state file with the partitions', async () => {
     const output = await (await service.exec({ Cmd, AttachStdout: true })).start({})
     return (await text(output)).includes(`"partitions":${partitions}`)
   })
@@ -89,7 +89,7 @@ testWithEngine(
     ])
     const before = await membersOf(TOPIC, 2)
 
-    await noted(leaking, '/tmp', before.leaking!)
+    await saved(leaking, '/tmp', before.leaking!)
     // `docker kill` would cancel the restart policy, whatever the signal.
     const events = await (await docker()).getEvents({ filters: { container: [leaking.id], event: ['oom'] } })
     const signal = await leaking.exec({ Cmd: ['sh', '-c', 'kill -USR2 1'] })
@@ -118,7 +118,7 @@ testWithEngine(
     const [first, sidecar] = await Promise.all([startInPod('app'), startInPod('sidecar')])
     const before = await membersOf(TOPIC, 2)
 
-    await noted(first, '/dev/shm', before.app!)
+    await saved(first, '/dev/shm', before.app!)
     await sidecar.kill({ signal: 'SIGSTOP' })
     await removeAll(first)
     const second = await startInPod('app')

@@ -10,16 +10,18 @@ import { temporaryDirectory } from '../../test/support/watchdog'
 const consumer = { sessionTimeout: 600_000, rebalanceTimeout: 600_000 }
 const deaths = ({ logs }: MemberProcess) => logs.filter(({ fields }) => fields.event === 'member-died')
 
-/** Kills a member once a note has `text`, by default its partitions. Notes are written in the background. */
+/** Kills a member once its state file has `text`, by default its partitions. The file is written in the background. */
 async function kill(
   member: MemberProcess,
   directory: string,
   text = JSON.stringify(Object.values(member.assignment)[0]),
 ) {
-  const notes = () =>
+  const stateFiles = () =>
     readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter(name => name.endsWith('.note'))
-  const isWritten = (note: string) => note.includes(`"memberId":"${member.name}-`) && note.includes(text)
-  await until(`a note with ${text}`, () => notes().some(name => isWritten(readFileSync(join(directory, name), 'utf8'))))
+  const isWritten = (content: string) => content.includes(`"memberId":"${member.name}-`) && content.includes(text)
+  await until(`a state file with ${text}`, () =>
+    stateFiles().some(name => isWritten(readFileSync(join(directory, name), 'utf8'))),
+  )
   await member.kill()
 }
 

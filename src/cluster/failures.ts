@@ -124,7 +124,7 @@ export const isCoordinatorUnavailable = (error: unknown): boolean =>
   /COORDINATOR|LOAD_IN_PROGRESS/.test(String(typeOf(error)))
 
 /** Whether the broker says that the request belongs to another: to the coordinator, or to a partition's leader. */
-export const isMisdirected = (error: unknown): boolean =>
+export const isWrongBroker = (error: unknown): boolean =>
   /^(NOT_COORDINATOR|NOT_LEADER|REPLICA_NOT_AVAILABLE)/.test(String(typeOf(error)))
 
 /** Whether the broker's end has closed or refused the connection. A timeout, by contrast, says nothing of the broker. */

@@ -5,7 +5,7 @@ import { type Address, type Broker, type Connection, coordinatorTypes } from '..
 import { Condition, now, whileOverdue } from '../timing'
 
 /** While a request is unanswered, FindCoordinator is sent at this interval in case of a failover. */
-export const overdueMs = 1000
+export const coordinatorOverdueMs = 1000
 /** While a JoinGroup or SyncGroup is unanswered, a request at this interval checks that the coordinator is still up. */
 const livenessMs = 3000
 
@@ -139,7 +139,7 @@ export class CoordinatorConnections {
       const isOpen = await round.next.send(nothing, 'isolated').catch(() => false)
       if (round !== this.round) return
       if (isOpen) return this.abortJoin(round.next)
-      await round.ended.wait(overdueMs)
+      await round.ended.wait(coordinatorOverdueMs)
     }
   }
 
@@ -159,7 +159,7 @@ export class CoordinatorConnections {
       const sent = connection.send(request, kind)
       const response = await (kind === 'round'
         ? whileOverdue(sent, { dueMs: livenessMs }, () => this.send(this.ask).catch(() => {}))
-        : whileOverdue(sent, { dueMs: overdueMs }, () => this.findAgain()))
+        : whileOverdue(sent, { dueMs: coordinatorOverdueMs }, () => this.findAgain()))
       this.reached(role)
       return response
     } catch (error) {

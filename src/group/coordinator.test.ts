@@ -3,7 +3,7 @@ import { unguarded } from '../background'
 import type { Cluster } from '../cluster/cluster'
 import { backoffMs, connectionClosed } from '../cluster/failures'
 import { Coordinator, isOfInstance } from './coordinator'
-import { overdueMs } from './coordinator-connections'
+import { coordinatorOverdueMs } from './coordinator-connections'
 import { type FakeGroup, fakeGroup, fakeMember, host, joined, kafkaError, pretend } from './testing/fake-group'
 import { after, never, pass, timed } from './testing/fake-timers'
 
@@ -116,7 +116,10 @@ test('a request that a frozen coordinator does not answer fails once it is overd
   await coordinator.heartbeat()
   broker.heartbeat.mockImplementation(never)
   broker.findGroupCoordinator.mockResolvedValue({ coordinator: host(2) })
-  expect(await timed(coordinator.heartbeat().catch(() => 'failed'))).toEqual(['failed', expect.closeTo(overdueMs, -1)])
+  expect(await timed(coordinator.heartbeat().catch(() => 'failed'))).toEqual([
+    'failed',
+    expect.closeTo(coordinatorOverdueMs, -1),
+  ])
   expect(coordinator).toMatchObject({ address: 'kafka2:9092', mayHaveReloaded: true })
 })
 

@@ -2,7 +2,7 @@
  * The internals of kafkajs that this package uses: for each kafkajs object, the paths of the properties that must
  * exist. They are checked before the package takes over a consumer. If one is missing, the warning `fallback-to-kafkajs`
  * names it, and kafkajs runs its own consume loop. The exceptions:
- * - `connection` is checked for each new connection. If that fails, the workarounds in `repairs/` are silently skipped.
+ * - `connection` is checked for each new connection. If that fails, the workarounds in `workarounds/` are silently skipped.
  * - The fallback itself needs `cluster.findGroupCoordinator`, or `kafka.consumer()` throws.
  * - Every request needs what `socket.ts` calls: `createBroker`, `connectionPoolBuilder.build`, a pool's `pool` and
  *   `send`, a connection's `connect`, `send` and `isConnected`, and the requests of `Broker`. Those have no fallback.

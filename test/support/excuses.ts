@@ -55,7 +55,7 @@ export const excuses = {
   'failing handler': 'a handler that keeps failing ends in a CRASH',
   'error in an outage': 'a disturbed member logs errors',
   'late answer': 'describeGroup() and handOver() of a disturbed member may return late',
-  'no note': 'a disturbed member may fail to leave its note, or to remove a dead member by one',
+  'no state file': 'a disturbed member may fail to write its state file, or to remove a dead member by one',
 }
 
 export type Excuse = keyof typeof excuses

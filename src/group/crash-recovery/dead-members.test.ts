@@ -1,4 +1,4 @@
-/** What a starting member does with the notes of really dead processes. The simulation covers its place in a group. */
+/** What a starting member does with the state files of dead processes. The simulation covers its place in a group. */
 
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -12,8 +12,8 @@ import { Reporter } from '../../report/reporter'
 import type { Group } from '../membership'
 import { fakeGroup, fakeMember, kafkaError, pretend } from '../testing/fake-group'
 import { DeadMembers } from './dead-members'
-import { loopDeaths } from './early-deaths'
-import { type DeadNote, StateDirectory } from './state-directory'
+import { loopCrashes } from './early-crashes'
+import { type DeadStateFile, StateDirectory } from './state-directory'
 
 // A member joins without waiting for slow files. With fake timers these tests wait, however busy the machine is.
 jest.setTimeout(120_000)
@@ -22,11 +22,11 @@ let directory: string
 const started: DeadMembers[] = []
 
 beforeEach(() => {
-  directory = mkdtempSync('/tmp/notes-')
+  directory = mkdtempSync('/tmp/state-')
 })
 
 afterEach(async () => {
-  await Promise.all(started.splice(0).map(each => each.deleteNote()))
+  await Promise.all(started.splice(0).map(each => each.deleteStateFile()))
   rmSync(directory, { recursive: true })
 })
 
@@ -39,8 +39,8 @@ const leaseMs = 30_000
 const firstLife = { clientId: expect.any(String), earlyDeaths: 1, keepsClientId: false }
 
 function dies(memberId: unknown, last: unknown) {
-  const note = JSON.stringify({ memberId, last })
-  execFileSync(process.execPath, [compile('src/group/testing/note-keeper.ts'), directory, 'exit', note])
+  const stateFile = JSON.stringify({ memberId, last })
+  execFileSync(process.execPath, [compile('src/group/testing/state-file-keeper.ts'), directory, 'exit', stateFile])
 }
 
 /** Starts a member of a group whose coordinator is at `address`, and has `members`. */
@@ -117,7 +117,7 @@ test('the first to restart removes all, and each takes the newest claims on its 
   expect(await start(members)).toMatchObject({ last: null, lines: [] })
 })
 
-test('a group of the same name in another cluster neither takes nor destroys a note', async () => {
+test('a group of the same name in another cluster neither takes nor destroys a state file', async () => {
   dies('a', claims(7, [0]))
   dies('b', claims(6, [1]))
   const members = new Set('ab')
@@ -139,7 +139,7 @@ test('with stateDirectory false nobody is removed, and a directory that cannot b
   expect(lines).toMatchObject([{ event: 'state-directory-unusable', stateDirectory: '/dev/null', message }])
 })
 
-/** A member that finds these notes without any process having died. `isTaken` means that others are faster. */
+/** A member that finds these state files without any process having died. `isTaken` means that others are faster. */
 function finding(contents: unknown[], isTaken = false, removedMsAgo = 0) {
   const member = fakeGroup()
   pretend(member.coordinator, { memberId: 'new' })
@@ -154,7 +154,7 @@ function finding(contents: unknown[], isTaken = false, removedMsAgo = 0) {
   }
   jest
     .spyOn(StateDirectory.prototype, 'findDead')
-    .mockResolvedValue(contents.map((content): DeadNote => ({ content, ...file })))
+    .mockResolvedValue(contents.map((content): DeadStateFile => ({ content, ...file })))
   return { ...member, keep, take, deadMembers: new DeadMembers(directory, member.group) }
 }
 
@@ -170,18 +170,18 @@ test.each([
   [{ generation: 1, partitions: [{ topic: 7, partitions: [0] }] }, 0],
   [{ generation: 1, partitions: [{ topic: 't', partitions: 0 }] }, 0],
   [{ generation: 1, partitions: [{ topic: 't', partitions: [0] }, null] }, 0],
-])('a note with the claims %j removes %d members', async (last, removed) => {
+])('a state file with the claims %j removes %d members', async (last, removed) => {
   const { deadMembers, broker } = finding(['a', '', 7].map(memberId => ({ memberId, last })))
   await deadMembers.replace(Promise.resolve(), leaseMs)
   expect(broker.leaveGroup).toHaveBeenCalledTimes(removed)
 })
 
-test('inherited claims are noted at once, and the newest win in whichever order the notes are found', async () => {
-  const notes = [2, 3, 1].map(generation => ({ memberId: `m${generation}`, last: claims(generation, [0], 't') }))
-  const { deadMembers, keep, take, lines } = finding(notes)
+test('inherited claims are saved at once, and the newest win in whichever order the files are found', async () => {
+  const states = [2, 3, 1].map(generation => ({ memberId: `m${generation}`, last: claims(generation, [0], 't') }))
+  const { deadMembers, keep, take, lines } = finding(states)
   await deadMembers.replace(Promise.resolve(), leaseMs)
   expect([keep.mock.calls, take.mock.calls.length]).toEqual([
-    [[{ memberId: 'new', last: notes[1]!.last, ...firstLife }]],
+    [[{ memberId: 'new', last: states[1]!.last, ...firstLife }]],
     1,
   ])
   expect(lines).toMatchObject([{ level: 'warn', fields: { deadMember: 'm3', removed: 3 } }])
@@ -189,7 +189,7 @@ test('inherited claims are noted at once, and the newest win in whichever order 
 
 test.each([
   ['has claims of its own', claims(1, [1], 't'), false, 0],
-  ['loses the race for the note', null, true, 1],
+  ['loses the race for the state file', null, true, 1],
 ])('a member that %s removes the dead one, but inherits nothing', async (_, last, isTaken, takes) => {
   const { deadMembers, subscription, take, lines } = finding([{ memberId: 'a', last: claims(7, [0], 't') }], isTaken)
   if (last) subscription.rememberAssignment(last.generation, last.partitions)
@@ -198,7 +198,7 @@ test.each([
   expect(lines).toMatchObject([{ fields: { deadMember: 'a', removed: 1, partitions: 0 } }])
 })
 
-test('a note without claims is deleted with its member, but not before this one has an id', async () => {
+test('a state file without claims is deleted with its member, but not before this one has an id', async () => {
   const { deadMembers, broker, take } = finding(
     [null, { generation: 1, partitions: [] }].map(last => ({ memberId: 'a', last })),
   )
@@ -208,33 +208,33 @@ test('a note without claims is deleted with its member, but not before this one 
   expect(take).toHaveBeenCalledTimes(2)
 })
 
-test('only a dynamic member with an id leaves a note', () => {
+test('only a dynamic member with an id leaves a state file', () => {
   const { keep } = finding([])
   for (const { group } of [fakeGroup(), fakeMember({ groupInstanceId: 'pod' }), fakeMember()])
-    new DeadMembers(directory, group).leaveNote()
+    new DeadMembers(directory, group).saveStateFile()
   expect(keep.mock.calls).toEqual([[{ memberId: 'a', last: null, ...firstLife }]])
 })
 
 test('a member prefers the claims that were left under its client id to newer ones', async () => {
-  const notes = [fakeGroup().reporter.clientId, 'other'].map((clientId, i) => ({
+  const states = [fakeGroup().reporter.clientId, 'other'].map((clientId, i) => ({
     memberId: `m${i}`,
     clientId,
     last: claims(i, [i], 't'),
   }))
-  const { deadMembers, subscription } = finding(notes)
+  const { deadMembers, subscription } = finding(states)
   await deadMembers.replace(Promise.resolve(), leaseMs)
-  expect(subscription.last).toEqual(notes[0]!.last)
+  expect(subscription.last).toEqual(states[0]!.last)
 })
 
 test.each([
-  [loopDeaths - 1, 0, 0],
-  [loopDeaths, 0, leaseMs],
-  [String(loopDeaths), 0, 0],
-  [loopDeaths, 10_000, leaseMs - 10_000],
-  [loopDeaths, leaseMs + 1, 0],
-  [loopDeaths, -3_600_000, leaseMs],
+  [loopCrashes - 1, 0, 0],
+  [loopCrashes, 0, leaseMs],
+  [String(loopCrashes), 0, 0],
+  [loopCrashes, 10_000, leaseMs - 10_000],
+  [loopCrashes, leaseMs + 1, 0],
+  [loopCrashes, -3_600_000, leaseMs],
 ])(
-  'after %j early deaths, the last before any claims were noted and removed %d ms ago, a member gives way for %d ms',
+  'after %j early crashes, the last before any claims were saved and removed %d ms ago, a member gives way for %d ms',
   async (earlyDeaths, removedMsAgo, waitMs) => {
     const { deadMembers } = finding([{ memberId: 'dead', last: null, earlyDeaths }], false, removedMsAgo)
     expect(await deadMembers.replace(Promise.resolve(), leaseMs)).toBe(waitMs)

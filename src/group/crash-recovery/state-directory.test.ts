@@ -13,8 +13,8 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import { compile } from '../../../test/support/compile'
 import { defaultStateDirectory } from '../../options'
 import { timers } from '../../timing'
-import { remedyFor } from './note-folder'
 import { StateDirectory } from './state-directory'
+import { remedyFor } from './state-folder'
 
 jest.setTimeout(120_000)
 
@@ -25,7 +25,7 @@ const children: ChildProcess[] = []
 const opened: StateDirectory[] = []
 
 beforeEach(() => {
-  parent = fs.realpathSync(fs.mkdtempSync('/tmp/notes-'))
+  parent = fs.realpathSync(fs.mkdtempSync('/tmp/state-'))
   folder = join(parent, `kafkajs-sticky-${process.geteuid?.()}`)
   errors = []
 })
@@ -41,11 +41,11 @@ function open(subject = 'orders', path = parent): StateDirectory {
   return opened.at(-1)!
 }
 
-const program = () => compile('src/group/testing/note-keeper.ts')
+const program = () => compile('src/group/testing/state-file-keeper.ts')
 const dead = async (...where: Parameters<typeof open>) => (await open(...where).findDead()).map(each => each.content)
 const fileOf = (kind: string) => join(folder, fs.readdirSync(folder).find(name => name.endsWith(kind))!)
 
-/** Starts a process that keeps the note `how`, and then does what testing/note-keeper.ts says for that name. */
+/** Starts a process that keeps the state file `how`, and then acts on `how` as state-file-keeper.ts describes. */
 async function start(how: string, ...nodeOptions: string[]) {
   const child = spawn(process.execPath, [...nodeOptions, program(), parent, how], { stdio: ['pipe', 'pipe', 'ignore'] })
   children.push(child)
@@ -82,14 +82,14 @@ describe('a process that is gone leaves the proof behind', () => {
     expect(await dead()).toEqual([how])
   })
 
-  test('and of two that take its note, one gets it', async () => {
+  test('and of two that take its state file, one gets it', async () => {
     await killed()
-    const notes = (await Promise.all([open().findDead(), open().findDead()])).flat()
-    expect((await Promise.all(notes.map(note => note.take()))).sort()).toEqual([false, true])
+    const states = (await Promise.all([open().findDead(), open().findDead()])).flat()
+    expect((await Promise.all(states.map(stateFile => stateFile.take()))).sort()).toEqual([false, true])
     expect(fs.readdirSync(folder)).toEqual([])
   })
 
-  test('and others see the label of its note', async () => {
+  test('and others see the label of its state file', async () => {
     await killed()
     const [before] = await open().findDead()
     await before!.setLabel('kafka1:9092')
@@ -135,14 +135,14 @@ describe('a living process is not taken for dead', () => {
   test('on macOS, where a full backlog refuses connections, as long as its process id is in use', async () => {
     jest.spyOn(os, 'platform').mockReturnValue('darwin')
     await open().keep('lives')
-    const [note, socket] = [fileOf('.note'), fileOf('.sock')]
-    const text = fs.readFileSync(note, 'utf8')
+    const [stateFile, socket] = [fileOf('.note'), fileOf('.sock')]
+    const text = fs.readFileSync(stateFile, 'utf8')
     fs.linkSync(socket, join(parent, 'closed'))
     await opened[0]!.close()
     fs.renameSync(join(parent, 'closed'), socket)
-    fs.writeFileSync(note, text)
+    fs.writeFileSync(stateFile, text)
     expect(await dead()).toEqual([])
-    fs.writeFileSync(note, JSON.stringify({ ...JSON.parse(text), pid: 2 ** 30 }))
+    fs.writeFileSync(stateFile, JSON.stringify({ ...JSON.parse(text), pid: 2 ** 30 }))
     expect(await dead()).toEqual(['lives'])
     jest.spyOn(process, 'kill').mockImplementation(() => {
       throw Object.assign(new Error('The process belongs to another user'), { code: 'EPERM' })
@@ -176,7 +176,7 @@ describe('a living process is not taken for dead', () => {
 })
 
 describe('what cannot be trusted or used proves nothing', () => {
-  test.each(['', '{"inode":', 'null', '{"content":"forged"}'])('the note %j', async text => {
+  test.each(['', '{"inode":', 'null', '{"content":"forged"}'])('the state file %j', async text => {
     await killed()
     fs.writeFileSync(fileOf('.note'), text)
     expect([await dead(), errors]).toEqual([[], []])
@@ -189,7 +189,7 @@ describe('what cannot be trusted or used proves nothing', () => {
       fs.symlinkSync(`${folder}-moved`, folder)
     },
   }
-  test.each(Object.entries(spoil))('a folder that %s, which gets no note either', async (_, change) => {
+  test.each(Object.entries(spoil))('a folder that %s, which gets no state file either', async (_, change) => {
     await killed()
     change()
     await open().keep('secret')
@@ -197,12 +197,12 @@ describe('what cannot be trusted or used proves nothing', () => {
     expect(errors).toEqual(Array(2).fill(expect.stringContaining('mode 0700, and no link')))
   })
 
-  // Whoever may rename the folder can show a dead socket for a moment, and then the note of a living member.
+  // Whoever may rename the folder can show a dead socket for a moment, and then the state file of a living member.
   test.each([
     ['all', '', 0o777],
     ['a group', '', 0o770],
     ['all', 'private/below', 0o777],
-  ])('a parent that %s may write to without the sticky bit, with the notes in %j', async (_, below, mode) => {
+  ])('a parent that %s may write to without the sticky bit, with the state files in %j', async (_, below, mode) => {
     const path = join(parent, below)
     await open('orders', path).keep('before')
     fs.chmodSync(parent, mode)
@@ -219,7 +219,7 @@ describe('what cannot be trusted or used proves nothing', () => {
     fs.symlinkSync(shared, link)
     for (const mode of [0o777, 0o1777]) {
       fs.chmodSync(shared, mode)
-      await open('orders', link).keep('note')
+      await open('orders', link).keep('state')
     }
     expect(errors).toEqual([expect.stringContaining(`other users can rename what is in ${shared}`)])
   })
@@ -274,7 +274,7 @@ test('under Deno nothing is tried that would ask for a permission, as the prompt
   const [tmpdir, hostname] = [jest.spyOn(os, 'tmpdir'), jest.spyOn(os, 'hostname')]
   try {
     defaultStateDirectory()
-    await open().keep('note')
+    await open().keep('state')
   } finally {
     Reflect.deleteProperty(globalThis, 'Deno')
   }
@@ -282,7 +282,7 @@ test('under Deno nothing is tried that would ask for a permission, as the prompt
   expect([tmpdir.mock.calls, hostname.mock.calls]).toEqual([[], []])
 })
 
-test('close() leaves no file, also while a note is being written, and nothing is written after it', async () => {
+test('close() leaves no file, also while a state file is being written, and nothing is written after it', async () => {
   const directory = open()
   void directory.keep('first')
   await directory.close()
@@ -299,10 +299,10 @@ test('the default directory is /dev/shm in Kubernetes, none on Windows, and else
   expect(defaultStateDirectory()).toBe(false)
 })
 
-const noted = () => JSON.parse(fs.readFileSync(fileOf('.note'), 'utf8'))
+const saved = () => JSON.parse(fs.readFileSync(fileOf('.note'), 'utf8'))
 const unready = () => fileOf('.sock').replace(/sock$/, 'new')
 
-test('a note is private, has the latest content, and is renewed every minute until close()', async () => {
+test('a state file is private, has the latest content, and is renewed every minute until close()', async () => {
   const [setInterval, clearInterval] = [jest.spyOn(timers, 'setInterval'), jest.spyOn(timers, 'clearInterval')]
   const directory = open()
   await directory.keep('first')
@@ -311,7 +311,7 @@ test('a note is private, has the latest content, and is renewed every minute unt
   const saving = directory.keep('second')
   expect(directory.keep('third')).toBe(saving)
   await saving
-  expect([noted().content, fs.statSync(files[0]!).mode & 0o777]).toEqual(['third', 0o600])
+  expect([saved().content, fs.statSync(files[0]!).mode & 0o777]).toEqual(['third', 0o600])
   for (const file of files) fs.lutimesSync(file, 0, 0)
   expect(setInterval.mock.calls).toEqual([[expect.any(Function), 60_000]])
   await (setInterval.mock.calls[0]![0] as () => unknown)()
@@ -337,7 +337,7 @@ test('a file that cannot be replaced is reported', async () => {
   await directory.keep('first')
   fs.mkdirSync(unready())
   await directory.keep('second')
-  expect([errors, noted().content]).toEqual([[expect.stringContaining('unlink')], 'first'])
+  expect([errors, saved().content]).toEqual([[expect.stringContaining('unlink')], 'first'])
 })
 
 test.each([
@@ -345,31 +345,31 @@ test.each([
   [104, [expect.stringContaining('can have 103 bytes')]],
 ])('a socket whose path has %d bytes', async (bytes, expected) => {
   const padding = 'x'.repeat(bytes - `${folder}//0123456789ab-01234567.sock`.length)
-  await open('orders', join(parent, padding)).keep('note')
+  await open('orders', join(parent, padding)).keep('state')
   expect(errors).toEqual(expected)
 })
 
-test('neither an unfinished file nor a link is a note, and a note that has vanished cannot be taken', async () => {
+test('neither an unfinished file nor a link is a state file, and one that has vanished cannot be taken', async () => {
   await killed()
-  const [note] = await open().findDead()
+  const [stateFile] = await open().findDead()
   const path = fileOf('.note')
   fs.renameSync(path, unready())
   fs.symlinkSync(unready(), path)
   expect(await dead()).toEqual([])
   fs.rmSync(path)
-  await note!.setLabel('kafka1:9092')
+  await stateFile!.setLabel('kafka1:9092')
   fs.mkdirSync(path)
-  expect([await note!.take(), fs.readdirSync(folder).length]).toEqual([false, 3])
+  expect([await stateFile!.take(), fs.readdirSync(folder).length]).toEqual([false, 3])
 })
 
 const onLinux = process.platform === 'linux' ? test : test.skip
 onLinux(
-  "on Linux, a dead process' id may be in use again, and its note counts only under the same boot id",
+  "on Linux, a dead process' id may be in use again, and its state file counts only under the same boot id",
   async () => {
     await killed()
-    fs.writeFileSync(fileOf('.note'), JSON.stringify({ ...noted(), pid: process.pid }))
+    fs.writeFileSync(fileOf('.note'), JSON.stringify({ ...saved(), pid: process.pid }))
     expect(await dead()).toEqual(['wait'])
-    fs.writeFileSync(fileOf('.note'), JSON.stringify({ ...noted(), pid: 2 ** 30 }))
+    fs.writeFileSync(fileOf('.note'), JSON.stringify({ ...saved(), pid: 2 ** 30 }))
     jest.spyOn(os, 'platform').mockReturnValue('darwin')
     expect(await dead()).toEqual([])
   },

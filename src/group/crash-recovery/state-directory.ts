@@ -4,7 +4,7 @@ import { connect, createServer, type Server } from 'node:net'
 import { platform } from 'node:os'
 import { join } from 'node:path'
 import { timers } from '../../timing'
-import { codeOf, openFolder, userId } from './note-folder'
+import { codeOf, openFolder, userId } from './state-folder'
 
 /** A running member renews its files at this interval. Whoever starts deletes files that are `staleMs` old. */
 const renewMs = 60_000
@@ -17,7 +17,7 @@ const maxSocketPathBytes = 103
 const fileName = /^[0-9a-f]{12}-[0-9a-f]{8}\.(sock|note|new|[0-9a-f]{12})$/
 
 /** The note of a process that is gone. */
-export interface DeadNote {
+export interface DeadStateFile {
   /** What the process last passed to `keep`. It was read from a file, so it may be anything. */
   readonly content: unknown
   /** Whether any process has called `setLabel`, and whether it did so with this `label`. */
@@ -86,15 +86,15 @@ export class StateDirectory {
   }
 
   /** Returns the notes on this subject whose process is certainly gone, and deletes stale files, also of others. */
-  async findDead(): Promise<DeadNote[]> {
+  async findDead(): Promise<DeadStateFile[]> {
     try {
       const { folder, scope } = await this.open()
       const names = (await fs.readdir(folder)).filter(name => fileName.test(name))
       await Promise.allSettled(sampleOf(names).map(name => removeIfStale(join(folder, name))))
-      const notes = names.filter(name => name.startsWith(scope) && !/\.(sock|new)$/.test(name))
+      const stateFiles = names.filter(name => name.startsWith(scope) && !/\.(sock|new)$/.test(name))
       const read = ([base, kind]: string[]) => readIfDead(join(folder, base!), kind!)
       // Other processes rename and delete files meanwhile, and a file may be torn. Such a file proves nothing.
-      return (await Promise.all(notes.map(name => read(name.split('.')).catch(() => [])))).flat()
+      return (await Promise.all(stateFiles.map(name => read(name.split('.')).catch(() => [])))).flat()
     } catch (error) {
       this.onError(error)
       return []
@@ -153,7 +153,7 @@ async function listen(base: string): Promise<Listener> {
   }
 }
 
-async function readIfDead(base: string, kind: string): Promise<DeadNote[]> {
+async function readIfDead(base: string, kind: string): Promise<DeadStateFile[]> {
   const [path, socket] = [`${base}.${kind}`, `${base}.sock`]
   if (!(await isRefused(socket)) || (await removeIfStale(path))) return []
   const { inode, pid, content } = JSON.parse(await readOwnFile(path))
@@ -161,7 +161,7 @@ async function readIfDead(base: string, kind: string): Promise<DeadNote[]> {
   if (inode !== (await inodeOf(socket))) return []
   // A socket whose backlog is full says EAGAIN on Linux. On macOS and BSD it refuses, so the process id must be free.
   if (platform() !== 'linux' && !isUnused(pid)) return []
-  const note: DeadNote = {
+  const file: DeadStateFile = {
     content,
     isLabelled: kind !== 'note',
     labelledAt: (await fs.lstat(path)).mtimeMs,
@@ -176,7 +176,7 @@ async function readIfDead(base: string, kind: string): Promise<DeadNote[]> {
       return isFirst
     },
   }
-  return [note]
+  return [file]
 }
 
 /** Follows no link, and does not wait if the file is a pipe. */

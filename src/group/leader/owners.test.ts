@@ -112,7 +112,7 @@ test.each<[string, MemberHistory, { size?: number }, Partial<typeof none>]>([
   })
 })
 
-test('a round in which nothing moves counts no move when a restarted member brings an outdated note', () => {
+test('a round in which nothing moves counts no move when a restarted member brings an outdated state file', () => {
   const { owners } = count([member('a', 1, { released: t(0) })], { a: [0] }, { generation: 4 })
   const members = [member('a', 4, { owned: t(0) }), member('restarted', 2, { released: t(0) })]
   expect(count(members, { a: [0] }, { owners, generation: 5 })).toMatchObject(none)

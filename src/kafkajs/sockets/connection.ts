@@ -5,9 +5,9 @@ import type { Reporter } from '../../report/reporter'
 import { now } from '../../timing'
 import type { KafkaJSCluster } from '../internals'
 import { BrokerSockets } from './broker-sockets'
-import { Misdirection } from './misdirection'
 import { closeSilentConnections } from './silent-connections'
 import { type BuildPool, closed, type Socket } from './socket'
+import { WrongBrokerSeries } from './wrong-broker'
 
 /** How long a request waits for its socket to open before it borrows one. Equals kafkajs' `connectionTimeout`. */
 const borrowAfterMs = 1000
@@ -48,7 +48,7 @@ export function connectionsOf(
  * quota, as it does with stock kafkajs, which keeps its sockets.
  */
 class BrokerConnection implements Connection {
-  readonly misdirection = new Misdirection()
+  readonly wrongBroker = new WrongBrokerSeries()
   private own: Socket | undefined
   /** The socket that replaces `own` once it is open, and no sooner, because it may never be. */
   private opening: Socket | undefined

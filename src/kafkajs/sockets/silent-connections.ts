@@ -42,7 +42,7 @@ class LearnedTimeouts {
 
 /**
  * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one
- * request after another waits on it for the whole `requestTimeout`. This repair closes a connection if a response is a
+ * request after another waits on it for the whole `requestTimeout`. This workaround closes a connection if a response is a
  * few seconds overdue and no bytes arrive. The next request then opens a new socket. It is only for this package's own
  * connections, whose requests are retried.
  */

@@ -3,7 +3,7 @@ import { backoffMs } from '../../cluster/failures'
 import { pass } from '../../group/testing/fake-timers'
 import { now } from '../../timing'
 import { fakeRun, kafkaError, needLookup, type Options, records } from '../testing/fake-run'
-import { BrokerFetcher, lingerMs, overdueMs, shortWait, timerErrorMs } from './broker-fetcher'
+import { BrokerFetcher, fetchOverdueMs, lingerMs, shortWait, timerErrorMs } from './broker-fetcher'
 
 /** Makes a fetcher and partitions without a backlog. `sent()` has each Fetch's partitions and wait, as `0,1 5000`. */
 function start(options?: Options) {
@@ -218,11 +218,11 @@ test('an overdue Fetch has the metadata refreshed, and sooner after a failure, w
     return cluster.refresh.mock.calls.length
   }
   update(a)
-  expect([await refreshesWithin(5000 + overdueMs - 10), await refreshesWithin(2 * overdueMs)]).toEqual([0, 2])
+  expect([await refreshesWithin(5000 + fetchOverdueMs - 10), await refreshesWithin(2 * fetchOverdueMs)]).toEqual([0, 2])
   await requests[0]!.fail(kafkaError(6))
-  expect([delayOf(b), await refreshesWithin(overdueMs + 10)]).toEqual([backoffMs(1), 1])
+  expect([delayOf(b), await refreshesWithin(fetchOverdueMs + 10)]).toEqual([backoffMs(1), 1])
   await respond(nothing)
-  expect([delayOf(a), await refreshesWithin(overdueMs + 10)]).toEqual([0, 0])
+  expect([delayOf(a), await refreshesWithin(fetchOverdueMs + 10)]).toEqual([0, 0])
   await respond(nothing)
   expect([a.backoff.retryAt, a.backoff.error]).toEqual([0, null])
 })

@@ -26,7 +26,7 @@ export const lingerMs = 100
  */
 export const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
-export const overdueMs = 500
+export const fetchOverdueMs = 500
 /** A broker's timer may end a Fetch's wait this much too soon. */
 export const timerErrorMs = 2
 
@@ -225,7 +225,7 @@ export class BrokerFetcher {
           broker.fetch({ ...service.fetch, ...size, maxWaitTime: mayWait ? maxWaitTime : 0, topics }),
         'fetch',
       )
-      const timing = { dueMs: overdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: overdueMs }
+      const timing = { dueMs: fetchOverdueMs + (this.retryAt > 0 ? 0 : maxWaitTime), everyMs: fetchOverdueMs }
       const results = byName(await whileOverdue(response, timing, () => cluster.refresh(states)))
       const hasRecords = [...offsets].some(([{ name }, offset]) => advances(results.get(name), offset))
       this.shortWaitMs = hasRecords ? shortWait.minMs : Math.min(shortWait.maxMs, 2 * this.shortWaitMs)

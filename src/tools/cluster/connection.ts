@@ -4,7 +4,7 @@ import { Cluster } from '../../cluster/cluster'
 import { kindOf } from '../../cluster/failures'
 import { Coordinator } from '../../group/coordinator'
 import type { KafkaJSCluster } from '../../kafkajs/internals'
-import { patchCluster, patchPools, repairsFor } from '../../kafkajs/patches'
+import { patchCluster, patchPools, workaroundsFor } from '../../kafkajs/patches'
 import { connectionsOf } from '../../kafkajs/sockets/connection'
 import { within } from '../../timing'
 import { CommandError } from '../command'
@@ -25,11 +25,16 @@ export class GroupConnection {
   /** @throws CommandError if the kafkajs package is not installed. */
   constructor(readonly settings: ConnectionSettings) {
     const kafkajs = clusterOf(settings)
-    const repairs = repairsFor(kafkajs)
+    const workarounds = workaroundsFor(kafkajs)
     // A connection is closed if it is silent for a third of the session timeout. A tool has no session. The value
     // passed here drops a hung broker after a sixth of `--timeout`, which leaves time to try the other brokers.
-    const connections = connectionsOf(kafkajs, patchPools(kafkajs, repairs), () => settings.timeoutMs / 2, unguarded)
-    patchCluster(kafkajs, repairs, connections)
+    const connections = connectionsOf(
+      kafkajs,
+      patchPools(kafkajs, workarounds),
+      () => settings.timeoutMs / 2,
+      unguarded,
+    )
+    patchCluster(kafkajs, workarounds, connections)
     this.cluster = new Cluster(connections.connect, settings.timeoutMs)
     this.cluster.open([offsetsTopic])
     this.coordinator = new Coordinator(this.cluster, settings.groupId, unguarded)

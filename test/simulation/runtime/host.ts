@@ -64,7 +64,7 @@ function find({ files }: Volume, path: string): File {
 const create = (volume: Volume, path: string, content: Partial<File>) =>
   void volume.files.set(path, { ino: ++volume.inodes, mtimeMs: Date.now(), ...content })
 
-/** The directories above the folder of the notes are no `File`, and exist everywhere. */
+/** The directories above the folder of the state files are no `File`, and exist everywhere. */
 const statsOf = (file?: File) => ({ ...file, dev: 1, uid: process.geteuid?.(), mode: 0o700, isDirectory: () => true })
 
 const fs = {
@@ -128,10 +128,10 @@ const modules: Record<string, object> = {
   'node:os': { hostname: () => 'localhost', platform: () => 'linux', tmpdir: () => '/tmp' },
 }
 
-/** Gives the files that keep the notes these modules in place of Node's. Call it before the package is loaded. */
+/** Gives the files of crash-recovery these modules in place of Node's. Call it before the package is loaded. */
 export function simulateHosts(): void {
   const { require: load } = Module.prototype
   Module.prototype.require = function (this: Module, name: string) {
-    return (/(state-directory|note-folder)\.js$/.test(this.filename) && modules[name]) || load.call(this, name)
+    return (/crash-recovery.[\w-]+\.js$/.test(this.filename) && modules[name]) || load.call(this, name)
   } as typeof load
 }

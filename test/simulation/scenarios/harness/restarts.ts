@@ -46,16 +46,16 @@ export class Restarts {
   expired(dead: Member) {
     const { clock, config } = this.sim
     const host = this.hostOf(dead.spec)
-    const keepsNotes = (member: Member) => !member.usesStockLoop && !member.instance
-    if (!keepsNotes(dead) || !dead.ran || config.options.stateDirectory === false) return
+    const keepsStateFile = (member: Member) => !member.usesStockLoop && !member.instance
+    if (!keepsStateFile(dead) || !dead.ran || config.options.stateDirectory === false) return
     const dueAt = clock.now - removalMs - 50 * config.latency[1] - 4 * (config.cost?.[1] ?? 0)
     for (const successor of this.sim.working()) {
       const { name, spec, startedAt, joinedAt } = successor
-      if (!keepsNotes(successor) || this.hostOf(spec) !== host) continue
+      if (!keepsStateFile(successor) || this.hostOf(spec) !== host) continue
       if (startedAt <= dead.killedAt || joinedAt < 0 || joinedAt >= dueAt) continue
       const hasDiskFailed = this.diskFaults.get(host.volume)?.overlaps(dead.startedAt, clock.now)
       const isDisturbed = dead.isDisturbed(dead.lastJoinAt, dead.killedAt - 0.001) || successor.isDisturbed(startedAt)
-      const unless = { 'no note': hasDiskFailed || isDisturbed }
+      const unless = { 'no state file': hasDiskFailed || isDisturbed }
       this.sim.fail('a restart waits for the session timeout', `${name} for ${dead.name}`, { unless })
     }
   }

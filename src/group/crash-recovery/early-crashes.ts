@@ -1,11 +1,11 @@
 import { timers } from '../../timing'
 
 /** A crash loop is this many deaths in a row, each within `earlyMs` of the start. */
-export const loopDeaths = 3
+export const loopCrashes = 3
 const earlyMs = 60_000
 
 /** What a note says about the deaths before it. */
-export interface DeathRecord {
+export interface CrashRecord {
   readonly clientId?: string
   /** The number of early deaths in a row, should the note's process die now. */
   readonly earlyDeaths?: number
@@ -14,8 +14,8 @@ export interface DeathRecord {
 }
 
 /** Counts the processes in a row that have died soon after their start. Each passes the count on in its note. */
-export class EarlyDeaths {
-  private predecessor: DeathRecord | undefined
+export class EarlyCrashes {
+  private crashed: CrashRecord | undefined
   private isYoung = true
   private timer: NodeJS.Timeout | undefined
 
@@ -27,22 +27,22 @@ export class EarlyDeaths {
 
   /** The number of early deaths in a row before this process. */
   get count(): number {
-    return this.predecessor?.earlyDeaths ?? 0
+    return this.crashed?.earlyDeaths ?? 0
   }
 
-  get record(): DeathRecord {
+  get record(): CrashRecord {
     const { clientId } = this.client
     if (!this.isYoung) return { clientId }
-    return { clientId, earlyDeaths: this.count + 1, keepsClientId: this.predecessor?.clientId === clientId }
+    return { clientId, earlyDeaths: this.count + 1, keepsClientId: this.crashed?.clientId === clientId }
   }
 
   /** Whether this process may be the restart of a dead one. It can be that of only one. */
-  maySucceed({ clientId, keepsClientId }: DeathRecord): boolean {
-    return !this.predecessor && (!keepsClientId || clientId === this.client.clientId)
+  mayBeRestartOf({ clientId, keepsClientId }: CrashRecord): boolean {
+    return !this.crashed && (!keepsClientId || clientId === this.client.clientId)
   }
 
-  succeed(predecessor: DeathRecord): void {
-    this.predecessor = predecessor
+  continueFrom(crashed: CrashRecord): void {
+    this.crashed = crashed
   }
 
   /** Begins the time in which a death is early, unless it has begun. */

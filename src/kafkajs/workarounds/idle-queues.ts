@@ -4,7 +4,7 @@ import type { Step } from '../steps'
 /**
  * Works around a bug of kafkajs: after its first response, each connection checks a thousand times a second for
  * requests that wait to be sent. That costs CPU in every idle service, and Node 24 warns that the timer's delay is
- * negative. With this repair, a connection schedules the check only while requests are waiting.
+ * negative. With this workaround, a connection schedules the check only while requests are waiting.
  */
 export function stopIdlePolling({ requestQueue }: KafkaJSConnection): Step<() => void> {
   return schedule => {

@@ -4,7 +4,7 @@ import type { Steps } from '../steps'
 
 /**
  * Works around a bug of kafkajs: an error of one topic or partition fails the whole Metadata response. So a consumer
- * cannot start or restart while one of its topics is deleted, or one partition has no leader. With this repair such
+ * cannot start or restart while one of its topics is deleted, or one partition has no leader. With this workaround such
  * errors are ignored, except that `subscribe()` still fails if a topic that it names has an error.
  */
 export function tolerateGoneTopics(): Steps<KafkaJSCluster & Pick<KafkaJSConnection, 'send'>> {

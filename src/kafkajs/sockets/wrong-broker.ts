@@ -4,7 +4,7 @@ import { now } from '../../timing'
  * A series of responses which say that their requests belong to another broker. Each request was sent after a new
  * lookup. So if the series lasts, the broker's name may have led to the wrong host when the socket was opened.
  */
-export class Misdirection {
+export class WrongBrokerSeries {
   private series = { count: 0, since: 0, dueAt: 0, lastAt: Number.NEGATIVE_INFINITY }
 
   /**
