@@ -11,8 +11,9 @@ import type { Strategy } from './planner/types'
 /** The argument of `handOver()`. */
 export interface HandOverOptions {
   /**
-   * The longest that `handOver()` takes, in ms. It must leave time to disconnect before the process is killed. Default:
-   * 8000, which is below Docker's grace period of 10 s, and below Kubernetes' 30 s less a `preStop` hook of 20 s.
+   * The longest that `handOver()` takes, in ms. Choose a value that leaves time to disconnect before the process is
+   * killed. Default: 8000. That fits into Docker's grace period of 10 s, and into Kubernetes' grace period of 30 s even
+   * after a `preStop` hook of 20 s.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -20,7 +21,7 @@ export interface HandOverOptions {
 /** What an assignor factory returns: a function to list in the `partitionAssigners` option of `kafka.consumer()`. */
 export interface Assignor {
   (config: AssignerConfig): Assigner
-  /** The status of the newest consumer that uses this assigner, for health probes (docs/observability.md). */
+  /** The status of the newest consumer that uses this assigner, for health probes (docs/monitoring.md). */
   status(): ConsumerStatus
   /**
    * Call this at SIGTERM and SIGINT, before `consumer.disconnect()`. The consumer goes on until successors have taken
@@ -46,9 +47,11 @@ export interface AssignorFactory {
  * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`.
  * Partitions that do not move are consumed throughout a rebalance. Any client with this protocol can share the group.
  *
- * If `partitionAssigners` also lists one of this package's eager assignors, the consumer gives up all its partitions at
- * each rebalance, like the Java consumer. With kafkajs' own `roundRobin` as its second assigner, it stays cooperative.
- * With a custom assigner, it logs a warning and runs as under `plansOnly`.
+ * Other entries in `partitionAssigners` can change how the consumer rebalances:
+ * - With kafkajs' own `roundRobin` as the second assigner, the consumer stays cooperative.
+ * - With one of this package's eager assignors, the consumer gives up all its partitions at each rebalance, like the
+ *   Java consumer.
+ * - With a custom assigner, the consumer logs a warning and behaves as with `plansOnly: true`.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -56,7 +59,8 @@ export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'c
 
 /**
  * Sticky assignment (KIP-54) under Kafka's protocol name `sticky`: balanced, with as few moved partitions as balance,
- * `evenTopics` and racks allow. Rebalances are eager. The wire format is Java's, so other clients can share the group.
+ * `evenTopics` and racks allow. Rebalances are eager: every member stops consuming all its partitions until the
+ * rebalance has ended. The wire format is Java's, so other clients can share the group.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
@@ -93,7 +97,7 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
         `${name}: option "${stickyOnly}" needs cooperativeStickyAssignor or stickyAssignor`,
       )
     let newest: Consumer | undefined
-    // The references are weak, so that a service which keeps creating consumers does not accumulate the old ones.
+    // The references are weak, so that an application that keeps creating consumers does not accumulate the old ones.
     let all: WeakRef<Consumer>[] = []
     return Object.assign(
       (config: AssignerConfig) => {

@@ -1,6 +1,6 @@
 /**
- * Runs work that nobody awaits: a promise that is not kept, or the callback of a timer. The work starts at once. Left to
- * Node, an exception in it would end the service's process.
+ * Runs work that nobody awaits, such as an async call or the callback of a timer, and catches its exceptions. Node
+ * would otherwise end the application's process on such an exception. The work starts at once.
  */
 export type InBackground = (work: () => unknown) => void
 
@@ -16,5 +16,5 @@ export const guardedBy =
     }
   }
 
-/** For the command line, whose process is the package's own. */
+/** An `InBackground` that catches nothing. The command-line tool uses it, and handles uncaught exceptions itself. */
 export const unguarded: InBackground = work => void work()

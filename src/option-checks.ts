@@ -17,7 +17,10 @@ export function validateAgainst(callee: string, options: unknown, allowed: Reado
   return { ...options }
 }
 
-/** The one option that `name` is the start of, ignoring case; otherwise all options. */
+/**
+ * Suggests what to use instead of the unknown option `name`. If exactly one option begins with `name`, ignoring case,
+ * returns that option. Otherwise lists all options.
+ */
 function alternatives(name: string, allowed: object): string {
   const names = Object.keys(allowed)
   const similar = names.filter(each => each.toLowerCase().startsWith(name.toLowerCase()))

@@ -1,11 +1,11 @@
 // On a terminal, Deno asks the user for each permission that a program lacks, and blocks the process until the answer.
-// So what this package needs beyond kafkajs, it uses only if the permission is there already.
+// To avoid such prompts, this package uses a permission that kafkajs does not need only if it is already granted.
 
 interface Permission {
   readonly name: 'read' | 'write' | 'net' | 'env' | 'sys' | 'run' | 'ffi' | 'import'
-  /** For `env`, the one variable that is meant. */
+  /** For `env`, the name of the environment variable to read. */
   readonly variable?: string
-  /** For `sys`, the one function that is meant. */
+  /** For `sys`, the name of the function to call, such as `hostname`. */
   readonly kind?: string
 }
 

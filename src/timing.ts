@@ -1,12 +1,13 @@
 import { performance } from 'node:perf_hooks'
 import * as nodeTimers from 'node:timers'
 
-/** Returns the function that sinon's fake timers have replaced by `timer`, or `timer` itself if it is no such fake. */
+/** If `timer` is one of sinon's fake timers, returns the real function that it replaced. Otherwise returns `timer`. */
 const unfaked = <Timer extends object>(timer: Timer, name: string): Timer => Object(timer).clock?.[`_${name}`] ?? timer
 
 /**
- * Node's real timers and clock. kafkajs consumes without timers, so it works in a test that froze the global ones. To
- * do the same, a consumer uses only these. jest leaves `node:timers` alone, and later fakes do not reach these copies.
+ * Node's real timers and clock. kafkajs needs no timers to consume, so it works in an application's test that has faked
+ * the global timers. This package must work there too, so a consumer uses only the functions in this object. jest does
+ * not fake `node:timers`, and fakes that are installed after this module has loaded do not affect these copies.
  */
 export const timers = {
   setTimeout: unfaked(nodeTimers.setTimeout, 'setTimeout'),
@@ -18,7 +19,10 @@ export const timers = {
   now: performance.now.bind(performance),
 }
 
-/** Whether the mock timers of `node:test` were enabled when this module loaded. They hide the real ones for good. */
+/**
+ * Whether the mock timers of `node:test` were enabled when this module loaded. If so, `timers` holds the mocks, because
+ * they offer no way to get the real functions.
+ */
 export const hasMockTimers = [timers.setTimeout, timers.setImmediate].some(({ name }) => name.startsWith('bound #'))
 
 /** Monotonic time in ms. It stops while the machine is suspended, so it cannot tell whether a session has expired. */
@@ -75,7 +79,10 @@ export class Condition {
     for (const wake of this.waiters) wake()
   }
 
-  /** Resolves as soon as `isTrue()`, which is asked now and after each `notify()`, or at `deadline` (by `now()`). */
+  /**
+   * Resolves as soon as `isTrue()` returns true, or when `now()` reaches `deadline`. Calls `isTrue` at once, and again
+   * after each `notify()`.
+   */
   async until(isTrue: () => boolean, deadline = Number.POSITIVE_INFINITY): Promise<void> {
     while (!isTrue() && now() < deadline) await this.wait(deadline - now())
   }

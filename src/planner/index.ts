@@ -16,11 +16,11 @@ import type { Plan, PlanRequest } from './types'
 import { runAtOnce, runInSlices, type Work } from './work'
 
 /**
- * Assigns the partitions of `request.topics` to `request.members`, synchronously. An invalid claim does not cause an
- * exception: it is ignored, and listed in the plan's `report.rejectedClaims`.
+ * Assigns the partitions of `request.topics` to `request.members`, synchronously. If a member reports a partition that
+ * it cannot own, the function does not throw: it ignores that entry, and lists it in `report.rejectedClaims`.
  *
- * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST if the strategy is unknown, or `evenTopics` is not
- * a boolean.
+ * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST if the strategy is unknown, or `evenTopics` is not a
+ *   boolean.
  */
 export const plan = (request: PlanRequest): Plan => runAtOnce(planning(request))
 
@@ -28,7 +28,10 @@ export const plan = (request: PlanRequest): Plan => runAtOnce(planning(request))
 export const planInSlices = (request: PlanRequest, pause: () => Promise<void>): Promise<Plan> =>
   runInSlices(planningWithLists(request), pause)
 
-/** Returns the topics that the members' claims share out less evenly than `PlanRequest.evenTopics` demands. */
+/**
+ * Returns the topics that are uneven in the current assignment: one member owns at least two partitions more of the
+ * topic than another. Returns none if subscriptions differ, because `evenTopics` does not apply then.
+ */
 export function unevenTopics(request: PlanRequest): string[] {
   const together = readCoPartitioning(request)
   const { group, claims } = runAtOnce(readInput(fold(request, together)))

@@ -8,8 +8,9 @@ import { forEach, type Work } from './work'
  * Gives the assignments of Kafka's `range` strategy. Each topic is cut into consecutive ranges of partitions, one for
  * each subscriber. If the topic does not divide evenly, the first subscribers get one partition more.
  *
- * Topics with the same subscribers and partition count share one layout, so that applications can join their records by
- * partition. With racks (KIP-881), a layout starts with the partitions that are local in all its topics (KAFKA-14891).
+ * Topics with the same subscribers and partition count share one *layout*: equal partition ids go to the same member,
+ * so that applications can join these topics by key. With racks (KIP-881), a partition id is first offered to members
+ * whose rack has a replica of that partition in every one of these topics (KAFKA-14891).
  */
 export function* range(group: NumberedGroup, specs: PlanRequest['topics']): Work<Int32Array> {
   const { ofTopic } = subscribersOf(group)
@@ -46,7 +47,8 @@ interface Topic {
 function* layOut(topics: readonly Topic[], anyRacksMatter: boolean): Work<Int32Array> {
   const { size, subscribers, racks, racksMatter } = topics[0]!
   const layout = new Int32Array(size).fill(nobody)
-  // Each subscriber has `seats` for its equal share. The remainder goes to those that first ask for one partition more.
+  // `seats` counts how many partitions each subscriber still lacks for an equal share. The partitions that remain after
+  // an equal division go, one each, to the first subscribers that take more than their seats.
   const seats = subscribers.map(() => Math.floor(size / subscribers.length))
   let remainder = size % subscribers.length
   const isFull = (i: number) => seats[i]! < (remainder > 0 ? 0 : 1)
@@ -57,7 +59,8 @@ function* layOut(topics: readonly Topic[], anyRacksMatter: boolean): Work<Int32A
   const isLocal = (i: number, p: number) =>
     !racks[i] || topics.every(({ replicas }) => replicas[p]?.includes(racks[i]!))
 
-  // To agree with Kafka's results, partitions choose members if topics share the layout, and else members choose.
+  // The two loops follow Kafka's order, to give the same results. If several topics share the layout, each partition
+  // takes the first member in a suitable rack. For a single topic, each member takes the first partitions in its rack.
   if (topics.length > 1 && anyRacksMatter) {
     yield* forEach(layout, (_, p) => {
       const chosen = subscribers.findIndex((_, i) => !isFull(i) && isLocal(i, p))

@@ -12,8 +12,8 @@ export function* roundRobin(group: NumberedGroup): Work<Int32Array> {
   const plan = new Int32Array(group.start.at(-1)!)
   let next = 0
   for (let t = 0; t < group.topics.length; t++) {
-    // Cycle through the topic's subscribers only, which is faster than skipping the other members. Start with the first
-    // subscriber at or after `next`, the position in `order` of the member whose turn it is.
+    // Cycle through the topic's subscribers only, which is faster than skipping the other members. `next` is the
+    // position in `order` after the member that got the previous partition. Start with the first subscriber from there.
     const ring = ofTopic[t]!
     const first = ring.findIndex(m => place[m]! >= next)
     for (let p = group.start[t]!, i = Math.max(first, 0); p < group.start[t + 1]!; p++, i++)

@@ -4,8 +4,9 @@ import type { PartitionList, Problem, Subscription } from './types'
 import { decodeCooperativeUserData, decodeStickyUserData } from './user-data'
 
 /**
- * The partitions that a member claims in its subscription. They are all in `owned` or all in `released`, never in both.
- * The fields of the extension are present if the member runs this package and has sent them.
+ * The partitions that a member reports as its own in its subscription, which are called its *claims*. They are either
+ * all in `owned` or all in `released`. The fields of `SubscriptionExtension` are present only if the member runs this
+ * package and has sent them.
  */
 export interface MemberClaims extends Partial<SubscriptionExtension> {
   /** Partitions that the member may still be consuming. */
@@ -22,11 +23,12 @@ const nothing: MemberClaims = { owned: [], released: [], generation: null, probl
 /**
  * Extracts a member's claims from its subscription, looking in the same fields as Kafka's own assignors:
  * - Under `sticky`, claims and generation come from userData only. That strategy is eager, so claims are `released`.
- * - Under other strategies, claims come from ownedPartitions. The generation comes from generationId, else userData.
- * - If ownedPartitions is empty, the partitions in userData count as `released`. Otherwise they are ignored, because
- *   the clients franz-go and librdkafka list partitions there that they still own.
+ * - Under other strategies, claims come from ownedPartitions, and the generation from generationId or else userData.
+ *   Partitions in userData are then ignored, because the clients franz-go and librdkafka list partitions there that
+ *   they still own. Only if ownedPartitions is empty do the partitions in userData count, as `released`.
  *
- * A malformed subscription has no claims. A malformed extension is only omitted: the member still holds its partitions.
+ * A malformed subscription has no claims. If only this package's extension is malformed, the extension is dropped and
+ * the claims are kept, because the member may still be consuming those partitions.
  */
 export function claimsOf(subscription: Subscription, strategy: string, names = new NameTable()): MemberClaims {
   if (subscription.problem) return { ...nothing, problem: subscription.problem }

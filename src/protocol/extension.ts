@@ -1,5 +1,6 @@
-// What this package adds to Kafka's consumer protocol, inside the userData of subscriptions and assignments.
-// docs/protocol.md has the layouts. Each starts with a version, and a later version may only append fields.
+// The *extension* is what this package adds to Kafka's consumer protocol, inside the userData of subscriptions and
+// assignments. docs/maintainers/protocol.md has both layouts. Each layout has a version number, and a later version may
+// only append fields.
 
 import { canonicalPartitions, canonicalTopics, isWritable } from './canonical'
 import type { NameTable } from './names'
@@ -7,11 +8,13 @@ import { Reader } from './reader'
 import type { PartitionList, Problem } from './types'
 import { Writer } from './writer'
 
-/** The ASCII bytes "KJSA". They tell this package's userData from that of other clients. */
+/** The ASCII bytes "KJSA". They distinguish this package's userData from the userData of other clients. */
 const marker = 0x4b4a5341
 const extensionVersion = 0
 
-/** What a member tells the leader of hand-overs and co-partitioning. The planner's `PlanMember` explains the fields. */
+/**
+ * What a member tells the leader about hand-overs and co-partitioning. The planner's `PlanMember` explains the fields.
+ */
 export interface SubscriptionExtension {
   readonly version: string | null
   readonly waiting: boolean
@@ -21,15 +24,18 @@ export interface SubscriptionExtension {
   readonly warming: readonly PartitionList[]
   readonly coPartitioned: readonly (readonly string[])[]
   readonly waitingSince: number | null
-  /** The partitions that the last round took from the member. The leader counts moves by them, and moves them first. */
+  /**
+   * The partitions that the member's last assignment told it to revoke. The leader uses the list to count moves. If the
+   * member still owns these partitions, the leader moves them rather than others.
+   */
   readonly revoked: readonly PartitionList[]
 }
 
-/** What the leader tells a member beside its partitions. */
+/** What the leader tells a member in addition to its assigned partitions. */
 export interface AssignmentExtension {
-  /** The assigned partitions that are new in their topic. The member reads those from their first record. */
+  /** The assigned partitions that were just added to their topic. The member reads them from their first record. */
   readonly added: readonly PartitionList[]
-  /** The member gets nothing until another member stops, or it gives up waiting. */
+  /** The member is new, and gets no partitions until an old member stops or until its own wait times out. */
   readonly waiting: boolean
   /** The leader has understood that the member is leaving, and looks for a successor. */
   readonly leaving: boolean
@@ -47,8 +53,8 @@ export const noAssignmentExtension: AssignmentExtension = {
 }
 
 /**
- * Appends the extension to a subscription's userData. It is followed by its length and the marker, so that it can be
- * found from the end. Other clients read the standard bytes at the start, and ignore the rest.
+ * Appends the extension to the `standard` userData of a subscription. The extension's length and the marker come last,
+ * so that a reader can find the extension from the end. Other clients read the standard bytes and ignore the rest.
  */
 export function extendUserData(standard: Uint8Array, extension: SubscriptionExtension): Uint8Array {
   const writer = new Writer()
@@ -100,7 +106,10 @@ export function splitUserData(userData: Uint8Array | null, names: NameTable): Sp
   return { standard: userData.subarray(0, end - length), extension: problem ? null : extension, problem }
 }
 
-/** Encodes an assignment's userData, or null if there is nothing to say: Kafka converts only such groups to KIP-848. */
+/**
+ * Encodes an assignment's userData. Returns null if the extension has nothing to report, because Kafka can convert a
+ * group to the new consumer protocol (KIP-848) only if its assignments have no userData.
+ */
 export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>): Uint8Array | null {
   const { added, waiting, leaving, hasSuccessor, incoming } = { ...noAssignmentExtension, ...extension }
   if (added.length + incoming.length === 0 && !waiting && !leaving) return null
@@ -118,7 +127,10 @@ export function encodeAssignmentUserData(extension: Partial<AssignmentExtension>
   return writer.written
 }
 
-/** Decodes an assignment's userData. That of another client, and a malformed one, give null. Never throws. */
+/**
+ * Decodes an assignment's userData. The `extension` in the result is null if another client wrote the userData, or if
+ * the bytes are malformed. Never throws.
+ */
 export function decodeAssignmentUserData(userData: Uint8Array | null, names: NameTable) {
   const reader = new Reader(userData, names)
   if (reader.int32('extension') !== marker) return { extension: null, problem: null }

@@ -7,7 +7,7 @@ interface Source {
 
 interface Name extends Source {
   readonly text: string
-  /** The name read directly after this one last time. `NameTable.read` tries it first, to save a hash lookup. */
+  /** The name that followed this name the last time it was read. `NameTable.read` tries it before the hash lookup. */
   next: Name | undefined
 }
 
@@ -22,7 +22,10 @@ const maxSingles = 0x4000
  * that it returns are shared, so do not modify them.
  */
 export class NameTable {
-  /** The decoded names by hash. A collision replaces the old name, so a malicious member cannot build slow chains. */
+  /**
+   * The decoded names by hash. A collision replaces the old name, so a malicious member cannot slow lookups down by
+   * sending many names with the same hash.
+   */
   private readonly byHash = new Map<number, Name>()
   private last: Name | undefined
   private lastTopics: (Source & { readonly topics: readonly string[] }) | undefined

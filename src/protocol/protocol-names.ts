@@ -1,5 +1,5 @@
-/** The protocol name of kafkajs' own assigner. A group uses it as long as one member runs stock kafkajs. */
+/** The protocol name of kafkajs' own assigner. A group uses this protocol as long as one member runs plain kafkajs. */
 export const stockName = 'RoundRobinAssigner'
 
-/** The only protocol under which members keep their partitions during a round (KIP-429). */
+/** The only protocol under which members keep their partitions during a rebalance (KIP-429). */
 export const cooperativeName = 'cooperative-sticky'

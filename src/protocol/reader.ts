@@ -49,7 +49,7 @@ export class Reader {
     return this.advance(field, 4) ? int32At(this.bytes, at) : 0
   }
 
-  /** Reads a generation. A negative one means that there is none, and gives null. */
+  /** Reads a generation. Returns null for a negative value, which means that the member has no generation. */
   generation(field: string): number | null {
     const generation = this.int32(field)
     return generation < 0 ? null : generation
@@ -81,7 +81,10 @@ export class Reader {
     return this.skipContent(field, at, this.int32(field)) ? this.bytes.subarray(at + 4, this.offset) : null
   }
 
-  /** Skips the `length` bytes of a string or byte field that began at `at`. False if it is null (-1) or malformed. */
+  /**
+   * Skips the `length` bytes of content of a string or byte field that began at offset `at`. Returns false if the field
+   * is null (length -1) or malformed.
+   */
   private skipContent(field: string, at: number, length: number): boolean {
     if (length < -1 || length > this.remaining) this.fail(field, lengthProblem(length), at)
     return length >= 0 && this.advance(field, length)

@@ -33,7 +33,8 @@ export interface Subscription {
   /** The topics that the member subscribes to. The list is empty if the version or the topic list was malformed. */
   readonly topics: readonly string[]
   /**
-   * Bytes whose meaning depends on the strategy. A view of the input, not a copy. An empty field does not become null.
+   * Bytes whose meaning depends on the strategy. They share memory with the decoder's input. A field of length 0 gives
+   * an empty array, not null.
    */
   readonly userData: Uint8Array | null
   /** The partitions the member may still be processing (KIP-429). Empty in version 0, or if any field is malformed. */

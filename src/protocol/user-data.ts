@@ -39,7 +39,10 @@ export function encodeStickyUserData(partitions: readonly PartitionList[], gener
   return writer.written
 }
 
-/** Reads the generation that is the whole userData of Java's `cooperative-sticky`. Null if negative or not 4 bytes. */
+/**
+ * Decodes the userData of Java's `cooperative-sticky`, which holds only a generation. Returns null if the generation is
+ * negative, or the userData is not exactly 4 bytes long.
+ */
 export function decodeCooperativeUserData(bytes: Uint8Array | null | undefined): number | null {
   if (bytes?.length !== 4) return null
   return generationIn(new Reader(bytes, new NameTable()))

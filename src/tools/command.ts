@@ -11,7 +11,10 @@ export interface Command {
   readonly summary: string
   /** The command's `--help` text. Its first paragraph must be the usage, which is also printed after a UsageError. */
   readonly help: string
-  /** Runs the command on the arguments after its name. Returns the exit status, or throws a UsageError for bad ones. */
+  /**
+   * Runs the command with the arguments after its name, and returns the exit status. Throws a UsageError if the
+   * arguments are invalid.
+   */
   run(args: string[], io: Io): Promise<number>
 }
 
@@ -35,7 +38,10 @@ export class InputError extends CommandError {}
 
 type Flags<Options extends ParseArgsConfig['options']> = ReturnType<typeof parseArgs<{ options: Options }>>['values']
 
-/** Reads a command's flags. A stray argument is named by its place, as it may be the rest of an unquoted password. */
+/**
+ * Reads a command's flags. The error for an unexpected argument gives the argument's position and not its text, because
+ * the text may be the rest of an unquoted password.
+ */
 export function parseFlags<const Options extends NonNullable<ParseArgsConfig['options']>>(
   args: string[],
   options: Options,
@@ -56,7 +62,7 @@ export function parseFlags<const Options extends NonNullable<ParseArgsConfig['op
   return parseArgs({ args, options }).values
 }
 
-/** The rejected value is not repeated, because it may be a secret in the wrong place. */
+/** Creates the error for a flag's invalid value. The message omits the value, which may be a misplaced secret. */
 export const invalidFlag = (flag: string, expected: string): UsageError =>
   new UsageError(`${flag}: expected ${expected}`)
 

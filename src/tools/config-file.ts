@@ -7,14 +7,14 @@ import { UsageError } from './command'
 import { errorName } from './error-names'
 import { isObject } from './fields'
 
-/** How long a module may take to load, for example because it fetches a secret. */
+/** How long the `--config` module may take to load. It can be slow, for example if it fetches a secret. */
 const loadMs = 10_000
 
-/** Whether `broker` is a plain `host:port`, and so has no credentials in it as a URL can. */
+/** Whether `broker` is a plain `host:port`. Unlike a URL, such an address cannot contain credentials. */
 export const isAddress = (broker: unknown): boolean =>
   typeof broker === 'string' && Number(/^[\p{L}\w.-]+:(\d{1,5})$/u.exec(broker)?.[1]) <= 65_535
 
-/** The options that decide whether a client can connect: what each has to be, and the test for that. */
+/** The options that decide whether a client can connect. Each has a description of its valid values, and a test. */
 const expected: Record<string, [string, (value: unknown) => boolean]> = {
   brokers: [
     'a list of "host:port", or a function',
@@ -28,7 +28,8 @@ const expected: Record<string, [string, (value: unknown) => boolean]> = {
 /**
  * Runs the CommonJS or ES module of `--config`, and returns the options for `new Kafka()` that it exports.
  *
- * @throws UsageError if it cannot be loaded or exports something else. The message quotes nothing from the file.
+ * @throws UsageError if the module cannot be loaded or exports something else. The message quotes nothing from the
+ *   file.
  */
 export async function loadConfig(file: string): Promise<Partial<KafkaConfig>> {
   const invalid = (problem: string) => new UsageError(`--config: ${problem}`)

@@ -36,7 +36,10 @@ export const connectionHelp = `Connection (a flag overrides --config, which over
 `
 
 type Flag = keyof typeof connectionFlags
-/** Returns a flag's value. Without the flag, returns its environment variable, unless `--config` has set that field. */
+/**
+ * Returns a flag's value. If the flag is absent, returns the value of its environment variable, but only if the
+ * `--config` module has no value (`configured`) for the same setting.
+ */
 type Given = (flag: Flag, configured?: unknown) => string | undefined
 
 export interface ConnectionSettings {
@@ -93,7 +96,8 @@ function withPort(broker: string): string {
 function sslOf(given: Given, configured: KafkaConfig['ssl']): NonNullable<KafkaConfig['ssl']> {
   const ssl = typeof configured === 'object' ? { ...configured } : {}
   for (const field of ['ca', 'cert', 'key'] as const) {
-    // `ssl: false` counts as a value for every field, so that no environment variable turns TLS on against it.
+    // If the `--config` module has `ssl: false`, treat every TLS field as configured. Otherwise an environment variable
+    // such as KAFKA_SSL_CA would turn TLS on, although the module takes priority over the environment.
     const path = given(`ssl-${field}`, configured === false ? false : ssl[field])
     if (path === undefined) continue
     try {
@@ -115,7 +119,7 @@ function saslOf(given: Given, configured: KafkaConfig['sasl']): KafkaConfig['sas
   }
   const name = given('sasl-mechanism', sasl.mechanism)?.toLowerCase()
   if (name === undefined && configured) return sasl as SASLOptions
-  // A provider implements the module's mechanism, and kafkajs would run it in place of the one that the flag names.
+  // Drop the module's `authenticationProvider`. kafkajs would run that provider instead of the mechanism in `name`.
   const { username, password, authenticationProvider: _, ...others } = sasl
   if (name === undefined && username === undefined && password === undefined) return undefined
   if (name === undefined || typeof username !== 'string' || typeof password !== 'string')

@@ -19,13 +19,13 @@ export function errorName(thrown: unknown): string {
 const kafkaErrors = (): { type: string; code: number; message: string }[] =>
   require('kafkajs/src/protocol/error').errorCodes
 
-/** Returns the name of the error code in a broker's response, if `thrown` stands for one. */
+/** Returns the name of the Kafka error code that `thrown` carries, or undefined if it carries none. */
 export function kafkaErrorOf(thrown: unknown): string | undefined {
   const { type, errorCode } = Object(thrown)
   return kafkaErrors().find(known => known.type === type || known.code === errorCode)?.type
 }
 
-/** Returns the names of the Kafka errors that `text` has by name, or in the words of kafkajs. */
+/** Returns the names of the Kafka errors that `text` mentions, either by name or by kafkajs' message for the error. */
 export function kafkaErrorsIn(text: string): string[] {
   const words = new Set(text.split(/\W+/))
   return kafkaErrors().flatMap(({ type, message }) => (words.has(type) || text.includes(message) ? type : []))

@@ -1,7 +1,7 @@
 /** Readers that validate JSON input. Each error names the field, the expected value and the actual value. */
 import { StickyAssignorError } from '../errors'
 
-/** Returns a valid value, and throws for any other. `field` is the value's path, empty for the whole request. */
+/** Returns `value` if it is valid, and throws otherwise. `field` is the value's path, empty for the whole request. */
 export type Reader<T> = (value: unknown, field: string) => T
 
 const fieldError = (field: string, problem: string) =>
@@ -40,7 +40,7 @@ export function optional<T>(read: Reader<T>): Reader<T | undefined> {
   return (value, field) => (value === undefined || value === null ? undefined : read(value, field))
 }
 
-/** Reads a list of `item`s, or else what `other` reads. */
+/** Returns a reader that reads each element of an array with `item`, and passes any other value to `other`. */
 export function listOr<Item, Other>(item: Reader<Item>, other: Reader<Other>): Reader<Item[] | Other> {
   return (value, field) =>
     Array.isArray(value) ? value.map((each, i) => item(each, `${field}[${i}]`)) : other(value, field)
@@ -49,7 +49,7 @@ export function listOr<Item, Other>(item: Reader<Item>, other: Reader<Other>): R
 export const listOf = <Item>(expected: string, item: Reader<Item>): Reader<Item[]> =>
   listOr(item, checked(expected, Array.isArray))
 
-/** Reads an object whose keys are the user's names. */
+/** Reads an object whose keys the user chooses, such as topic names. Each value is read with `item`. */
 export function recordOf<Item>(expected: string, item: Reader<Item>): Reader<Record<string, Item>> {
   return (value, field) => {
     const entries = Object.entries(checked(expected, isObject)(value, field))
@@ -57,7 +57,7 @@ export function recordOf<Item>(expected: string, item: Reader<Item>): Reader<Rec
   }
 }
 
-/** Reads the given fields of an object, and ignores its others. */
+/** Reads the given fields of an object, and ignores all other fields. */
 export function objectOf<T>(expected: string, fields: { [Name in keyof T]: Reader<T[Name]> }): Reader<T> {
   return (value, field) => {
     const given = checked(expected, isObject)(value, field)

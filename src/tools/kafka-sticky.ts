@@ -1,6 +1,7 @@
 /**
- * A model of the shares that Kafka's own sticky assignor gives, for comparisons only. It describes groups with equal
- * subscriptions, without racks and without conflicting claims, and is tested against assignments recorded from Kafka.
+ * A model of the assignments that Kafka's own sticky assignor gives, for comparisons only. It describes groups with
+ * equal subscriptions, without racks and without conflicting claims, and is tested against assignments recorded from
+ * Kafka.
  */
 import { StickyAssignorError } from '../errors'
 import { type Claims, nobody } from '../planner/input/claims'
@@ -9,8 +10,9 @@ import type { Racks } from '../planner/input/racks'
 import { forEach, type Work } from '../planner/work'
 
 /**
- * Everybody gets an equal share, and the remainder makes some shares larger by one. Members keep their lowest
- * partitions. The free ones are dealt out in turn, by member id: first up to the equal share, then the remainder.
+ * Every member gets the same number of partitions, and some members get one more if the division leaves a remainder.
+ * Members keep their lowest partition ids. The free partitions are dealt out round robin, in the order of the member
+ * ids: first until every member has the equal number, and then the remainder.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST for a group that the model does not describe.
  */
@@ -34,7 +36,8 @@ export function* kafkaSticky(group: NumberedGroup, claims: Claims, racks: Racks 
     member.count = kept.length
   })
 
-  // Each free partition fills one vacancy. A member's first vacancy has the turn 0, its second the turn 1, and so on.
+  // A vacancy is room for one more partition at a member. `turn` numbers each member's vacancies from 0, so sorting by
+  // `turn` deals the free partitions out round robin.
   const vacancies = members.flatMap(({ index, count }) =>
     Array.from({ length: share + 1 - count }, (_, turn) => ({ index, turn, isRemainder: count + turn === share })),
   )
@@ -46,7 +49,9 @@ export function* kafkaSticky(group: NumberedGroup, claims: Claims, racks: Racks 
 const notModelled = (what: string) =>
   new StickyAssignorError('STICKY_ERR_INVALID_REQUEST', 'strategy', `kafka-sticky is not modelled for ${what}`)
 
-/** Which members keep a larger share in Kafka depends on the order in which a Java HashMap lists their ids. */
+/**
+ * Sorts members as a Java HashMap lists their ids. In Kafka, that order decides which members keep an extra partition.
+ */
 function inHashOrder<Member extends { memberId: string }>(members: readonly Member[]): Member[] {
   const buckets = Math.max(16, 2 ** Math.ceil(Math.log2(members.length / 0.75)))
   const bucketOf = ({ memberId }: Member) => {

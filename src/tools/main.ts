@@ -5,7 +5,10 @@ import { runProgram } from './program'
 
 let hasCrashed = false
 
-/** Takes the place of Node's own report, which has the error's message, its fields and a line of source. */
+/**
+ * Reports an uncaught exception. Node's own report would print the error's message, its fields and a line of source
+ * code, and any of those may contain a secret.
+ */
 function crash(error: unknown): void {
   if (hasCrashed) return
   hasCrashed = true
@@ -15,7 +18,7 @@ function crash(error: unknown): void {
   const place = /^[\w/\\-]+\.js:\d+/.exec(ownFrame)
   const where = place ? `in dist${place[0]}` : 'perhaps from the module of --config'
   process.stderr.write(`uncaught ${errorName(error)}, ${where}; its message is left out, as it may hold a secret\n`)
-  // A command that has something to clean up, as `check` has its group, listens for this signal.
+  // A command that has to clean up listens for SIGTERM: `check` deletes its group. Without a listener, exit at once.
   if (!process.emit('SIGTERM', 'SIGTERM')) process.exit()
 }
 

@@ -7,7 +7,10 @@ export function printable(name: string): string {
   return name.replace(unprintable, character => `\\u{${character.codePointAt(0)!.toString(16)}}`)
 }
 
-/** Formats a value as JSON, with `\uXXXX` for what `printable` escapes. An `indent` of 0 gives one line. */
+/**
+ * Formats a value as JSON, and writes the characters that are unsafe in a terminal as `\uXXXX`. An `indent` of 0 gives
+ * one line.
+ */
 export function printableJson(value: unknown, indent = 2): string {
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
   // Keep the line feeds between the fields. JSON.stringify has already escaped those inside strings.

@@ -19,9 +19,11 @@ export function planAny({ strategy, ...group }: ToolRequest): Plan {
 }
 
 /**
- * Returns the fewest moves that bring the group to the best balance. A sticky plan has that number in its report, for
- * this round of a hand-over too. Otherwise a `sticky` plan's moves are counted, as they are always the fewest. Only
- * the strategies that read `evenTopics` are measured against even topics.
+ * Returns the fewest moves that bring the group to the best balance.
+ *
+ * If the report is known to be optimal, or describes a hand-over, its `minimumMoves` is that number. Otherwise the
+ * group is planned again with `sticky`, which always makes the fewest moves. That plan evens out the topics only if the
+ * request's own strategy supports `evenTopics`.
  */
 export function fewestMoves(request: ToolRequest, { report }: Plan): number {
   const evenTopics = ['sticky', 'cooperative-sticky'].includes(request.strategy) && request.evenTopics

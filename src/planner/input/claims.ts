@@ -12,18 +12,24 @@ export interface Claims {
   /** For each partition, its owner: the index of the member whose claim `readClaims` accepted, or `nobody`. */
   readonly owner: Int32Array
   /**
-   * For each partition, its holder: the index of the member that may still be consuming it, even with a rejected claim.
-   * The value is `several` if there are several, and `nobody` if there is none, as always in an eager group.
+   * For each partition, its holder: the index of the member that may still be consuming the partition. A member can be
+   * the holder although its claim was rejected. The value is `several` if there are several holders, and `nobody` if
+   * there is none, as always in an eager group.
    */
   readonly holder: Int32Array
   /**
-   * For each partition, 1 if not even its owner may get it while another member is still consuming it. Either the owner
-   * has stopped consuming it, or the other member has unsubscribed from the topic but has a newer generation.
+   * Normally a partition's owner keeps it even if another member holds it too. This array has 1 for the partitions that
+   * the owner gets only after the other holder has revoked them. That applies in two cases:
+   * - The owner has already stopped consuming the partition.
+   * - The other holder has a newer generation, and its claim was rejected only because it unsubscribed from the topic.
    */
   readonly ownerMustWait: Uint8Array
-  /** Maps a partition to an earlier owner that rejoined with an outdated claim. `restoreFormerOwners` may return it. */
+  /**
+   * Maps a partition to its former owner: a member that stopped consuming it, missed a rebalance, and now claims it
+   * with an outdated generation. `restoreFormerOwners` tries to give the partition back to that member.
+   */
   readonly former: ReadonlyMap<number, number>
-  /** The partitions that an earlier round has taken from their owner, which still holds them. */
+  /** The partitions that their owner was told to revoke in an earlier rebalance, but has not finished revoking. */
   readonly revoking: ReadonlySet<number>
   readonly rejected: readonly RejectedClaims[]
 }
@@ -31,15 +37,19 @@ export interface Claims {
 /** The part of the claims that the sticky strategy reads. */
 export type Owners = Pick<Claims, 'owner' | 'former' | 'revoking'>
 
-/** Whether partition `p`, planned for member `m`, must stay unassigned until another member revokes it (KIP-429). */
+/**
+ * Whether partition `p`, planned for member `m`, is *withheld*: it stays unassigned in this rebalance, because another
+ * member may still be consuming it and has to revoke it first (KIP-429).
+ */
 export function isWithheld({ owner, holder, ownerMustWait }: Claims, p: number, m: number): boolean {
   if (holder[p] === nobody || holder[p] === m) return false
   return owner[p] !== m || ownerMustWait[p] === 1
 }
 
 /**
- * Validates all members' claims. On each partition, the claim with the highest generation is accepted. If several share
- * that generation, none is accepted (KIP-341, KAFKA-12984). Malformed claims are rejected without an exception.
+ * Validates all members' claims. On each partition, the claim with the highest generation is accepted. If several
+ * claims share that generation, none is accepted (KIP-341, KAFKA-12984). Malformed claims are rejected without an
+ * exception.
  */
 export function* readClaims(group: NumberedGroup, specs: PlanRequest['topics'], isCooperative: boolean): Work<Claims> {
   const { members, start } = group
@@ -111,7 +121,10 @@ export function* readClaims(group: NumberedGroup, specs: PlanRequest['topics'], 
   return { owner, holder, ownerMustWait, former, revoking, rejected: rejections.list() }
 }
 
-/** Calls `act` with each topic in claims of either form, and with whatever the member gave as its partition ids. */
+/**
+ * Calls `act` for each topic in `claims`, which may be an object or a list. `ids` is whatever the member gave as the
+ * topic's partition ids, without validation.
+ */
 function forEachList(claims: ClaimedPartitions | undefined, act: (topic: string, ids: unknown) => void): void {
   if (Array.isArray(claims)) {
     for (const item of claims) if (typeof item?.topic === 'string') act(item.topic, item.partitions)
@@ -123,7 +136,9 @@ function forEachList(claims: ClaimedPartitions | undefined, act: (topic: string,
   }
 }
 
-/** Lists claims of either form. Malformed entries, which `readClaims` reports, and empty ones are left out. */
+/**
+ * Converts claims, given as an object or a list, to a list. Omits empty entries, and those whose ids are not a list.
+ */
 export function listsOf(claims: ClaimedPartitions | undefined): PartitionList[] {
   const lists: PartitionList[] = []
   forEachList(claims, (topic, ids) => {

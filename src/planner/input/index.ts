@@ -4,7 +4,7 @@ import { type Claims, readClaims } from './claims'
 import { type NumberedGroup, numberGroup } from './numbered-group'
 import { type Racks, readRacks } from './racks'
 
-/** A request in the planner's own numbers. */
+/** A validated request, in which members, topics and partitions are identified by array indexes instead of names. */
 export interface Input<Claimed = Claims> {
   readonly group: NumberedGroup
   readonly claims: Claimed

@@ -1,6 +1,9 @@
 import type { PlanMember, PlanRequest } from '../types'
 
-/** Members that subscribe to the same topics. Both lists hold ascending indexes into the lists of `NumberedGroup`. */
+/**
+ * A *class* is a set of members that subscribe to the same topics. Both lists hold ascending indexes into the lists of
+ * `NumberedGroup`.
+ */
 export interface Class {
   readonly topics: readonly number[]
   readonly members: readonly number[]
@@ -70,7 +73,7 @@ export function mark(flags: Uint8Array, indexes: readonly number[]): void {
   for (let i = 0; i < indexes.length; i++) flags[indexes[i]!] = 1
 }
 
-/** Counts how many partitions each member has in `memberOf`, where a negative entry means no member. */
+/** Counts each member's partitions. `memberOf` has a member index for each partition, or a negative number for none. */
 export function countByMember({ members }: NumberedGroup, memberOf: Int32Array): Int32Array {
   const counts = new Int32Array(members.length)
   for (const m of memberOf) if (m >= 0) counts[m]!++
@@ -104,14 +107,20 @@ export function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item)
   else lists.set(key, [item])
 }
 
-/** Returns a topic's partition count, or 0 if it is unknown. `hasOwn` is needed as a topic may be named `__proto__`. */
+/**
+ * Returns a topic's partition count, or 0 if the topic is unknown. Uses `hasOwn`, because a topic may be named
+ * `__proto__`.
+ */
 export function partitionsOf(topics: PlanRequest['topics'], name: string): number {
   const spec = Object.hasOwn(topics, name) ? topics[name] : 0
   const count = Array.isArray(spec) ? spec.length : spec
   return Number.isInteger(count) && (count as number) > 0 ? (count as number) : 0
 }
 
-/** Returns a member's generation, or -1 if missing or invalid. Claims with -1 lose against all others (KIP-792). */
+/**
+ * Returns a member's generation, or -1 if it is missing or invalid. A claim with -1 loses to any valid generation
+ * (KIP-792).
+ */
 export const generationOf = ({ generation }: PlanMember): number =>
   Number.isInteger(generation) && generation! >= 0 ? generation! : -1
 

@@ -6,9 +6,12 @@ import type { NumberedGroup } from './numbered-group'
 export interface Racks {
   /** The rack of each member. An empty string means that the member has no rack, so any partition suits it equally. */
   readonly rackOf: readonly string[]
-  /** For each partition, the index of the set in `localRacks` that names the racks of its replicas. */
+  /** For each partition, an index into `localRacks`. Partitions with the same local racks share one entry there. */
   readonly localRacksOf: Int32Array
-  /** Each set names the members' racks with a replica of a partition. A replica in an unknown rack counts for all. */
+  /**
+   * The distinct sets of local racks. A rack is *local* to a partition if it has both a member and a replica of the
+   * partition. If the rack of a replica is unknown, every rack with a member counts as local.
+   */
   readonly localRacks: readonly ReadonlySet<string>[]
 }
 
@@ -17,8 +20,8 @@ export const isOffRack = ({ rackOf, localRacksOf, localRacks }: Racks, m: number
   rackOf[m] !== '' && !localRacks[localRacksOf[p]!]!.has(rackOf[m]!)
 
 /**
- * Reads the racks of members and replicas. Returns undefined if racks cannot affect the plan. As in Kafka, racks affect
- * it only if some member's rack holds a replica, and not all partitions have their replicas in the same racks.
+ * Reads the racks of members and replicas. Returns undefined if racks cannot affect the plan; `doRacksMatter` has the
+ * rule.
  */
 export function* readRacks(group: NumberedGroup, specs: PlanRequest['topics']): Work<Racks | undefined> {
   if (group.topics.every(name => typeof specs[name] === 'number')) return undefined

@@ -6,7 +6,10 @@ type Found = Pick<RejectedClaims, 'topic' | 'reason'> & { readonly member: numbe
 
 /** Collects the partitions that members claim but the planner does not accept as theirs, for the plan's report. */
 export class Rejections {
-  /** The rejected claims by topic name, then by member and reason. One flat map would copy the name into each key. */
+  /**
+   * The rejected claims by topic name, then by member and reason. The maps are nested to save memory: a flat map would
+   * have a copy of the topic name in each key.
+   */
   private readonly found = new Map<string, Map<string, Found>>()
 
   constructor(private readonly members: readonly PlanMember[]) {}

@@ -10,7 +10,7 @@ export class NumberedPlan implements Plan {
   readonly memberIds: readonly string[]
   private numbers: ReadonlyMap<string, number> | undefined
   private topicOf: Int32Array | undefined
-  /** The results of `listByMember` so far, by the array that was inverted. */
+  /** Caches the results of `listByMember`. The key is the array that was passed to it. */
   private readonly lists = new Map<Int32Array, (m: number) => Int32Array>()
 
   constructor(
@@ -20,7 +20,10 @@ export class NumberedPlan implements Plan {
     this.memberIds = outcome.group.members.map(({ memberId }) => memberId)
   }
 
-  /** Groups partitions by member in small steps, so that the first `assignment` call need not block the event loop. */
+  /**
+   * Lists each member's partitions in advance, yielding regularly. Otherwise the first call of `assignment` would do
+   * all that work at once, and block the event loop.
+   */
   *listAssignments(): Work<void> {
     const { group, owners } = this.outcome
     this.lists.set(owners, yield* listByMember(group, owners))
@@ -60,7 +63,7 @@ export class NumberedPlan implements Plan {
     return reasonsFor(this.outcome)
   }
 
-  /** Returns a member's index, and its partitions in `memberOf`. An unknown member has none. */
+  /** Returns a member's index, and the partitions that `memberOf` maps to the member. An unknown member has none. */
   private shareOf(memberId: string, memberOf: Int32Array) {
     this.numbers ??= new Map(this.memberIds.map((id, m) => [id, m]))
     if (!this.lists.has(memberOf)) this.lists.set(memberOf, runAtOnce(listByMember(this.outcome.group, memberOf)))
@@ -68,7 +71,10 @@ export class NumberedPlan implements Plan {
     return { m, partitions: m === nobody ? new Int32Array() : this.lists.get(memberOf)!(m) }
   }
 
-  /** Lists a member's partitions in `memberOf` by topic: those that it is `assigned` in this round, or the others. */
+  /**
+   * Lists, by topic name, the partitions that `memberOf` maps to a member. If `assigned` is true, lists only those that
+   * the member is assigned in this rebalance. If it is false, lists only the others.
+   */
   private named(memberId: string, memberOf: Int32Array, assigned: boolean): PartitionList[] {
     const { m, partitions } = this.shareOf(memberId, memberOf)
     const { topics, start } = this.outcome.group
@@ -95,7 +101,10 @@ export class NumberedPlan implements Plan {
 
 const isAssigned = ({ owners, claims }: Outcome, p: number, m: number) => owners[p] === m && !isWithheld(claims, p, m)
 
-/** Inverts `owner`, which has each partition's member. The returned function gives a member's partitions, ascending. */
+/**
+ * Groups the partitions by member. `owner` has each partition's member index. The returned function gives a member's
+ * partitions in ascending order.
+ */
 function* listByMember({ members, topics, start }: NumberedGroup, owner: Int32Array): Work<(m: number) => Int32Array> {
   const end = new Int32Array(members.length + 1)
   yield* forEach(topics, (_, t) => {

@@ -55,7 +55,8 @@ export function reasonsFor({ group, claims, racks, owners: plan, evened }: Outco
     [...new Set(some.map(p => group.topics[topicOf[p]!]!))].filter(topic => uneven.has(topic))
   const topicReason = (p: number): string => {
     if (uneven.size === 0 || owner[p] === nobody || owner[p] === plan[p]) return ''
-    // In a chain, a partition of an even topic moves to make room for one of an uneven topic.
+    // If `p` is part of a chain, its own topic may be even already. It then moves to make room for a partition of an
+    // uneven topic. So name the first uneven topics found in: `p` itself, its chain, the whole group.
     const chain = chains.get(p)!
     const candidates = chain.length > 1 ? [unevenIn([p]), unevenIn(chain), [...uneven]] : [unevenIn([p])]
     const topics = candidates.find(some => some.length > 0)
@@ -69,8 +70,9 @@ export function reasonsFor({ group, claims, racks, owners: plan, evened }: Outco
 }
 
 /**
- * Pairs each partition that a member gains with one it loses. `next` maps gained to lost, and `previous` lost to
- * gained. `chains` maps each moved partition to the moves, linked by `next`, in which A gives to B, B to C, and so on.
+ * Pairs each partition that a member gains with a partition that the same member loses. `next` maps the gained
+ * partition to the lost one, and `previous` is the reverse. Following `next` gives a chain, in which A gives to B, B to
+ * C, and so on. `chains` maps each moved partition to all the partitions of its chain.
  */
 function findChains(moves: readonly number[], owner: Int32Array, plan: Int32Array) {
   /** The partitions that each member gains. The lists are reversed, so `pop` returns the lowest partition first. */

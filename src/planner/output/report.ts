@@ -7,16 +7,25 @@ import { forEach, type Work } from '../work'
 
 /** A plan, with the input that it was made from. */
 export interface Outcome extends Input {
-  /** For each partition, the index of the member that gets it in this round, unless it is withheld. */
+  /**
+   * For each partition, the index of its planned member. The member gets the partition in this rebalance, unless
+   * another member has to revoke it first (`isWithheld`).
+   */
   readonly owners: Int32Array
   readonly handOvers?: HandOvers | undefined
-  /** Returns the topics that would be uneven without `evenTopics`. During hand-overs that can take a further plan. */
+  /**
+   * Returns the topics that would be uneven without `evenTopics`. It is a function because, during hand-overs, the
+   * answer can require planning the group a second time.
+   */
   readonly evened?: () => readonly string[]
 }
 
-/** What a round with hand-overs adds to a plan. Members are indexes into `NumberedGroup.members`. */
+/** The state of the hand-overs in a plan. Members are indexes into `NumberedGroup.members`. */
 interface HandOvers {
-  /** For each partition, the member that is to have it in the end. Until that member is ready, its owner keeps it. */
+  /**
+   * For each partition, the member that gets it when the hand-overs have ended. Until that member is ready, the current
+   * owner keeps the partition.
+   */
   readonly target: Int32Array
   /** The new members that get nothing yet, because a member of another version is expected to stop. */
   readonly waiting: readonly number[]
@@ -107,7 +116,10 @@ function mostKept(owned: Int32Array, counts: Int32Array): number {
   return sum(had.map((count, i) => Math.min(count, gets[i]!)))
 }
 
-/** Returns the range of partition counts, ignoring members that subscribe to no existing topic or are `aside`. */
+/**
+ * Returns the lowest and the highest of the members' partition `counts`. Ignores the members in `aside`, and those that
+ * subscribe to no existing topic.
+ */
 function rangeOf({ classes }: NumberedGroup, counts: Int32Array, aside?: ReadonlySet<number>) {
   let min = Number.POSITIVE_INFINITY
   let max = 0

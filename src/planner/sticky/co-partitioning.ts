@@ -5,14 +5,18 @@ import type { Outcome } from '../output/report'
 import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, TopicSpec } from '../types'
 
 /**
- * Co-partitioned topics are planned as one topic, under the first of their names. Its partition n stands for a *unit*:
- * partition n of each topic that has so many. This maps each such topic to the sorted list of those planned with it.
+ * Maps each co-partitioned topic to the sorted list of all topics that it is joined with, including itself.
+ *
+ * A *unit* is the set of the partitions with the same id in these topics, such as orders-3 and payments-3. A unit
+ * always goes to one member. To achieve that, `fold` replaces the topics with a single topic that has the first of
+ * their names and one partition per unit. After planning, `unfold` converts the units back to real partitions.
  */
 export type CoPartitioning = ReadonlyMap<string, readonly string[]>
 
 /**
- * Combines the `coPartitioned` lists of the request and its members. Lists that share a topic are merged, as when a
- * deploy changes them. A list is left out if no member subscribes to all the topics that would then belong together.
+ * Combines the `coPartitioned` lists of the request and its members. Lists that share a topic are merged; members can
+ * have different lists while a deploy changes the option. A list is ignored if no member subscribes to all the topics
+ * of the merged list.
  */
 export function readCoPartitioning(request: Omit<PlanRequest, 'strategy'>): CoPartitioning {
   const all = [request, ...request.members].flatMap(({ coPartitioned }) => coPartitioned ?? [])
@@ -30,7 +34,11 @@ export function readCoPartitioning(request: Omit<PlanRequest, 'strategy'>): CoPa
 const subscribesToAll = (member: PlanMember, topics: readonly string[]) =>
   topics.every(topic => member.topics.includes(topic))
 
-/** Puts a request in units. A claim on a partition claims its unit, and only subscribers of all its topics get it. */
+/**
+ * Replaces each list of co-partitioned topics with one topic whose partitions are the units (see `CoPartitioning`). A
+ * claim on any partition of a unit becomes a claim on the unit. A member subscribes to the new topic only if it
+ * subscribes to all the topics of the list.
+ */
 export function fold(request: PlanRequest, together: CoPartitioning): PlanRequest {
   const nameOf = (topic: string) => together.get(topic)?.[0] ?? topic
   const foldClaims = (claims: ClaimedPartitions | undefined) =>
@@ -52,7 +60,9 @@ export function fold(request: PlanRequest, together: CoPartitioning): PlanReques
   return { ...request, topics: Object.fromEntries(topics), members }
 }
 
-/** A unit is in the racks that hold a replica of each of its partitions. */
+/**
+ * Describes the topic that replaces `topics`. A unit has a replica in a rack only if each of its partitions has one.
+ */
 function foldSpecs(specs: PlanRequest['topics'], topics: readonly string[]): TopicSpec {
   const units = Math.max(...topics.map(topic => partitionsOf(specs, topic)))
   const withRacks = topics.map(topic => specs[topic]!).filter(spec => typeof spec !== 'number')
@@ -64,7 +74,10 @@ function foldSpecs(specs: PlanRequest['topics'], topics: readonly string[]): Top
   })
 }
 
-/** Turns the outcome of a folded request into one in partitions. It withholds whole units, never part of one. */
+/**
+ * Converts the outcome of a folded request from units back to partitions. If one partition of a unit has to wait for a
+ * revocation, all partitions of the unit wait.
+ */
 export function unfold(units: Outcome, { group, claims, racks }: Input, together: CoPartitioning): Outcome {
   const firstUnit = new Map(units.group.topics.map((topic, t) => [topic, units.group.start[t]!]))
   const unitOf = new Int32Array(group.start.at(-1)!)
@@ -75,7 +88,8 @@ export function unfold(units: Outcome, { group, claims, racks }: Input, together
   const byPartition = (byUnit: Int32Array) => unitOf.map(unit => byUnit[unit]!)
   const owners = byPartition(units.owners)
   const holders = units.owners.map((m, unit) => (isWithheld(units.claims, unit, m) ? units.claims.holder[unit]! : m))
-  // Of a split unit, the member with the newer generation is the owner, but the other member still consumes its part.
+  // Two members can hold different partitions of one unit. The member with the newer generation then owns the unit, but
+  // must not get it before the other member has revoked its partition.
   unitOf.forEach((unit, p) => {
     if (isWithheld(claims, p, owners[p]!)) holders[unit] = units.claims.holder[unit]!
   })
@@ -86,7 +100,9 @@ export function unfold(units: Outcome, { group, claims, racks }: Input, together
 }
 
 /**
- * Finds the sets of topics that have one partition count, and of which each member has the same partition numbers.
+ * Finds the sets of topics that are co-partitioned in the given assignment: they have the same partition count, and
+ * each member has the same partition ids of all of them.
+ *
  * @param shares the partitions of each member
  */
 export function topicsTogether(

@@ -5,10 +5,13 @@ import { forEach, type Work } from '../work'
 export const membersWithTopics = ({ classes }: NumberedGroup) =>
   classes.find(({ topics }) => topics.length > 0)!.members
 
-/** Returns the names of the topics of which `plan` gives one subscriber at least two partitions more than another. */
+/**
+ * Returns the names of the uneven topics. A topic is uneven if `plan` gives one subscriber at least two more of its
+ * partitions than another subscriber.
+ */
 export function* findUnevenTopics(group: NumberedGroup, plan: Int32Array): Work<string[]> {
   const { topics, start } = group
-  // The shares of a single topic are the members' totals.
+  // A single topic cannot be uneven once the members' totals are balanced.
   if (topics.length < 2) return []
   const members = membersWithTopics(group)
   const uneven: string[] = []

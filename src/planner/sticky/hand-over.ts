@@ -9,15 +9,17 @@ import { makeGrid } from './model/grid'
 import { restoreFormerOwners } from './steps/pick-partitions'
 import { planAmong } from './sticky'
 
-/** Whether a member's subscription can make the plan differ from the plain sticky one. */
+/** Whether a member reports anything about hand-overs or warm-ups. If no member does, `planHandOvers` is not needed. */
 export const affectsHandOvers = ({ leaving, waiting, version, warmsUp, incoming }: PlanMember): boolean =>
   Boolean(leaving || warmsUp || (waiting && version)) || listsOf(incoming).length > 0
 
 /**
- * Plans a cooperative round in which leaving members give their partitions straight to new ones. Members repeat in each
- * JoinGroup what is coming to them, so every round and every leader reaches the same plan. docs/design.md explains it.
+ * Plans a cooperative rebalance with hand-overs: each leaving member gives its partitions straight to one new member,
+ * its *successor*. The leader keeps no state for this. Instead, members repeat in each JoinGroup which partitions are
+ * on their way to them, so a later rebalance or another leader reaches the same plan. docs/maintainers/algorithm.md
+ * lists the steps.
  *
- * @returns an outcome without `handOvers` if the plan is the plain sticky one.
+ * @returns an outcome without `handOvers` if no hand-over or warm-up is under way.
  */
 export function* planHandOvers({ group, claims, racks }: Input, evenTopics: boolean): Work<Outcome> {
   const { members } = group
@@ -25,19 +27,22 @@ export function* planHandOvers({ group, claims, racks }: Input, evenTopics: bool
   yield
   const { planned, successors, waiting, leaving } = planSuccession({ group, claims, racks }, owner)
   yield
-  // A revoked partition that was announced to another member counts as that member's already.
+  // `owner` now gives each announced or inherited partition to its next owner. Leave those partitions out of
+  // `revoking`, because the next owner is not the member that is revoking them.
   const revoking = new Set([...claims.revoking].filter(p => owner[p] === claims.owner[p]))
   const input = { group, claims: { ...claims, owner, revoking }, racks }
   const sticky = yield* planAmong(planned, input, evenTopics)
   const target = sticky.owners
   if (hasIncoming && sticky.evened.length > 0) {
-    // Evening out can reverse a move that still waits for a warm-up. Calling that off saves it and the move back.
+    // Suppose that a partition is announced to B, but stays with A until B has warmed up. Evening out the topics may
+    // now move another partition from B to A. Swap the two, so that neither has to move.
     const former = new Map([...claims.owner.entries()].filter(([p, m]) => m !== nobody && m !== owner[p]))
     restoreFormerOwners(makeGrid(group, racks), target, { owner, former, revoking })
   }
 
-  // A successor has to confirm its partitions even if it needs no warm-up. If it missed this round's SyncGroup while
-  // the owner revoked them, the next round could not tell whom they were meant for.
+  // A successor has to confirm its partitions before their owner revokes them, even if it has no `onWarmUp`. Otherwise
+  // the successor might miss the SyncGroup response that announces them. In the next rebalance, no member would then
+  // report them, and the leader could not tell whom they were meant for.
   const mustBeReady = (m: number) => members[m]!.warmsUp || successors.has(m)
   const owners = target.map((m, p) => {
     const holder = claims.holder[p]!
@@ -45,7 +50,8 @@ export function* planHandOvers({ group, claims, racks }: Input, evenTopics: bool
     return isConsumed && m !== holder && mustBeReady(m) && readyFor[p] !== m ? holder : m
   })
   const isPlain = waiting.length + leaving.length === 0 && !hasIncoming && owners.every((m, p) => m === target[p])
-  // Incoming partitions count as moved already, so only a plan without them shows which topics they even out.
+  // `evened` names the topics that cause moves for the sake of `evenTopics`. The plan above treats incoming partitions
+  // as if they had moved already, which hides that cause. So plan again without the members' `incoming` lists.
   const evened = () => {
     if (!evenTopics || !hasIncoming) return sticky.evened
     const unannounced = { ...group, members: members.map(({ incoming, ...member }) => member) }
@@ -54,7 +60,10 @@ export function* planHandOvers({ group, claims, racks }: Input, evenTopics: bool
   return { group, claims, racks, owners, evened, handOvers: isPlain ? undefined : { target, waiting, leaving } }
 }
 
-/** Makes each member the `owner` of its incoming partitions, and notes in `readyFor` those it has warmed up for. */
+/**
+ * Reads the partitions that members report as `incoming`. The returned `owner` treats each of them as if it belonged to
+ * that member already. `readyFor` has, for each such partition, the member if it has finished warming up.
+ */
 function readIncoming({ members, topics, start }: NumberedGroup, claims: Claims) {
   const find = finderOf(topics)
   const indexesOf = (member: PlanMember, lists: ClaimedPartitions | undefined) => {
@@ -67,7 +76,8 @@ function readIncoming({ members, topics, start }: NumberedGroup, claims: Claims)
   }
   const owner = claims.owner.slice()
   const readyFor = new Int32Array(owner.length).fill(nobody)
-  // A member that missed a round may list a partition now going elsewhere. The newest generation comes last and wins.
+  // Two members can list the same partition as incoming, if one of them has missed a rebalance. Members are processed
+  // from the oldest generation to the newest, so the newest overwrites the others.
   const expecting = [...members.keys()]
     .filter(m => !members[m]!.leaving && listsOf(members[m]!.incoming).length > 0)
     .sort((a, b) => generationOf(members[a]!) - generationOf(members[b]!) || b - a)
@@ -82,7 +92,7 @@ function readIncoming({ members, topics, start }: NumberedGroup, claims: Claims)
   return { owner, readyFor, hasIncoming: expecting.length > 0 }
 }
 
-/** A member, as far as it matters for who succeeds whom. */
+/** The properties of a member that decide whether it gets a successor, or becomes one. */
 interface Peer extends Pick<PlanMember, 'version' | 'waiting' | 'leaving'> {
   readonly index: number
   readonly topics: ReadonlySet<number>
@@ -100,31 +110,42 @@ const longestWaitingFirst = (a: Peer, b: Peer) => a.waitingSince - b.waitingSinc
 const indexesIn = (peers: Iterable<Peer>) => Array.from(peers, ({ index }) => index).sort((a, b) => a - b)
 
 /**
- * Decides which member succeeds which, and who waits. Gives each successor its predecessor's entries in `owner`. The
- * partitions are then balanced among the `planned` members. A leaving member is not among them. It keeps what it has
- * until it has a successor, and after that what no planned member subscribes to.
+ * Pairs leaving members with successors, and decides which new members go on waiting. Changes `owner`, so that each
+ * successor counts as the owner of the leaving member's partitions.
+ *
+ * The caller then balances the partitions among the returned `planned` members, which normally exclude the leaving and
+ * the waiting members. A leaving member without a successor keeps all its partitions. A leaving member with a successor
+ * keeps only the partitions whose topics no planned member subscribes to.
  */
 function planSuccession({ group, claims, racks }: Input, owner: Int32Array) {
   const topicOf = topicsByPartition(group)
   const { all, unowned } = readPeers(group, racks, owner)
   const unownedTopics = [...new Set(unowned.map(p => topicOf[p]!))]
-  // Every wait has a timeout. If later members could overtake, one would give up while another had time to spare.
+  // Pair the members in the order in which they began to wait, because every wait has a timeout. In any other order,
+  // one member could time out while a member with time to spare was served first.
   const leaving = all.filter(peer => peer.leaving).sort(longestWaitingFirst)
-  /** The members that own partitions and have no successor, and those that own nothing and succeed nobody. */
+  /**
+   * `owners` has the members that own partitions and have no successor yet. `free` has the members that could become
+   * successors: they own nothing, are not leaving, and have not been paired yet.
+   */
   const owners = new Set(all.filter(peer => peer.share.length > 0))
   const free = new Set(all.filter(peer => !peer.leaving && !owners.has(peer)).sort(longestWaitingFirst))
-  /** The successors that this round names. `successorOf` has those of earlier rounds too. */
+  /** The successors that are chosen in this rebalance. `successorOf` also has those chosen in earlier rebalances. */
   const successors = new Set<number>()
   const successorOf = earlierSuccessors(all, claims.owner)
 
   const canTake: Relation = (next, old) => old.share.some(p => next.topics.has(topicOf[p]!))
-  /** The new members that still wait, and for which an owner of another version `fits`. */
+  /**
+   * Returns the unpaired new members that have someone to wait for: an owner of another version for which `fits` is
+   * true.
+   */
   const waitingFor = (fits: Relation) => {
     const olds = [...owners]
     return [...free].filter(next => next.waiting && olds.some(old => differInVersion(next, old) && fits(next, old)))
   }
-  // Finds each leaving member a successor that `fits`: one of another version, or else one that has just started. An
-  // idle member of the same version is no successor, because the deploy is about to stop it too.
+  // Gives each leaving member a successor for which `fits` is true. A member of another version is preferred, and then
+  // a member that has just started. An older idle member of the same version does not qualify, because the deploy is
+  // about to stop that member too.
   const replaceLeaving = (fits: Relation) => {
     for (const qualifies of [differInVersion, hasJustStarted])
       for (const old of leaving) {
@@ -138,16 +159,20 @@ function planSuccession({ group, claims, racks }: Input, owner: Int32Array) {
       }
   }
 
-  // New members first take the partitions without an owner: one member for each average share of them.
+  // Partitions without an owner, as after a crash, need a consumer at once. Estimate how many members have gone, from
+  // the average partition count of an owner. As many new members stop waiting, so that they can take these partitions.
   const averageShare = (owner.length - unowned.length) / owners.size
   const departed = owners.size === 0 ? free.size : Math.round(unowned.length / averageShare)
   const able = [...free].filter(peer => unownedTopics.some(t => peer.topics.has(t)))
-  // Another client has no version, and does not say what was revoked for it. Those partitions have no owner now either.
+  // Idle members without a version come first. Such a member may run another Kafka client, which does not report
+  // incoming partitions. So the partitions that were just revoked for that member look as if they had no owner.
   const takers = new Set([...able.filter(peer => !peer.version), ...able.filter(peer => peer.waiting)])
   for (const peer of [...takers].slice(0, departed)) free.delete(peer)
 
-  // A successor of another kind moves more partitions, so a new member holds out while it may have a match. Where
-  // members own one partition each, its match may have been an idle one that is now gone: then its rack has to tell.
+  // First pair members of the same kind, because a successor of another kind causes extra moves. Then pair the rest,
+  // except for two sorts of new member that do better to go on waiting. For a `matched` member, an old member of its
+  // own kind is still running. `isSpare` covers groups in which members own one partition or none: a new member whose
+  // rack has no replica of the partition probably replaces an idle member, and not the partition's owner.
   replaceLeaving(isSameKind)
   const matched = new Set(waitingFor(isSameKind))
   const isSpare = ({ waiting, version, index }: Peer, { share }: Peer) =>
@@ -158,7 +183,8 @@ function planSuccession({ group, claims, racks }: Input, owner: Int32Array) {
   const planned = new Set(all.filter(peer => !peer.leaving))
   for (const peer of waiting) planned.delete(peer)
   for (const p of leftOver(successorOf, [...planned], topicOf)) owner[p] = nobody
-  // If no planned member subscribes to an unowned partition, plan the waiting members that do, else the leaving ones.
+  // Every partition without an owner needs a planned subscriber. If a topic has none, add its waiting subscribers to
+  // `planned`. Failing that, add its leaving subscribers, preferably those that have no successor yet.
   const stillOwning = leaving.filter(peer => owners.has(peer))
   for (const t of unownedTopics) {
     const subscribes = (peer: Peer) => peer.topics.has(t)
@@ -169,7 +195,10 @@ function planSuccession({ group, claims, racks }: Input, owner: Int32Array) {
   return { planned: new Set(indexesIn(planned)), successors, waiting: stillWaiting, leaving: indexesIn(leaving) }
 }
 
-/** Maps each leaving member to the new one to which some of its partitions are on their way. */
+/**
+ * Finds the pairs of earlier rebalances: maps each leaving member to the new member that reports some of the leaving
+ * member's partitions as incoming.
+ */
 function earlierSuccessors(all: readonly Peer[], presentOwner: Int32Array): Map<Peer, Peer> {
   const successorOf = new Map<Peer, Peer>()
   for (const next of all)
@@ -182,8 +211,8 @@ function earlierSuccessors(all: readonly Peer[], presentOwner: Int32Array): Map<
 }
 
 /**
- * Returns the partitions of leaving members to which their successors do not subscribe, but a member that stays does.
- * If a leaving member kept those, it would wait in vain.
+ * Returns the partitions that a successor cannot take over, because it does not subscribe to their topic, but that a
+ * staying member can take. If the leaving member kept these partitions, its hand-over would wait until the timeout.
  */
 function leftOver(successorOf: ReadonlyMap<Peer, Peer>, staying: readonly Peer[], topicOf: Int32Array): number[] {
   const subscribes = ({ topics }: Peer, p: number) => topics.has(topicOf[p]!)

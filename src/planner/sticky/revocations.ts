@@ -4,10 +4,12 @@ import { append, topicsByPartition } from '../input/numbered-group'
 import { isOffRack } from '../input/racks'
 
 /**
- * Changes `plan` so that a member which has to give up partitions gives up those that it is revoking already. Their
- * release cannot be called off, so any other would pause in addition, and might move as well. Each swap keeps the
- * balance and the number of moves, and adds no rack mismatch. Only the spread of the topics can suffer, unless
- * `swaps` are limited to partitions of the same topic.
+ * Changes `plan` so that a member with too many partitions gives up those that it is already revoking. A revocation
+ * cannot be cancelled, so those partitions pause anyway. Taking other partitions from the member would pause them too.
+ *
+ * The function swaps a partition that was planned to move with a partition that is being revoked but was planned to
+ * stay. A swap keeps the balance and the number of moves, and adds no rack mismatch. It can make a topic less even,
+ * unless `swaps` is 'same topic'.
  */
 export function moveRevokedFirst(
   { group, claims, racks }: Input<Owners>,

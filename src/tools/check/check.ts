@@ -14,9 +14,14 @@ import { Aborted, TimedOut, TimeLimit } from './time-limit'
 import { handOver, removeCrashed, restartStatic, type Trial } from './trials'
 import { findEpochEnd } from './truncation'
 
-/** The time for a trial, or a step of the first. The end of a member's session, after 30 s, must not pass for success. */
+/**
+ * The time limit for one feature check, or for one step of `scaleOutAndIn`. It is shorter than the members' session
+ * timeout of 30 s, so that a check cannot succeed merely because a session has expired.
+ */
 const trialMs = 20_000
-/** The time for the clean-up, and the part of it for which the members' LeaveGroup requests are awaited. */
+/**
+ * The time limit for the clean-up. Of that time, up to `leaveMs` is spent waiting for the members to leave the group.
+ */
 const cleanUpMs = 10_000
 const leaveMs = 4000
 
@@ -27,7 +32,7 @@ export interface CheckRequest {
   readonly topic: string
   /** False if the group's name is random, so that nobody else can be using it. */
   readonly isGroupNamed: boolean
-  /** Ends the trials. Its reason is printed for those that are left. The clean-up still follows. */
+  /** Aborts the feature checks. The signal's reason is printed for each check that is left. The clean-up still runs. */
   readonly signal: AbortSignal
   print(line: string): void
 }
@@ -41,10 +46,11 @@ export class Check {
   }
 
   /**
-   * Prints the findings, and returns whether sticky assignment and cooperative rebalancing work, with one owner at a time.
+   * Prints the findings. Returns true if sticky assignment and cooperative rebalancing work, and no partition ever had
+   * two owners.
    *
-   * @throws UsageError if the topic is missing or the group is in use, and CommandError if that cannot be found out
-   *   or the topic may not be read.
+   * @throws UsageError if the topic is missing or the group is in use.
+   * @throws CommandError if the cluster does not answer these questions, or the user may not read the topic.
    */
   async run(): Promise<boolean> {
     const { settings, topic, print } = this.request
@@ -82,13 +88,15 @@ export class Check {
     return partitionMetadata.length
   }
 
-  /** Throws unless the group is free. Returns whether it is new, and so may be deleted afterwards. */
+  /**
+   * Throws if the group may be in use. Returns true if the group does not exist yet, so that the check may delete it.
+   */
   private async claimGroup(): Promise<boolean> {
     const { connection } = this
     const { settings, isGroupNamed } = this.request
     const group = `group ${JSON.stringify(settings.groupId)}`
     if (!isGroupNamed) {
-      // A missing permission shows here at once. A consumer would retry for 10 s.
+      // FindCoordinator reveals a missing permission for the group at once. A consumer would retry for 10 s first.
       const request = { groupId: settings.groupId, coordinatorType: coordinatorTypes.group }
       await this.ask(
         () => connection.coordinator.sendWithRetries(broker => broker.findGroupCoordinator(request)),
@@ -104,7 +112,7 @@ export class Check {
     throw new UsageError(`--group: the ${group} has ${use}; check needs a group that nothing else uses`)
   }
 
-  /** Sends the requests that come before the trials, within `--timeout`. Any failure ends the command. */
+  /** Runs a request that prepares the feature checks, within `--timeout`. Any failure ends the command. */
   private async ask<Result>(work: () => Promise<Result>, consequence?: string): Promise<Result> {
     try {
       return await new TimeLimit(Number.POSITIVE_INFINITY, this.request.signal).wait(this.connection.run(work), '')
@@ -118,7 +126,7 @@ export class Check {
     const { connection } = this
     const { topic, signal, print } = this.request
     const report = (feature: Feature, finding: Finding) => print(lineOf(feature, finding))
-    // This needs no group, so it runs beside the other trials, however long those take.
+    // The truncation check needs no group, so it runs in parallel with the other checks, however long those take.
     const epochEnd = findEpochEnd(connection, topic, error => this.explain(error))
     const truncation = new TimeLimit(trialMs, signal).wait(epochEnd, noAnswer).catch(error => this.findingOf(error))
 
@@ -129,7 +137,8 @@ export class Check {
     report('sticky assignment', { ...sticky, warnings })
     report('cooperative rebalance', { ...cooperative, warnings })
     report('hand-over', await this.attempt(group, handOver))
-    // A broker that mistakes instance ids can hold the group up for a whole session, so that trial comes last.
+    // Static membership is checked last, because a broker that mishandles instance ids can block the group for a whole
+    // session timeout.
     const removal = await this.attempt(group, (_, limit) => removeCrashed(group, limit, connection))
     report('static membership', await this.attempt(group, restartStatic))
     report('removal of a crashed member', removal)
@@ -137,7 +146,10 @@ export class Check {
     return sticky.verdict === 'works' && cooperative.verdict === 'works' && group.owners.overlaps === 0
   }
 
-  /** Runs a trial once the group is settled, so that it is not blamed for what an earlier one has left behind. */
+  /**
+   * Runs a feature check. Waits for the group to settle first, so that the check does not fail because of a rebalance
+   * that an earlier check has caused.
+   */
   private async attempt(group: CheckGroup, trial: Trial): Promise<Finding> {
     const { signal } = this.request
     const notReady = () => untested(signal.aborted ? String(signal.reason) : 'it needs a working group')
@@ -153,11 +165,11 @@ export class Check {
     return error instanceof Aborted ? untested(error.message) : fails(this.explain(error))
   }
 
-  /** Deletes the group by the time `end`, and says how that went. */
+  /** Tries to delete the group before the time `end`. Returns a sentence that tells the user the result. */
   private async cleanUp(end: number): Promise<string> {
     const { connection } = this
     const deleting = async () => {
-      // The members of `check` commit nothing.
+      // The members of `check` commit nothing, so any committed offset comes from another consumer.
       if (this.request.isGroupNamed && (await hasOffsets(connection)))
         return 'The group was not deleted, because another consumer has committed offsets to it.'
       await deleteGroup(connection, end)

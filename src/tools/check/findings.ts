@@ -1,4 +1,4 @@
-/** The features that `check` tries, each with what a service would miss without it. */
+/** The features that `check` tries, each with the consequence for an application if the feature does not work. */
 export const features = {
   'sticky assignment': 'a rebalance moves more partitions than it has to',
   'cooperative rebalance': 'all partitions pause in a rebalance, as in plain kafkajs',
@@ -14,9 +14,9 @@ export interface Finding {
   readonly verdict: 'works' | 'fails' | 'untested'
   /** What was observed. */
   readonly seen: string
-  /** What a service would miss, if that is more than the feature. */
+  /** The consequence of the failure for an application. Replaces the feature's default text in `features`. */
   readonly missed?: string
-  /** The warnings that the consumers have logged meanwhile. */
+  /** The warnings that the consumers logged while the feature was checked. */
   readonly warnings?: readonly string[]
 }
 
@@ -24,7 +24,10 @@ export const works = (seen: string): Finding => ({ verdict: 'works', seen })
 export const fails = (seen: string): Finding => ({ verdict: 'fails', seen })
 export const untested = (seen: string): Finding => ({ verdict: 'untested', seen })
 
-/** The size to which the group grows. A smaller one can hide that a broker ends rounds without all members. */
+/**
+ * The number of members to which the group grows. With fewer, the check can miss a broker that completes a rebalance
+ * without waiting for all members.
+ */
 export const fullSize = 4
 
 export const tooFewPartitions = untested(`too few partitions: name a topic with at least ${fullSize}`)

@@ -21,13 +21,16 @@ export class CheckGroup {
     return this.members.filter(member => member.isRunning)
   }
 
-  /** The leaders' reports of all rounds, oldest first. */
+  /** The leader's report of each rebalance, oldest first. */
   private get plans(): GroupPlanReport[] {
     const rounds = this.members.flatMap(({ rounds }) => rounds).sort((a, b) => a.generation - b.generation)
     return rounds.flatMap(({ plan }) => plan ?? [])
   }
 
-  /** The number of rounds so far. It is taken from the generations, as no member reports a round that was cut short. */
+  /**
+   * The number of rebalances so far. It is computed from the generations, because no member reports a rebalance that
+   * was interrupted.
+   */
   get roundCount(): number {
     const generations = this.members.flatMap(({ rounds }) => rounds.map(({ generation }) => generation))
     return generations.length > 0 ? Math.max(...generations) - Math.min(...generations) + 1 : 0

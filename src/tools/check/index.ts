@@ -6,7 +6,9 @@ import { printable } from '../printable'
 import { Check } from './check'
 import { fullSize } from './findings'
 
-/** When the trials are ended, counted from the start of the command. With the clean-up, that is under a minute. */
+/**
+ * The feature checks are aborted this long after the command's start. With the clean-up, it then takes under a minute.
+ */
 const trialsEndMs = 44_000
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
@@ -31,7 +33,7 @@ export const checkCommand: Command = {
     const { topic, group = `kafkajs-sticky-assignor-check-${randomUUID().slice(0, 8)}` } = values
     if (!topic) throw new UsageError('--topic is missing')
     if (!legalName.test(topic)) throw invalidFlag('--topic', 'the name of a topic')
-    // Nothing waits for a write, so that a closed pipe cannot keep the group from being deleted.
+    // Writes are not awaited, so that a closed pipe cannot prevent the clean-up from deleting the group.
     const print = (line: string) => void io.stdout.write(`${printable(line)}\n`)
     const ending = new AbortController()
     const timer = setTimeout(() => ending.abort('the time for the check is up'), trialsEndMs)
@@ -40,7 +42,8 @@ export const checkCommand: Command = {
       const settings = await connectionSettings({ ...values, group })
       const isGroupNamed = values.group !== undefined
       const check = new Check({ settings, topic, isGroupNamed, signal: ending.signal, print })
-      // A second signal is ignored too: npx passes on the Ctrl-C that the terminal has sent to this process already.
+      // The listeners stay after the first signal, so that a second signal does not end the clean-up. Under npx, one
+      // Ctrl-C arrives twice: from the terminal, and passed on by npx.
       for (const signal of signals) process.on(signal, interrupt)
       print(versions())
       return (await check.run()) ? 0 : 1

@@ -15,13 +15,13 @@ import { kafkaErrorsIn } from '../error-names'
 import type { Owners } from './owners'
 
 /**
- * A consumer as a service would create it, with kafkajs' default timeouts. Its topic is paused and it never commits, so
- * it takes part in rebalances, but fetches no record and leaves no offset behind.
+ * A consumer as an application would create it, with kafkajs' default timeouts. Its topic is paused and it never
+ * commits, so it takes part in rebalances, but fetches no record and leaves no offset behind.
  */
 export class CheckMember {
   readonly assignor: Assignor
   readonly rounds: RebalanceReport[] = []
-  /** What has ended the consumer, if anything has. */
+  /** The error that ended the consumer, or undefined if there was none. */
   failure: unknown
   private isStarted = false
   private isCutOff = false
@@ -30,7 +30,10 @@ export class CheckMember {
   private readonly subscribed: Promise<void>
   private readonly sockets = new Set<Socket>()
 
-  /** Connects the consumer. `onWarning` gets the name of each warning that it logs, with the request and the Kafka errors in it. */
+  /**
+   * Connects the consumer. For each warning that the consumer logs, `onWarning` gets the event's name, followed by the
+   * request and the Kafka errors that the warning mentions.
+   */
   constructor(
     { groupId, client }: ConnectionSettings,
     private readonly topic: string,
@@ -67,14 +70,14 @@ export class CheckMember {
     this.subscribed.catch(error => (this.failure ??= error))
   }
 
-  /** Lets it join the group. */
+  /** Starts the consumer, which then joins the group. */
   start(): this {
     this.isStarted = true
     this.run().catch(error => (this.failure ??= error))
     return this
   }
 
-  /** The ids of the partitions that it has now. */
+  /** The ids of the partitions that the member owns now. */
   get held(): ReadonlySet<number> {
     return this.owners.heldBy(this)
   }
@@ -83,7 +86,7 @@ export class CheckMember {
     return this.isStarted && !this.isCutOff && !this.stopping
   }
 
-  /** Closes its sockets and lets it open no more. To the broker, that is a killed process. */
+  /** Closes the member's sockets, and prevents new ones. To the broker, the member looks like a killed process. */
   cutOff(): void {
     this.isCutOff = true
     this.owners.released(this, this.held)

@@ -5,7 +5,7 @@ import { now } from '../../timing'
 import type { GroupConnection } from '../cluster/connection'
 import { describeWhenStable } from '../cluster/live-group'
 
-/** kafkajs' broker has this request too. No consumer sends it. */
+/** Adds DeleteGroups to the `Broker` type. kafkajs' broker has that method, but consumers never call it. */
 interface DeletingBroker extends Broker {
   deleteGroups(groupIds: string[]): Promise<{ results: { error?: unknown }[] }>
 }
@@ -16,12 +16,13 @@ const retryMs = 250
 const isNotFound = (error: unknown) => typeOf(error) === 'GROUP_ID_NOT_FOUND'
 
 /**
- * What a group is used for. An `empty` one exists, with no members and no offsets that this user can see. It may still
- * have offsets, because a broker silently leaves out those of topics that the user may not describe.
+ * What a group is used for. `none` means that the group does not exist. An `empty` group exists, but has no members and
+ * no offsets that this user can see. It may still have offsets, because a broker silently omits the offsets of topics
+ * that the user may not describe.
  */
 export type GroupUse = 'none' | 'empty' | 'members' | 'offsets' | 'another protocol'
 
-/** Throws if the broker does not answer each of the questions. */
+/** Finds out what the group is used for. Throws if one of the requests fails. */
 export async function useOf(connection: GroupConnection): Promise<GroupUse> {
   const { coordinator, settings } = connection
   const { state, members } = await describeWhenStable(connection, now() + settings.timeoutMs)
@@ -45,8 +46,9 @@ export async function hasOffsets({ coordinator, settings: { groupId } }: GroupCo
 }
 
 /**
- * Retries until the time `end`, and then throws the last error. A group that was left during its first round does not
- * count as empty before the broker's `group.initial.rebalance.delay.ms` has passed.
+ * Deletes the group. While the group is not empty, retries until the time `end`, and then throws the last error. The
+ * retries are needed if the members left during the group's first rebalance: the broker then treats the group as not
+ * empty until `group.initial.rebalance.delay.ms` has passed.
  */
 export async function deleteGroup({ coordinator, settings: { groupId } }: GroupConnection, end: number): Promise<void> {
   while (true) {

@@ -1,4 +1,7 @@
-/** Follows who owns each partition, by the members' callbacks. They run in one process, so their order is exact. */
+/**
+ * Tracks who owns each partition, from the members' callbacks. All members run in one process, so the callbacks arrive
+ * in their true order.
+ */
 export class Owners {
   /** How often a partition has gone to another member than its last owner. */
   moves = 0

@@ -4,9 +4,9 @@ import type { GroupConnection } from '../cluster/connection'
 import { isolationLevel, latest, resultsOf } from './truncation'
 
 /**
- * Whether the user has Read on the topic. A paused member needs only Describe, so it takes a Fetch to tell. That asks
- * for the end of a partition, and any broker will do: the permission is checked before the leadership. Throws if no
- * broker answers.
+ * Whether the user has the Read permission on the topic. The check's members are paused and need only Describe, so this
+ * function sends a Fetch, for the end of partition 0. Any broker will do, because a broker checks the permission before
+ * it checks whether it leads the partition. Throws if no broker answers.
  */
 export async function mayRead({ cluster }: GroupConnection, topic: string): Promise<boolean> {
   const topicsWith = <Fields>(fields: Fields) => [{ topic, partitions: [{ partition: 0, ...fields }] }]

@@ -3,12 +3,16 @@ import { type Finding, fails, fullSize, tooFewPartitions, twoOwners, works } fro
 import type { CheckGroup } from './group'
 import type { TimeLimit } from './time-limit'
 
-/** A cooperative rebalance takes two rounds (KIP-429). The others allow for lost connections and a new coordinator. */
+/**
+ * The most rebalances that one step may take. A cooperative move needs two (KIP-429). The other four allow for lost
+ * connections and a new coordinator.
+ */
 const maxRounds = 6
 
 /** Changes the group step by step. Yields what has happened, and the fewest moves that balance the group again. */
 function* steps(group: CheckGroup): Generator<{ event: string; fewest: number }> {
-  // All connect at once, because authentication can take seconds. The hand-over later replaces the first one.
+  // All members connect in parallel, because authentication can take seconds. The first member has a version, because
+  // the hand-over check replaces it later.
   const members = Array.from({ length: fullSize }, (_, i) => group.connect(i === 0 ? { version: 'old' } : {}))
   for (const member of members) {
     member.start()
@@ -22,10 +26,11 @@ function* steps(group: CheckGroup): Generator<{ event: string; fewest: number }>
 }
 
 /**
- * The first trial of `check`: the group grows one by one, and then a member leaves. Each step is judged.
+ * The first feature check: members join one by one, and then one member leaves. After each step, the function checks
+ * the number of moves and how the group rebalanced.
  *
- * @param newLimit gives the time for one step
- * @param findingOf says what it means that a step has not ended
+ * @param newLimit creates the time limit for one step
+ * @param findingOf turns the error of a step that did not finish into a finding
  */
 export async function scaleOutAndIn(
   group: CheckGroup,

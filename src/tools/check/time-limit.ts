@@ -3,13 +3,16 @@ import { now } from '../../timing'
 
 const pollMs = 20
 
-/** Thrown when a wait is cut off by Ctrl-C or the end of the whole check, which says nothing about the broker. */
+/** Thrown when Ctrl-C or the command's overall time limit ends a wait. It does not mean that the broker has a fault. */
 export class Aborted extends Error {}
 
-/** Thrown when the broker has had its time. The message says what has not happened. */
+/** Thrown when a `TimeLimit` has run out. The message says what did not happen in time. */
 export class TimedOut extends Error {}
 
-/** The time that one part of the check has. Its waits throw `TimedOut` after `ms`, and `Aborted` once `signal` is. */
+/**
+ * The time limit for one part of the command. Its methods throw `TimedOut` once `ms` have passed since its creation,
+ * and `Aborted` once `signal` has aborted.
+ */
 export class TimeLimit {
   private readonly end: number
 
@@ -20,7 +23,7 @@ export class TimeLimit {
     this.end = now() + ms
   }
 
-  /** @param problem describes the state of things if `isTrue` never comes true. */
+  /** Waits until `isTrue` returns true. If the time runs out, `problem` gives the message of the error. */
   async until(isTrue: () => boolean, problem: () => string): Promise<void> {
     while (true) {
       if (this.signal?.aborted) throw new Aborted(String(this.signal.reason))

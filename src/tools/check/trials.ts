@@ -1,4 +1,4 @@
-/** The trials that follow scaling.ts. Each trial begins with the members that the one before has left running. */
+/** The feature checks that run after scaling.ts. Each begins with the members that the previous check left running. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { counted } from '../../report/wording'
 import type { GroupConnection } from '../cluster/connection'
@@ -9,13 +9,18 @@ import type { TimeLimit } from './time-limit'
 
 export type Trial = (group: CheckGroup, limit: TimeLimit) => Promise<Finding>
 
-/** How long a group has to stay without a round to count as undisturbed. A member learns of one within a second. */
+/**
+ * How long a group must go without a rebalance to count as undisturbed. A member learns of a rebalance within a second.
+ */
 const quietMs = 2000
 
 const partitions = (count: number) => counted(count, 'partition')
 const hasExactly = ({ held }: CheckMember, ids: number[]) => held.size === ids.length && ids.every(id => held.has(id))
 
-/** Waits for a member's first round, or until `isPointless`. Throws the member's error if it crashes. */
+/**
+ * Waits until the member has finished its first rebalance, or until `isPointless` returns true. Throws the member's
+ * error if it crashes.
+ */
 async function joined(member: CheckMember, limit: TimeLimit, isPointless = () => false): Promise<void> {
   await limit.until(
     () => member.rounds.length > 0 || member.failure !== undefined || isPointless(),
@@ -24,7 +29,7 @@ async function joined(member: CheckMember, limit: TimeLimit, isPointless = () =>
   if (member.failure) throw member.failure
 }
 
-/** A member of a new version replaces the first one, as in a deploy. */
+/** Checks the hand-over: a member of a new version replaces the group's first member, as in a deploy. */
 export async function handOver(group: CheckGroup, limit: TimeLimit): Promise<Finding> {
   const old = group.running[0]!
   const ids = [...old.held]
@@ -43,7 +48,7 @@ export async function handOver(group: CheckGroup, limit: TimeLimit): Promise<Fin
   return works(`${partitions(ids.length)} went straight from an old member to its successor`)
 }
 
-/** A member with a `groupInstanceId` is killed, and another starts with the same id. */
+/** Checks static membership: a member with a `groupInstanceId` is killed, and another starts with the same id. */
 export async function restartStatic(group: CheckGroup, limit: TimeLimit): Promise<Finding> {
   const options = { groupInstanceId: 'kafkajs-sticky-assignor-check' }
   const killed = group.connect(options).start()
@@ -64,7 +69,7 @@ export async function restartStatic(group: CheckGroup, limit: TimeLimit): Promis
   return works(`a member restarted with its ${partitions(ids.length)}, and the group did not rebalance`)
 }
 
-/** A member is killed, and gets the LeaveGroup that a restarted process sends for the dead member. */
+/** Checks crash recovery: kills a member, and sends LeaveGroup on its behalf, as a restarted process would. */
 export async function removeCrashed(
   group: CheckGroup,
   limit: TimeLimit,

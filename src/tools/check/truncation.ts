@@ -25,7 +25,8 @@ export async function findEpochEnd(
   } catch (error) {
     return untested(`no record batch could be read: ${explain(error)}`)
   }
-  // A topic without records has no epoch to ask for. Every log begins in epoch 0 or later, so that one has an end too.
+  // A topic without records has no batch to take an epoch from. Ask for epoch 0 then: every log begins in epoch 0 or
+  // later, so the broker should be able to say where epoch 0 ends.
   const empty = { leader: cluster.leaderOf(topic, 0) ?? null, partition: 0, lastEpoch: 0, nextOffset: 0n }
   const { leader, partition, lastEpoch: epoch, nextOffset } = batch ?? empty
   if (epoch < 0) return fails('the record batches have no leader epoch')
@@ -44,11 +45,16 @@ export async function findEpochEnd(
   }
 }
 
-/** Sends once more after a transient failure, because one lost connection says nothing about the broker. */
+/**
+ * Retries once after a transient failure, because one lost connection does not show that the broker lacks a feature.
+ */
 const retrying = <Result>(send: () => Promise<Result>) =>
   send().catch(error => (isTransient(error) ? send() : Promise.reject(error)))
 
-/** Fetches the last batch of the first partition that has one. Throws if none has, and a broker could not be asked. */
+/**
+ * Fetches the last batch of the first partition that has records. Returns undefined if all partitions are empty. Throws
+ * if no batch was found and a request to one of the brokers failed.
+ */
 async function lastBatch(cluster: GroupConnection['cluster'], topic: string) {
   let failure: unknown
   for (const leader of cluster.brokers.values()) {

@@ -26,8 +26,8 @@ export class GroupConnection {
   constructor(readonly settings: ConnectionSettings) {
     const kafkajs = clusterOf(settings)
     const workarounds = workaroundsFor(kafkajs)
-    // A connection is closed if it is silent for a third of the session timeout. A tool has no session. The value
-    // passed here drops a hung broker after a sixth of `--timeout`, which leaves time to try the other brokers.
+    // `connectionsOf` closes a connection that is silent for a third of the session timeout. A tool has no session, so
+    // it passes half of `--timeout`. A hung broker is then dropped after a sixth, which leaves time for the others.
     const connections = connectionsOf(
       kafkajs,
       patchPools(kafkajs, workarounds),
@@ -57,8 +57,8 @@ export class GroupConnection {
     } catch (error) {
       const failure = clusterError(error, settings)
       if (failure.code !== 'STICKY_ERR_UNREACHABLE' || this.bootstrapCount === 1) throw failure
-      // A connection error can only come from bootstrap(), as later ones are retried until the timeout. bootstrap()
-      // tries all bootstrap brokers but throws only the last error, so the message says that all of them failed.
+      // Only bootstrap() throws connection errors, because later requests are retried until the timeout. bootstrap()
+      // tries all bootstrap brokers but throws only the last error, so the message adds that all of them failed.
       throw new CommandError(failure.code, `none of the brokers can be reached; the last one tried: ${failure.message}`)
     }
     const { lastFailure } = coordinator
@@ -78,7 +78,9 @@ export class GroupConnection {
     }
   }
 
-  /** The number of bootstrap brokers. A function's list is not known, so it gets a typical cluster's three attempts. */
+  /**
+   * The number of bootstrap brokers. If `brokers` is a function, the number is unknown, and 3 is assumed as typical.
+   */
   private get bootstrapCount(): number {
     const { brokers } = this.settings.client
     return Array.isArray(brokers) ? brokers.length : 3

@@ -28,7 +28,8 @@ export function connectionReason(failure: Failure, tls: boolean): string {
   if (certificateCode.test(code)) return `its certificate is not accepted (${code})`
   if (failure.name === 'KafkaJSConnectionClosedError')
     return `it closed the connection: does this port want ${tls ? 'SASL' : 'TLS or SASL'}?`
-  // These two errors of kafkajs have no code. The first means that creating the socket has thrown.
+  // Two errors of kafkajs have no code, and are recognised by their messages. "Failed to connect" means that creating
+  // the socket threw an exception.
   if (/^Failed to connect: /.test(failure.message))
     return 'no socket can be opened: check the TLS key, or socketFactory'
   return failure.message === 'Connection timeout' ? 'timed out' : code
@@ -44,7 +45,10 @@ const reasons: Record<string, string> = {
   ENETUNREACH: 'no route to its network',
 }
 
-/** Says why Node refuses the TLS options, if it does. kafkajs passes on the message of that error, but not its code. */
+/**
+ * Returns why Node refuses the TLS options, or undefined if it accepts them. The options are tried again here, because
+ * kafkajs passes on only the message of Node's error, and not its code.
+ */
 function tlsProblem(ssl: KafkaConfig['ssl']): string | undefined {
   try {
     if (typeof ssl === 'object') createSecureContext(ssl)
@@ -54,7 +58,10 @@ function tlsProblem(ssl: KafkaConfig['ssl']): string | undefined {
   }
 }
 
-/** Explains a failure in one line, which has no text from a broker or from the user's code. */
+/**
+ * Explains a failure in one line. The line quotes no text from a broker or from the user's code, because such text may
+ * contain secrets.
+ */
 export function clusterError(thrown: unknown, { client: { ssl, brokers } }: ConnectionSettings): CommandError {
   if (thrown instanceof CommandError) return thrown
   const failure = rootCause(thrown)
@@ -70,7 +77,7 @@ export function clusterError(thrown: unknown, { client: { ssl, brokers } }: Conn
   }
   if (/^KafkaJSConnection/.test(name) && broker) {
     const isAdvertised = Array.isArray(brokers) && !brokers.includes(broker)
-    // What a `brokers` function returns has not been validated.
+    // An address from a `brokers` function has not been validated and may contain credentials, so check it first.
     const given = isAddress(broker) ? broker : 'with an invalid address'
     const which = isAdvertised ? `${broker} (from advertised.listeners)` : given
     const reason = tlsProblem(ssl) ?? connectionReason(failure, ssl !== false)

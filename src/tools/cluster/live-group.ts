@@ -40,7 +40,10 @@ export function readGroup(connection: GroupConnection, extraTopics: string[], ms
  */
 const minAttemptsIfDead = 5
 
-/** Describes the group. While that rebalances, or may wrongly look `Dead`, waits up to half the time until `end`. */
+/**
+ * Sends DescribeGroups. While the group is rebalancing, or may be reported as `Dead` by mistake, repeats the request
+ * for up to half of the time that remains until `end`.
+ */
 export async function describeWhenStable(
   { cluster, coordinator }: GroupConnection,
   end: number,
@@ -106,18 +109,24 @@ async function readDetails(connection: GroupConnection, description: GroupDescri
   })
   return {
     groupId,
-    /** Unless it is `Stable` or `Empty`, members come without subscriptions and assignments. */
+    /** The group's state. Unless it is `Stable` or `Empty`, the members have no subscriptions and assignments. */
     state,
     /** The name of the group's assignor, possibly one of another client. Empty until the group has chosen one. */
     protocol,
     members,
-    /** The partition counts of the group's topics, 0 for a missing one. An empty group has those with commits. */
+    /**
+     * The partition counts of the group's topics, 0 for a missing topic. For a group without members, the topics are
+     * those with committed offsets.
+     */
     topics: Object.fromEntries(topics.filter(({ topic }) => own.has(topic)).map(({ topic, count }) => [topic, count])),
-    /** The existing topics, including the extra ones, as the planner takes them. */
+    /** The existing topics, including `extraTopics`, in the format of `PlanRequest.topics`. */
     specs: Object.fromEntries(
       topics.flatMap(({ topic, count, racks }) => (count > 0 ? [[topic, racks || count]] : [])),
     ),
-    /** The unread records of each partition, null without a commit. Lacks the topics whose offsets cannot be read. */
+    /**
+     * By topic, the lag of each partition, or null if the partition has no committed offset. Omits the topics whose
+     * offsets cannot be read.
+     */
     lags,
     notes,
   }

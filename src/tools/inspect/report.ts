@@ -44,7 +44,10 @@ function memberReport({ metadata, subscription, claims, assignment, ...ids }: Li
     subscription: { topics: [...new Set(subscription.topics)].sort(), rackId: subscription.rackId || null },
     /** Why the bytes that the member sent in JoinGroup could not be decoded, or null if they could. */
     unreadable: state === 'Stable' && claims.problem ? describeProblem(claims.problem) : null,
-    /** From the last JoinGroup. `held` is true if the member kept consuming these partitions during the rebalance. */
+    /**
+     * The partitions that the member reported as its own in its last JoinGroup. `held` is true if the member kept
+     * consuming them during the rebalance.
+     */
     claimed: { partitions: claimed, generation: claims.generation, held },
     assigned: partitionsByTopic(assignment.partitions),
     /** The version of the member's application, if it runs this package and has one. */
@@ -77,7 +80,7 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
   const stray = members.flatMap(({ memberId, stray }) =>
     stray.length > 0 ? { memberId, partitions: partitionsByTopic(stray) } : [],
   )
-  // The members' racks are left out, as they change neither the best totals nor the shares of an even topic.
+  // The request omits the members' racks. Racks affect neither the best balance nor whether a topic is even.
   const request = { strategy: 'sticky', topics: specs, members } as const
   const uneven = unevenTopics(request).map(topic => {
     const counts = shares.map(share => sizeOf(share.filter(list => list.topic === topic)))
@@ -89,19 +92,25 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
   return {
     /** The lowest and highest partition count among members that subscribe to an existing topic. */
     balance: { min: loads[0] ?? 0, max: loads.at(-1) ?? 0 },
-    /** The same in the most even assignment that the subscriptions allow. */
+    /** The lowest and highest partition count in the most even assignment that the subscriptions allow. */
     best: best.balance,
     movesToBest: best.moved,
-    /** The topics that `evenTopics` would even out, with the smallest and the largest share of each. */
+    /**
+     * The topics that `evenTopics` would even out, each with the fewest and the most partitions that a member has of
+     * it.
+     */
     unevenTopics: uneven,
-    /** Whether `movesToBest` includes the moves for that. */
+    /** Whether `movesToBest` includes the moves that even out the `unevenTopics`. */
     evensTopics,
     optimum: best.moved === 0 && sizeOf(assignedTwice) === 0 && stray.length === 0,
     unassigned: withOwners(count => count === 0),
     assignedTwice,
     /** Assigned partitions that do not exist, or belong to a topic that their member does not subscribe to. */
     stray,
-    /** The sets of topics whose equal partition numbers are on one member today, and the parts that must stay so. */
+    /**
+     * The sets of topics whose equal partition ids are currently on the same member. In each set, `coPartitioned` lists
+     * the topics that the members' option of that name keeps together.
+     */
     together: topicsTogether(shares, specs).map(topics => ({
       topics,
       coPartitioned: lists.map(list => list.filter(topic => topics.includes(topic))).filter(list => list.length > 1),
@@ -112,7 +121,7 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
 function notesOn({ state, protocol, members }: LiveGroup): string[] {
   if (state !== 'Stable' && members.length > 0)
     return [`the group is rebalancing (${state}); brokers return assignments only for a stable group`]
-  // An assignment of zero bytes is normal: a stock kafkajs leader sends it to a member without partitions.
+  // An assignment of zero bytes is normal: a plain kafkajs leader sends it to a member without partitions.
   const notes = members.flatMap(({ memberId, assignment: { problem } }) =>
     problem && problem.reason !== 'empty'
       ? `the assignment of ${memberId} cannot be read: ${describeProblem(problem)}`
@@ -125,7 +134,9 @@ function notesOn({ state, protocol, members }: LiveGroup): string[] {
   return notes
 }
 
-/** Sums the unread records of the partitions with a commit. Returns null if any topic's offsets could not be read. */
+/**
+ * Sums the lag of the partitions that have a committed offset. Returns null if any topic's offsets could not be read.
+ */
 function sumOfLags(lagsByTopic: ((number | null)[] | undefined)[]) {
   if (lagsByTopic.includes(undefined)) return null
   const lags = lagsByTopic.flat()

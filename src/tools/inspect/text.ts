@@ -10,7 +10,10 @@ export function renderText({ group, whatIf }: Report): string {
   return `${parts.map(printable).join('\n').trimEnd()}\n`
 }
 
-/** Lays out named fields. A field gets one line for each text of a list, and none if it has no text. */
+/**
+ * Formats labelled fields, one line each. A field whose value is a list gets one line per item. An empty field is
+ * omitted.
+ */
 const fields = (all: Record<string, string | readonly string[] | false | null>, indent = ''): string[] =>
   Object.entries(all).flatMap(([name, texts]) =>
     [texts || []].flat().map(text => `${indent}${name.padEnd(11)} ${text}`),

@@ -30,7 +30,9 @@ export type WhatIf = ReturnType<typeof whatIf>
 
 const impossible = (message: string) => new InputError('STICKY_ERR_IMPOSSIBLE_CHANGE', message)
 
-/** Plans the group after the changes. Throws an InputError for impossible ones, like an unknown member. */
+/**
+ * Plans the group after the changes. Throws an InputError for an impossible change, like removing an unknown member.
+ */
 export function whatIf(request: DryRunRequest, { add, remove, partitions }: ReturnType<typeof changesOf>) {
   const changes: string[] = []
   const members = [...request.members]
@@ -68,7 +70,7 @@ function moveOf({ memberId, owned, released }: PlanMember, isNew: boolean, answe
     memberId,
     isNew,
     before: partitionsByTopic(before),
-    /** Includes the partitions that a cooperative group assigns in a later round. */
+    /** Includes the partitions that a cooperative group assigns in a later rebalance. */
     after: partitionsByTopic(after),
     gains: partitionsByTopic(subtract(after, before)),
     givesUp: partitionsByTopic(subtract(before, after)),
@@ -112,13 +114,14 @@ function commonTopics(members: readonly PlanMember[]): readonly string[] {
 
 /** The members in the group's next rebalance, as in a `plan` request. Each is taken to own its current assignment. */
 export function currentMembers(members: readonly LiveMember[]): PlanMember[] {
-  // DescribeGroups does not return the group's generation. The subscriptions carry the one before their last join.
+  // DescribeGroups does not return the group's generation. Each subscription has the generation from before the
+  // member's last join, so the current generation is taken to be the highest of those plus one.
   const earlier = members.flatMap(({ subscription, claims }) => [subscription.generationId, claims.generation])
   const known = earlier.filter(each => each !== null)
   const generation = known.length === 0 ? null : known.reduce((a, b) => Math.max(a, b)) + 1
   return members.map(member => {
     const { memberId, instanceId, subscription, claims, assignment } = member
-    // If the claims in a member's last JoinGroup were unreadable, those in its next probably are too.
+    // If the leader could not read a member's owned partitions in the last JoinGroup, it probably cannot in the next.
     const ownsNothing = claims.problem && !claims.problem.field.startsWith('extension')
     return {
       memberId,
@@ -133,7 +136,10 @@ export function currentMembers(members: readonly LiveMember[]): PlanMember[] {
   })
 }
 
-/** What the member would say about hand-overs in a JoinGroup now: what it said last, updated by the leader's answer. */
+/**
+ * Predicts the hand-over fields that the member would send in a JoinGroup now. They are the fields of its last
+ * JoinGroup, updated with the assignment that it got from the leader.
+ */
 function handOverFields({ claims, assignment: { extension } }: LiveMember): Partial<PlanMember> {
   const { version, leaving, waitingSince, warmsUp } = claims
   if (leaving === undefined) return {}

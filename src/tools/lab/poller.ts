@@ -17,7 +17,10 @@ export interface PollResponse {
   readonly nextInMs: number
 }
 
-/** The timeout of every read but the first. It is short, so waiting for a rebalance to end does not stall the page. */
+/**
+ * The timeout of every read except the first. A read waits for a rebalance to end, so a long timeout would freeze the
+ * page during a rebalance.
+ */
 const SNAPSHOT_TIMEOUT_MS = 4_000
 
 /** Reads a group on request. Each result is reused for `intervalMs`, so more browser tabs add no broker requests. */

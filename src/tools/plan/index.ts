@@ -47,8 +47,9 @@ export const planCommand: Command = {
 }
 
 /**
- * Yields each line, or else the whole input, in parts, because a request may be too long for one string. Splits at line
- * feeds. node:readline would also split at carriage returns, which JSON allows inside a request.
+ * Yields each request: one per line if `byLine` is set, and otherwise the whole input. A request comes as a list of
+ * chunks, because it may be too long for one string. Only line feeds end a line. node:readline would also split at
+ * carriage returns, which JSON allows inside a request.
  */
 async function* requestsOf(input: Io['stdin'], byLine: boolean): AsyncGenerator<string[]> {
   const parts: string[] = []
@@ -66,7 +67,8 @@ async function respond(parts: string[], stdout: Io['stdout']): Promise<number> {
   try {
     response = printableJson(planFromJson(parts.join('')), 0)
   } catch (error) {
-    // A bug in the planner, or a request that is too large, is not thrown either, so that `--jsonl` goes on.
+    // Every error is printed as a response, so that `--jsonl` continues with the next line. That includes unexpected
+    // errors, from a bug in the planner or a request that is too large.
     const internal = { code: 'STICKY_ERR_INTERNAL', field: undefined, message: describeError(error) }
     const { code, field, message } = error instanceof StickyAssignorError ? error : internal
     await write(stdout, `${printableJson({ error: { code, field, message } }, 0)}\n`)

@@ -7,7 +7,10 @@ import { type DryRunRequest, readRequest } from './read-request'
 
 export type PlanAnswer = ReturnType<typeof responseTo>
 
-/** Answers a request of the `plan` command, given as an object or as JSON text. docs/cli.md describes both. */
+/**
+ * Answers a request of the `plan` command, given as an object or as JSON text. docs/cli.md describes the request and
+ * the response.
+ */
 export const planFromJson = (request: unknown): PlanAnswer =>
   responseTo(readRequest(typeof request === 'string' ? parseJson(request) : request))
 
@@ -22,12 +25,12 @@ export function responseTo(request: DryRunRequest) {
   const nonEmpty = (all: ReturnType<typeof shares>) => Object.fromEntries(all.filter(([, share]) => sizeOf(share) > 0))
   return {
     strategy,
-    /** The partitions of this round. Every member has an entry, possibly empty. */
+    /** The partitions that are assigned in this rebalance. Every member has an entry, possibly empty. */
     assignment: Object.fromEntries(shares(id => plan.assignment(id))),
     ...figures,
     /** The fewest moves that reach the best balance. A strategy that balances less, such as `range`, may move fewer. */
     minimumMoves: fewestMoves(request, plan),
-    /** The partitions that each member gets only in the next round, after other members have revoked them. */
+    /** The partitions that each member gets only in the next rebalance, after other members have revoked them. */
     withheld: nonEmpty(shares(id => plan.withheld(id))),
     revoked: nonEmpty(shares(id => plan.revoked(id))),
     ...(handOver && { handOver: { ...handOver, incoming: nonEmpty(shares(id => plan.incoming(id))) } }),

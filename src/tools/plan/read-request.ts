@@ -59,9 +59,10 @@ const request = json.objectOf('a JSON object', {
 export type DryRunRequest = ReturnType<typeof readRequest>
 
 /**
- * Validates the structure of a parsed JSON request, and decodes the members' metadata. Invalid claims, such as one on a
- * partition that does not exist, pass this check: the planner lists them in `rejectedClaims`. So do malformed metadata:
- * as in a live group, that member is planned without claims, and also without topics if its topic list is unreadable.
+ * Validates the structure of a parsed JSON request, and decodes the members' metadata. Two kinds of flaw are accepted,
+ * as they are in a live group:
+ * - An invalid claim, such as one on a partition that does not exist. The planner lists it in `rejectedClaims`.
+ * - Malformed metadata. The member is planned without claims, and also without topics if its topic list is unreadable.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_REQUEST, naming the field.
  */

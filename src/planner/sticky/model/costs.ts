@@ -6,33 +6,45 @@ import { staysExact } from './min-cost-flow'
  * 5, and so on. So splitting four partitions 2 + 2 costs 8, and splitting them 3 + 1 costs 10.
  */
 export interface Costs {
-  /** The discount for a partition that stays with its owner. It exceeds anything that a more even spread can save. */
+  /** The discount for a partition that stays with its owner. It is larger than any saving from a more even spread. */
   readonly keep: number
-  /** The extra cost of a partition without a replica in the member's rack. It exceeds all that fewer moves can save. */
+  /**
+   * The extra cost of a partition without a replica in the member's rack. It is larger than any saving from fewer
+   * moves.
+   */
   readonly offRack: number
 }
 
 /**
  * Chooses weights so large that one rack mismatch outweighs all the moves it could save, and one move outweighs any
- * gain in the spread of topics. The weights are integers, so sums of costs are exact and can be compared with `===`.
- * For a million partitions that is certain with up to 8,000 members, as a cheapest path meets each once at most.
+ * gain in the spread of topics. The weights are integers, so sums of costs can be compared with `===`.
+ *
+ * A cheapest path in the solver visits each member at most once, which limits the sums. They are certain to stay exact
+ * for a million partitions and up to 8,000 members.
  */
 export function costsFor(partitions: number, memberCount: number, rows: number): Costs {
   const keep = 2 ** Math.ceil(Math.log2(4 * partitions + 2 * (memberCount + rows) + 8))
   return { keep, offRack: keep * 2 ** Math.ceil(Math.log2(2 * Math.min(memberCount, rows) + 4)) }
 }
 
-/** What a partition costs in `evenCounts`. One that stays with its owner, in the rack of a replica, costs nothing. */
+/**
+ * The cost of a partition in `evenCounts`. A partition costs nothing if it stays with its owner, and has a replica in
+ * the owner's rack.
+ */
 export interface EvenCosts {
   readonly offRack: number
   readonly move: number
-  /** For a partition that stays with its owner, although that member is revoking it. */
+  /** The cost of leaving a partition with an owner that is already revoking it. */
   readonly keepRevoked: number
 }
 
 /**
- * Each weight exceeds what a cycle of transfers, which visits each row once at most, can save in the later goals.
- * `keepRevoked` only breaks ties. It is left out if the sums could become inexact, which takes over 100,000 rows.
+ * Chooses the weights so that `offRack` outranks `move`, and `move` outranks `keepRevoked`. The solver improves a plan
+ * by cycles of transfers, and a cycle visits each row (see `Grid`) at most once. So each weight is larger than the most
+ * that one cycle can save in the lower weights.
+ *
+ * `keepRevoked` only breaks ties. It is set to 0 if the sums could otherwise become inexact, which takes over 100,000
+ * rows.
  */
 export function evenCostsFor(rows: number, revoking: number): EvenCosts {
   const move = Math.min(revoking, rows) + 1

@@ -2,27 +2,28 @@ import { append, type Class, type NumberedGroup } from '../../input/numbered-gro
 import { isOffRack, type Racks } from '../../input/racks'
 
 /**
- * The sticky strategy's input: a table of partitions against members. Grouping interchangeable ones keeps it small.
+ * The sticky strategy's input: a table with partitions as rows and members as columns. Interchangeable partitions share
+ * a row, and interchangeable members share a column, which keeps the table small. All steps use these terms:
  *
  * - A *row* is a set of interchangeable partitions, normally a whole topic. Rack-aware planning splits a topic into
- *   several rows, by which of the members' racks hold a partition's replicas.
+ *   several rows: two partitions share a row if the same members have a replica of them in their rack.
  * - A *class* is a column: a set of members with the same subscription and, in rack-aware planning, the same rack.
  * - A *cell* is a pair of a class and a row. It exists only if the class subscribes to the row's topic.
  */
 export interface Grid {
-  /** All partition indexes, ascending in each row (a topic or part of it). Row `r` starts at `partitions[start[r]]`. */
+  /** All partition indexes, row after row, and ascending within a row. Row `r` starts at `partitions[start[r]]`. */
   readonly partitions: Int32Array
   readonly start: Int32Array
   /** For each row of partitions, the index of its topic in `NumberedGroup.topics`. */
   readonly topic: Int32Array
   /** For each class of interchangeable members, the ascending indexes of those members in `NumberedGroup.members`. */
   readonly members: readonly (readonly number[])[]
-  /** Member class `c` has the cells `first[c]` up to `first[c + 1]`: one per subscribed partition row, in order. */
+  /** Class `c` has the cells `first[c]` to `first[c + 1] - 1`: one for each row that it subscribes to, in order. */
   readonly first: Int32Array
   /** Cell `i` stands for the partitions of `row[i]` together with the members of `class[i]`. */
   readonly row: Int32Array
   readonly class: Int32Array
-  /** For each cell (a pair of partition row and member class), 1 if the members' rack has no replica of the row. */
+  /** For each cell, 1 if the members of its class have a rack, and the partitions of its row have no replica there. */
   readonly offRack: Uint8Array
   /** For each row of partitions, the indexes of its cells: one for each class of members that subscribes to the row. */
   readonly cellsOf: readonly (readonly number[])[]
@@ -60,7 +61,7 @@ function splitByRack({ topics, members }: Class, { rackOf }: Racks): Class[] {
 }
 
 interface Rows extends Pick<Grid, 'partitions' | 'start' | 'topic'> {
-  /** The partitions of topic `t` are grouped into the rows from `ofTopic[t]` up to `ofTopic[t + 1]`. */
+  /** The partitions of topic `t` are in the rows `ofTopic[t]` to `ofTopic[t + 1] - 1`. */
   readonly ofTopic: Int32Array
 }
 

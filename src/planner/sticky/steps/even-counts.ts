@@ -5,10 +5,12 @@ import { type EdgeCost, MinCostFlow } from '../model/min-cost-flow'
 import type { Shares } from '../model/shares'
 
 /**
- * Returns a count for each of the `shares`, with even totals and even topics. Among such counts the goals are, by
- * priority: few rack mismatches, few moves, and moving the partitions that are being revoked already.
+ * Chooses how many partitions each member gets of each row (a topic or part of one), so that both the members' totals
+ * and their counts of each topic differ by at most one. Among such counts the goals are, by priority: few rack
+ * mismatches, few moves, and moving the partitions that are already being revoked. The result has the indexes of
+ * `Shares.own`.
  *
- * @param members those that get partitions, in ascending order. Each subscribes to all rows of the grid.
+ * @param members the members that get partitions, in ascending order. Each must subscribe to all topics.
  */
 export function* evenCounts(
   grid: Grid,
@@ -25,7 +27,9 @@ export function* evenCounts(
 
 /** Each member gets `quotient` partitions of a topic, and `extras` of the members get one more. */
 interface Topic {
-  /** Its rows in the `Grid`: several if racks split it. */
+  /**
+   * The topic's rows in the `Grid`. There is one row, unless the topic's partitions have replicas in different racks.
+   */
   readonly rows: readonly number[]
   readonly quotient: number
   readonly extras: number
@@ -42,11 +46,17 @@ function divideTopics({ topic, start }: Grid, members: number): Topic[] {
   })
 }
 
-/** The cost of an edge that carries no more than the `count` with which it is added. */
+/**
+ * Returns an edge cost that also acts as a capacity: the first `count` partitions (see `EvenNetwork.addEdge`) cost
+ * `cost` each, and any further partition costs Infinity.
+ */
 const limited = (cost: number): EdgeCost => ({ owned: cost, other: Number.POSITIVE_INFINITY, slope: 0 })
 const free = limited(0)
 
-/** The costs of the edges from a row to a member, for which each partition of that row costs at least `base`. */
+/**
+ * The kinds of cost that an edge from a row to a member can have. `base` is added for every partition: it is the cost
+ * of a rack mismatch, or 0.
+ */
 const ratesFrom = (base: number, { move, keepRevoked }: EvenCosts) => ({
   kept: limited(base),
   keptThoughRevoked: limited(base + keepRevoked),
@@ -55,14 +65,18 @@ const ratesFrom = (base: number, { move, keepRevoked }: EvenCosts) => ({
 })
 
 /**
- * A network whose flows are exactly the plans with even topics and even totals. Partitions flow from left to right:
+ * A flow network in which every possible flow is a plan with even topics and even totals, and the reverse.
+ *
+ * Each member gets the `quotient` of every topic, and the remaining partitions of a topic are its *extras*. A *portion*
+ * is the node for what one member gets of one topic. The *hub* is a single node. Partitions flow from left to right,
+ * and each node keeps the number that is written below it:
  *
  *     row ──any number──► portion ──at most 1──► member ──at most 1──► hub
- *     supplies its        takes the topic's      takes an equal        takes the extras
- *     partitions          quotient               part of all extras    that remain
+ *     supplies its        the topic's            all extras divided    the remainder of
+ *     partitions          quotient               by the member count   that division
  *
- * A *portion* is what one member gets of one topic. The first limit of 1 makes the topics even, and the second the
- * totals. Only the edges that leave a row cost anything, so the cheapest flow is the best of these plans.
+ * The first limit of 1 lets a member have at most one extra of each topic, which makes the topics even. The second
+ * limit makes the totals even. Only the edges that leave a row have a cost, so the cheapest flow is the best plan.
  */
 class EvenNetwork {
   private readonly solver: MinCostFlow
@@ -76,7 +90,7 @@ class EvenNetwork {
   /** For each entry of `Shares.own`: how many partitions the member gets, and how many it is revoking already. */
   private readonly counts: Int32Array
   private readonly revoking: Int32Array
-  /** By the value of `Grid.offRack`. */
+  /** The edge costs without a rack mismatch (index 0) and with one (index 1), to be looked up with `Grid.offRack`. */
   private readonly rates: readonly ReturnType<typeof ratesFrom>[]
 
   constructor(
@@ -101,7 +115,7 @@ class EvenNetwork {
     this.rates = [ratesFrom(0, costs), ratesFrom(costs.offRack, costs)]
   }
 
-  /** Adds the edges row → portion → member. */
+  /** Adds a topic that racks have split into several rows, with the edges row → portion → member. */
   addSplitTopic({ rows, quotient, extras }: Topic): void {
     const { grid, shares, revoking } = this
     for (const row of rows) this.solver.setSurplus(row, grid.start[row + 1]! - grid.start[row]!)
@@ -118,7 +132,10 @@ class EvenNetwork {
     })
   }
 
-  /** Adds the edges row → member. With one row the quotients leave no choice, so only the extras have to flow. */
+  /**
+   * Adds a topic that has a single row. Every member takes its quotient from that row, so the solver only has to place
+   * the extras. The edges therefore go straight from the row to the members, without portions.
+   */
   addWholeTopic({ rows, quotient, extras }: Topic): void {
     const { shares, revoking } = this
     const row = rows[0]!
@@ -134,7 +151,7 @@ class EvenNetwork {
     })
   }
 
-  /** Adds the edges member → hub. `extras` is the sum over all topics. */
+  /** Adds the edges member → hub. `extras` is the number of extras of all topics together. */
   addMembers(extras: number): void {
     this.solver.setSurplus(this.hub, -(extras % this.members.length))
     for (let member = this.firstMember; member < this.hub; member++) {

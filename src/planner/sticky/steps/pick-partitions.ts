@@ -5,11 +5,12 @@ import type { Grid } from '../model/grid'
 import type { Shares } from '../model/shares'
 
 /**
- * Turns the planned counts into actual partitions. `counts` says how many partitions each member gets of each
- * row (a topic or part of one). Returns the member index for each partition.
+ * Turns the planned counts into actual partitions. `counts` says how many partitions each member gets of each row (a
+ * topic or part of one). Returns the member index for each partition.
  *
- * Members first keep the partitions that they owned, lowest ids first, up to their planned count. Each remaining
- * partition goes to the least loaded member that still needs one of that row. A tie goes to the smaller member id.
+ * Members first keep the partitions that they owned, lowest ids first, up to their planned count. The remaining
+ * partitions of each row are then given out in ascending order. Each goes to the member with the fewest partitions so
+ * far, among the members that still lack a partition of that row. A tie goes to the smaller member id.
  */
 export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, owner: Int32Array): Work<Int32Array> {
   const { partitions, start, cellsOf } = grid
@@ -36,8 +37,9 @@ export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, 
 }
 
 /**
- * Returns the order in which members take the unassigned partitions of row `r` (a topic or part of one). A turn is
- * `load * memberCount + memberIndex`, so a numeric sort puts the member with the fewest partitions (`load`) first.
+ * Returns one sort key for each unassigned partition of row `r`, in the order in which members take the partitions. A
+ * key is `load * memberCount + memberIndex`, where `load` is how many partitions the member has at that point. So a
+ * numeric sort puts the member with the fewest partitions first, and `key % memberCount` gives the member.
  */
 function takeTurns(grid: Grid, { firstShare }: Shares, lacking: Int32Array, r: number, load: Int32Array) {
   const { cellsOf, class: classOf, first, members } = grid
@@ -72,7 +74,10 @@ export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Arra
   for (let r = 0; r + 1 < start.length; r++) {
     const row = partitions.subarray(start[r], start[r + 1])
     if (!row.some(p => former.has(p))) continue
-    /** The partitions a member may swap away, as they would be new to it. Keyed by member, then by current owner. */
+    /**
+     * For each member, the planned partitions that it may give away in a swap, because it neither owns them nor is
+     * their former owner. The inner map groups them by their current owner.
+     */
     const swappable = new Map<number, Map<number, number[]>>()
     const addIfSwappable = (p: number) => {
       const m = plan[p]!
@@ -86,8 +91,8 @@ export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Arra
       const plannedFor = plan[p]!
       const lists = m === undefined || m === plannedFor ? undefined : swappable.get(m)
       if (!lists) continue
-      // Member `m` gets `p` back, and gives `other` in exchange. If `p` was to stay with its owner, this adds a move.
-      // To make up for that, `other` must belong to the same owner: the swap returns `other` to it, which saves a move.
+      // Member `m` gets `p` back, and gives `other` in exchange. If `p` was to stay with its current owner, the swap
+      // adds a move. In that case `other` must come from the same owner, who then keeps `other`, which saves a move.
       const givers = plannedFor === owner[p] ? [plannedFor] : lists.keys()
       const other = takeFrom(lists, givers, each => plan[each] === m)
       if (other === undefined) continue
@@ -98,7 +103,10 @@ export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Arra
   }
 }
 
-/** Pops from the lists under `keys` until a partition passes `isValid`. Earlier swaps leave stale entries in them. */
+/**
+ * Removes partitions from the lists under `keys` until one passes `isValid`, and returns that partition. The test is
+ * needed because the lists still contain partitions that earlier swaps have given to other members.
+ */
 function takeFrom(lists: Map<number, number[]>, keys: Iterable<number>, isValid: (p: number) => boolean) {
   for (const key of keys) {
     const list = lists.get(key) ?? []

@@ -2,10 +2,11 @@ import type { Grid } from '../../model/grid'
 import type { Levels } from '../levels'
 
 /**
- * The topics from which `initialCounts` lets members take partitions. The terms (see also `Grid`):
- * - A *class* groups interchangeable members. A *row* is a topic or part of one. A *cell* pairs a class with a row.
- * - A *candidate* pairs a class with a topic. It has a cell for each of the topic's rows that balance allows the class.
- * A class gets cells without a replica in its rack only if it has no others.
+ * The topics from which `initialCounts` lets each class of members take partitions. A *candidate* is a pair of a class
+ * and such a topic. (`Grid` defines class, row and cell.)
+ *
+ * A candidate has one cell for each row of the topic that the class may use. A class may use only the rows of its own
+ * level (see `Levels`). If some of those rows have a replica in the class's rack, the class may use only these.
  */
 export interface Candidates {
   /** The candidates of member class `c` have the indexes `start[c]` to `start[c + 1] - 1`. */

@@ -18,17 +18,22 @@ export interface InitialCounts {
 }
 
 /**
- * Makes a first choice of how many partitions of each topic each member gets. Each takes what is cheapest for it (see
- * `Costs`), as if no topic could run out. If members take more than a topic has, `correctCounts` repairs that later.
+ * Makes a first choice of how many partitions of each topic each member gets. Each member takes the partitions that are
+ * cheapest for it (see `Costs`), as if no topic could run out. If members take more than a topic has, `correctCounts`
+ * corrects that later.
  *
  * `levels` fixes each member's total to within one: a member of *level* 5 gets 4 or 5 partitions. Each such member
- * first gets 4. The remaining partitions go, one each, to the members for which a fifth costs least.
+ * first gets 4. The remaining partitions go, one each, to the members for which a fifth costs least. A tie goes to the
+ * member that owned more partitions, and then to the smaller member id.
  */
 export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs: Costs): Work<InitialCounts> {
   const { cellsOf, start } = grid
   const { firstShare, classOf } = shares
   const surplus = Int32Array.from(cellsOf, (_, r) => start[r + 1]! - start[r]!)
-  /** Members of *level* n get n - 1 partitions each, and some get one extra. This counts the extras left per level. */
+  /**
+   * For each level, how many partitions are left to give out. Once every member of level n has been counted with n - 1
+   * partitions, this is the number of members that get one extra.
+   */
   const extras = new Map<number, number>()
   for (let r = 0; r < surplus.length; r++) add(extras, levels.ofRow[r]!, surplus[r]!)
   const evenShare = findEvenShares(grid, levels)
@@ -68,7 +73,10 @@ export function* initialCounts(grid: Grid, shares: Shares, levels: Levels, costs
 
 const add = (sums: Map<number, number>, key: number, count: number) => sums.set(key, (sums.get(key) ?? 0) + count)
 
-/** Divides each topic's partition count by its number of subscribers, leaving out those that balance bars from it. */
+/**
+ * Returns, for each row, its topic's partition count divided by the number of members that can get the row. Those are
+ * the subscribers that have the row's level (see `Levels`).
+ */
 function findEvenShares({ cellsOf, class: classOf, members, topic, start }: Grid, levels: Levels): Int32Array {
   const sizes = new Int32Array(cellsOf.length)
   for (let r = 0; r < sizes.length; r++) sizes[topic[r]!]! += start[r + 1]! - start[r]!

@@ -4,16 +4,20 @@ import type { Candidates } from './candidates'
 
 /**
  * Chooses how many partitions of each topic a member gets, one member at a time. Together the members may take more
- * partitions than a topic has. `correctCounts` repairs that afterwards.
+ * partitions than a topic has. `correctCounts` corrects that afterwards.
  *
  * A member's *target* is how many partitions it must get in all. A topic's *height* is how many more of its partitions
  * the member has than an even split would give it: with 5 instead of 3, the height is 2. A member above its target
- * gives up partitions where the height is greatest. A member below its target takes them where it is least.
+ * gives up partitions of the topics with the greatest height. A member below its target takes partitions of the topics
+ * with the least height.
  */
 export class MemberCounts {
   /** The counts chosen so far, with the indexes of `Shares.own`. */
   readonly planned: Int32Array
-  /** The member last passed to `selectMember` may get the topics from index `from` up to `to - 1` in `Candidates`. */
+  /**
+   * The *selected member* is the one last passed to `selectMember`. It may get partitions of the topics that have the
+   * indexes `from` to `to - 1` in `Candidates`.
+   */
   private from = 0
   private to = 0
   private shareOffset = 0
@@ -44,7 +48,10 @@ export class MemberCounts {
     this.reserved = new Int32Array(surplus.length)
   }
 
-  /** Lets member `m` keep its previous partitions, as far as `Candidates` allows. Returns how many it keeps. */
+  /**
+   * Lets member `m` keep the partitions that it owned in the rows that it may use (see `Candidates`). Returns how many
+   * partitions it keeps.
+   */
   keepAll(m: number): number {
     const { surplus, planned } = this
     const { row } = this.grid
@@ -64,18 +71,26 @@ export class MemberCounts {
     return owned
   }
 
-  /** Returns the number to add to an index in `Grid` to find member `m`'s entry for the same topic in `Shares`. */
+  /**
+   * Returns the offset that converts the index of a cell in `Grid` to the index of member `m`'s share of the same row.
+   */
   private shareOffsetOf(m: number): number {
     return this.shares.firstShare[m]! - this.grid.first[this.shares.classOf[m]!]!
   }
 
-  /** Rates one more partition for member `m`, beyond `target`: the higher, the less evenly its topic is shared. */
+  /**
+   * Returns the height that a topic would reach if member `m` got one partition more than `target`. The greater the
+   * height, the more that partition would harm the even spread of topics.
+   */
   nextHeight(m: number, target: number): number {
     this.selectMember(m, target)
     return this.findHeight() + 1
   }
 
-  /** Reserves what `m` lacks for an equal share of each topic, so that `choose` gives the others other topics. */
+  /**
+   * Reserves the partitions that member `m` lacks for an equal share of each topic. `choose` then prefers other topics
+   * for the members that it handles before `m`.
+   */
   reserve(m: number, target: number): void {
     this.selectMember(m, target)
     this.changeReserved(1)
@@ -120,7 +135,7 @@ export class MemberCounts {
 
   /**
    * How many partitions of topic `i` the selected member gets if it aims for an equal share of the topic plus `height`.
-   * A member with too many partitions in total only gives some up. Any other member only gains.
+   * A member above its target never gets more than it owned, and any other member never gets fewer.
    */
   private countAt(height: number, i: number): number {
     const mark = this.candidates.evenShare[i]! + height
@@ -133,13 +148,13 @@ export class MemberCounts {
     return sum
   }
 
-  /** Finds how far the member can go beyond an equal share of every topic with at most `target` partitions in total. */
+  /** Returns the greatest height that the selected member can aim for in every topic without exceeding its target. */
   private findHeight(): number {
     const { own, owned, target } = this
     const { evenShare } = this.candidates
     const isAboveTarget = owned > target
-    // `height` is how far the member is above an equal share of a topic. A member with too many partitions first gives
-    // some up where it is highest, so the search starts there. For any other member it starts where it is lowest.
+    // Choose where the search starts. A member above its target gives up partitions, so start at the greatest height
+    // among its topics and search downwards. For any other member, start at the least height and search upwards.
     let from = isAboveTarget ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY
     for (let i = this.from; i < this.to; i++) {
       const height = own[i]! - evenShare[i]!
@@ -192,7 +207,8 @@ export class MemberCounts {
     const sign = Math.sign(more)
     const step = isWhole ? more : sign
     for (let left = more; left !== 0; left -= step) {
-      // Rack-aware planning splits topics. Take from the part with the most left, or give back to the emptiest.
+      // Rack-aware planning splits a topic into several rows. Take a partition from the row with the most partitions
+      // left, or give one back to the row with the fewest left.
       let best = -1
       for (let k = first[i]!; k < first[i + 1]!; k++) {
         const cell = cells[k]!
