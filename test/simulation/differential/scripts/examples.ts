@@ -1,5 +1,5 @@
-// Runs the text of the README's, the docs' and examples/' services. A call that they await fails once or is slow once,
-// at each place and in each process, while partitions move away and come back. No record may be lost.
+// Runs the text of the README's and examples/' services. A call that they await fails once or is slow once, at each
+// place and in each process, while partitions move away and come back. No record may be lost.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { compileFunction } from 'node:vm'
@@ -9,29 +9,22 @@ import { root } from '../../../support/root'
 import type { RunOptions, Service } from '../../driver/service'
 import { fail, range, sleep } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
-import type { Setup, Testbed } from '../testbed'
+import type { Testbed } from '../testbed'
 
 const read = (file: string) => readFileSync(join(root, file), 'utf8')
 /** The code block of a page that contains `text`. */
 const block = (page: string, text: string) =>
   [...read(page).matchAll(/^```[jt]s\n(.*?)^```/gms)].map(([, code]) => code!).find(code => code.includes(text))!
 
-/** Completes options from the docs with a service that has the store, buffer or cache of which they speak. */
-const around = (service: string, page: string, text: string) => () =>
-  read(`test/simulation/differential/services/${service}.cjs`).replace('cooperativeStickyAssignor()', block(page, text))
-
 interface Example {
   code(): string
   /** The functions that it awaits, of `node:fs/promises` or of the consumer. */
   awaits: string[]
-  /** Matches the line that it prints for each record. Its groups `offset` and `count`, from 1, say which one that is. */
+  /** Matches the line that it prints or stores for a record. Its groups `offset` and `count`, from 1, say which one. */
   prints: RegExp
   topics?: string[]
-  breaks?: Setup['breaks']
 }
 
-const stored = /^stored \d (?<offset>\d+)$/
-const commitsLate = { commitWentBack: 'a callback commits after its time limit, when the partition has come back' }
 const examples: Record<string, Example> = {
   'the README': {
     code: () => block('README.md', 'main()').replace(/^import (.+) from (.+)/gm, 'const $1 = require($2)'),
@@ -54,27 +47,10 @@ const examples: Record<string, Example> = {
     prints: /^order \d-(?<offset>\d+) is paid/,
     topics: ['payments'],
   },
-  'the stored offsets of the API page': {
-    code: around('store', 'docs/api.md', 'store.offsetOf'),
-    awaits: ['readFile'],
-    prints: stored,
-  },
-  'the buffer of Differences': {
-    code: around('buffer', 'docs/differences.md', 'onPartitionsRevoked'),
-    breaks: commitsLate,
+  'buffer.js': {
+    code: () => read('examples/buffer.js'),
     awaits: ['appendFile', 'commitOffsets'],
-    prints: stored,
-  },
-  'the buffer of the API page': {
-    code: around('buffer', 'docs/api.md', 'onPartitionsRevoked'),
-    breaks: commitsLate,
-    awaits: ['appendFile', 'commitOffsets'],
-    prints: stored,
-  },
-  'the cache of Deploys': {
-    code: around('cache', 'docs/deploys.md', 'onWarmUp'),
-    awaits: ['readFile'],
-    prints: /^stored \d (?<offset>\d+) as row (?<count>\d+)/,
+    prints: /^\d (?<offset>\d+) {/,
   },
 }
 
@@ -84,19 +60,23 @@ interface World {
   readonly files: Map<string, string>
   readonly output: Set<string>
   /** Is awaited before each call of a function that an example awaits. */
-  before(process: string, name: string): unknown
+  before(process: string, name: string, values: unknown[]): unknown
+  readonly env?: Record<string, string>
+  readonly plansOnly?: boolean
 }
+
+const storedLines = ({ files }: World) => [...files.values()].flatMap(text => text.split('\n'))
 
 /** Runs an example as a process that is started again if its `main()` rejects. Resolves with its SIGTERM handler. */
 async function launch(world: World, name: string, code: string): Promise<() => unknown> {
-  const { sim, files, output } = world
+  const { sim, files, output, env = {}, plansOnly = false } = world
   let service!: Service
   let stop = (): unknown => service.consumer.disconnect()
   const withFaults = (functions: Record<string, (...values: never[]) => unknown>) =>
     Object.fromEntries(
       Object.entries(functions).map(([key, call]) => [
         key,
-        (...values: never[]) => Promise.resolve(world.before(name, key)).then(() => call(...values)),
+        (...values: never[]) => Promise.resolve(world.before(name, key, values)).then(() => call(...values)),
       ]),
     )
   const withOrder = ({ message, ...rest }: EachMessagePayload) => {
@@ -110,7 +90,7 @@ async function launch(world: World, name: string, code: string): Promise<() => u
     return { ...service.consumer, ...withFaults({ connect, subscribe, commitOffsets, run }) }
   }
   const cooperativeStickyAssignor = (assignor: AssignorOptions) =>
-    (service = sim.service({ assignor }, ['REBALANCING', 'GROUP_JOIN'])).assignor
+    (service = sim.service({ assignor, plansOnly }, ['REBALANCING', 'GROUP_JOIN'])).assignor
   const modules: Record<string, unknown> = {
     kafkajs: {
       Kafka: class {
@@ -129,14 +109,14 @@ async function launch(world: World, name: string, code: string): Promise<() => u
     }),
   }
   const process = {
-    env: {},
+    env,
     exit() {},
     once(_signal: string, handler: () => unknown) {
       stop = handler
       return process
     },
   }
-  const console = { log: (...values: unknown[]) => output.add(values.join(' ')) }
+  const console = { log: (...values: unknown[]) => output.add(values.join(' ')), error() {} }
   const program = compileFunction(code.replace(/^main\(\)$/m, 'return main()'), ['require', 'process', 'console'], {
     filename: 'example',
   })
@@ -152,9 +132,9 @@ async function launch(world: World, name: string, code: string): Promise<() => u
 }
 
 const losesNothing =
-  ({ code, prints, topics = [], breaks = {} }: Example, faulty: string, fault: () => unknown): Script =>
+  ({ code, prints, topics = [] }: Example, faulty: string, fault: () => unknown): Script =>
   async testbed => {
-    const sim = testbed({ partitions: 2, breaks })
+    const sim = testbed({ partitions: 2 })
     for (const topic of topics) sim.createTopic(topic, 2)
     const places = new Set<string>()
     const before = (process: string, name: string) => {
@@ -176,7 +156,8 @@ const losesNothing =
     await sleep(60_000)
     clearInterval(traffic)
     await sleep(60_000)
-    const results = [...world.output].flatMap<Record<string, string>>(line => prints.exec(line)?.groups ?? [])
+    const lines = new Set([...world.output, ...storedLines(world)])
+    const results = [...lines].flatMap<Record<string, string>>(line => prints.exec(line)?.groups ?? [])
     const inBothPartitions = (offset: number) => results.filter(each => Number(each.offset) === offset).length === 2
     sim.check('faults', places.size, count => count > 0)
     sim.check(
@@ -193,8 +174,87 @@ const losesNothing =
 
 const faults = { fails: () => fail('the database is away'), 'takes 40 s': () => sleep(40_000) }
 
-export default Object.fromEntries(
-  Object.entries(examples).flatMap(([name, example]) =>
+const MAX_RECORDS = 20
+
+/** What happens to the first of two members of buffer.js. It gets a function that sets what each of its writes awaits. */
+type Trouble = (sim: Testbed, setWrite: (write: () => unknown) => void) => Promise<unknown>
+
+/** Runs buffer.js through `trouble`. No commit may cover an unwritten record, and the buffer must keep to its size. */
+const buffers =
+  (trouble: Trouble, plansOnly: boolean): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 4 })
+    const written = () => new Set(storedLines(world).flatMap(line => /^\d \d+/.exec(line) ?? []))
+    const unwrittenBelow = (ends: number[]) => {
+      const rows = written()
+      return ends.flatMap((end, id) => range(Math.max(end, 0)).filter(offset => !rows.has(`${id} ${offset}`))).length
+    }
+    let write = (): unknown => sleep(300)
+    let largestWrite = 0
+    const before: World['before'] = (process, name, [, rows]) => {
+      if (name !== 'appendFile') return
+      largestWrite = Math.max(largestWrite, String(rows).split('\n').length - 1)
+      return process === 'first' ? write() : sleep(300)
+    }
+    const env = { MAX_RECORDS: String(MAX_RECORDS) }
+    const world: World = { sim, files: new Map(), output: new Set(), before, env, plansOnly }
+    let committedUnwritten = 0
+    setInterval(() => (committedUnwritten = Math.max(committedUnwritten, unwrittenBelow(sim.committed))), 1000)
+    const stopTraffic = sim.stream(1000, 5)
+    await launch(world, 'first', read('examples/buffer.js'))
+    await sleep(5000)
+    const stopSecond = await launch(world, 'second', read('examples/buffer.js'))
+    await sleep(15_000)
+    await trouble(sim, next => (write = next))
+    write = () => sleep(300)
+    await sleep(30_000)
+    await stopSecond()
+    await sleep(30_000)
+    stopTraffic()
+    await sleep(60_000)
+    const ends = sim.cluster.partitions.map(({ end }) => end)
+    sim.check('committedUnwritten', committedUnwritten, 0)
+    sim.check('unwritten', unwrittenBelow(ends), 0)
+    sim.check('committed', sim.committed, ends)
+    sim.check('largestWrite', largestWrite, MAX_RECORDS)
+  }
+
+function expelFirst(sim: Testbed) {
+  const { id } = sim.group.all[0]!
+  sim.recorder.expelled(id)
+  sim.group.leave({ memberId: id, instanceId: null })
+}
+
+const troubles: Record<string, Trouble> = {
+  async 'its database fails until the consumer has crashed'(sim, setWrite) {
+    setWrite(() => Promise.reject(new TypeError('fetch failed')))
+    await sleep(120_000)
+    sim.expect({ crashes: count => count > 0 })
+  },
+  async 'its membership is lost while its database fails'(sim, setWrite) {
+    setWrite(faults.fails)
+    await sleep(3000)
+    expelFirst(sim)
+    await sleep(20_000)
+  },
+  async 'its membership is lost during a write of 40 s'(sim, setWrite) {
+    setWrite(faults['takes 40 s'])
+    await sleep(10_000)
+    expelFirst(sim)
+    await sleep(20_000)
+  },
+}
+
+const bufferScripts = Object.entries(troubles).flatMap(([what, trouble]) =>
+  [false, true].map(plansOnly => [
+    `example: buffer.js commits only written records if ${what}${plansOnly ? ', under plansOnly' : ''}`,
+    withoutStock(buffers(trouble, plansOnly)),
+  ]),
+)
+
+export default Object.fromEntries([
+  ...bufferScripts,
+  ...Object.entries(examples).flatMap(([name, example]) =>
     example.awaits.flatMap(call =>
       Object.entries(faults).map(([what, fault]) => [
         `example: ${name} loses no record if ${call}() ${what}`,
@@ -202,4 +262,4 @@ export default Object.fromEntries(
       ]),
     ),
   ),
-) satisfies Scripts
+]) satisfies Scripts
