@@ -59,13 +59,13 @@ export class Cluster {
   /** `sendToAny` rotates the brokers by this counter, so a broker with stale metadata does not get every request. */
   private nextBroker = Math.floor(Math.random() * 1000)
   private failuresInARow = 0
-  /** The broker that has responded last, and so has an open socket. */
+  /** The broker that has responded most recently, and to which a socket is therefore open. */
   private responder: Address | null = null
   /** True if the last `sendToAny` has reached no broker. */
   private hasMissed = false
   /** The topics that the next Metadata request has to include. */
   private readonly stale = new Set<string>()
-  /** When the metadata of all subscribed topics last arrived, and when those of any. */
+  /** When the metadata of all subscribed topics last arrived. `refreshedAt` is the same for any of the topics. */
   private updatedAt = 0
   private refreshedAt = 0
   private refreshesInARow = 0
@@ -78,7 +78,7 @@ export class Cluster {
     readonly maxAgeMs: number,
   ) {}
 
-  /** Creates a connection whose responses update `respondedAt`. `Cluster.close()` leaves it to the caller. */
+  /** Creates a connection whose responses update `respondedAt`. The caller has to close it; `close()` does not. */
   connect(address: Address | null, options?: ConnectionOptions): Connection {
     const connection = this.createConnection(address, options)
     return {
@@ -126,7 +126,7 @@ export class Cluster {
     return id >= (this.oldSize(topic) ?? Number.POSITIVE_INFINITY)
   }
 
-  /** A topic's partition count before partitions were added, or its current count once they are no longer new. */
+  /** A topic's partition count before partitions were added, or its current count once those are no longer new. */
   private oldSize(topic: string): number | undefined {
     const growth = this.growth.get(topic)
     return growth && (now() - growth.at > newForMs + 2 * this.maxAgeMs ? growth.size : growth.before)
@@ -143,11 +143,13 @@ export class Cluster {
   }
 
   /**
-   * Sends a request that stock kafkajs does not need. A broker or proxy may therefore ignore it, or hang up at it, and
-   * that must not hold up the requests behind it. So the connection is closed after `limitMs`, and the request is sent
-   * once more on a new one. If that fails too, although the broker has just accepted the connection, the error is fatal.
-   * It is fatal too if the broker responds but accepts no new connection, because such a request borrows none.
-   * So an error is `unreachable` only if the broker is, and says nothing about the request.
+   * Sends a request that plain kafkajs does not need. A broker or proxy may ignore such a request, or close the
+   * connection, and that must not delay other requests. So if there is no response after `limitMs`, the connection is
+   * closed, and the request is sent once more on a new connection.
+   *
+   * The error is of the kind `unreachable` only if the broker really cannot be reached. It is `fatal`:
+   * - if the second attempt fails too, although the broker has just accepted its connection;
+   * - if the broker responds on other sockets but accepts no new one, because this request never borrows a socket.
    */
   async sendOptional<Response>(address: Address, request: (broker: Broker) => Promise<Response>, limitMs: number) {
     const key = keyOf(address)
@@ -172,7 +174,7 @@ export class Cluster {
     }
   }
 
-  /** Sends a request to any broker, and to a second one if the first is slow. No retries. */
+  /** Sends a request to any broker, and also to a second broker if the first is slow. Does not retry. */
   async sendToAny<Response extends object>(request: (broker: Broker) => Promise<Response>): Promise<Response> {
     try {
       const [address, otherAddress] = this.pickTwoBrokers()
@@ -180,7 +182,7 @@ export class Cluster {
       const wasAlone = this.brokers.size <= 1
       let response = await within(first, hedgeMs)
       while (!response) {
-        // If no second broker was known, new metadata may name one while the request waits.
+        // If only one broker was known, new metadata may name a second broker while the request waits.
         const isOther = (each: Address) => address && keyOf(each) !== keyOf(address)
         const second = wasAlone ? [...this.brokers.values()].find(isOther) : otherAddress
         if (second === undefined) response = await within(first, hedgeMs)
@@ -197,8 +199,9 @@ export class Cluster {
   }
 
   /**
-   * Returns the next broker in rotation and the one that has responded last, or else the next two. After a miss the
-   * responder comes first, because the brokers may accept no new connection.
+   * Returns the next broker in the rotation, and the broker that has responded most recently. If there is no such
+   * second broker, returns the next two in the rotation. If the last request reached no broker, the most recent
+   * responder comes first, because its socket is open and the brokers may be refusing new connections.
    */
   private pickTwoBrokers(): [Address | null, Address | null] {
     // After as many failures as there are brokers, the addresses may be stale, so a bootstrap broker (null) is added.
@@ -215,9 +218,9 @@ export class Cluster {
   }
 
   /**
-   * Requests the metadata of these partitions' topics, or else of all subscribed topics, then backs off. During an
-   * earlier refresh or its back-off it only notes the topics, for the next call. Never rejects: an error that is not
-   * retried goes to the listener.
+   * Requests the metadata of these partitions' topics, or else of all subscribed topics, and then backs off. If an
+   * earlier refresh or its back-off is still under way, this only records the topics for the next call. Never rejects:
+   * an error that is not retried goes to the listener.
    */
   async refresh(partitions?: readonly { readonly topic: string }[]): Promise<void> {
     const { subscribed, stale } = this
@@ -226,7 +229,7 @@ export class Cluster {
     for (const topic of partitions?.map(({ topic }) => topic) ?? subscribed) stale.add(topic)
     if (this.isRefreshing) return
     this.isRefreshing = true
-    // The other partitions that have failed in the same response add their topics first.
+    // Yield first, so that other partitions that have failed in the same response can add their topics to this request.
     await null
     const failed = subscribed.filter(topic => stale.has(topic))
     const topics = failed.length > 0 ? failed : [...subscribed]
@@ -240,7 +243,8 @@ export class Cluster {
           this.update(response, topics.length === subscribed.length)
           return backoffMs(this.refreshesInARow)
         },
-        // Failed authentication ends a consumer only where it keeps it from fetching, committing or staying a member.
+        // An authentication or authorization error of a Metadata request is retried without a limit. Such errors end
+        // the consumer only if they keep it from fetching, committing or staying in the group.
         error => (kindOf(error) === 'denied' ? backoffMs(this.failuresInARow) : this.backoff.failed(error)),
       )
       if (this.subscribed) await this.closing.wait(delayMs)

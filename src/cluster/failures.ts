@@ -1,7 +1,7 @@
 import { now } from '../timing'
 
 /**
- * The kind of a failure decides whether and how a failed request is retried (docs/operations.md, "When requests fail"):
+ * The kind of a failure decides whether and how a failed request is retried (see docs/operations.md):
  * - `retriable`, a temporary error in a response or in this process: retried without a limit, on the same socket;
  * - `unreachable`, a connection error or timeout: retried without a limit, on a new socket;
  * - `denied`, an authentication or authorization error: retried for `deniedMs`, on a new socket;
@@ -48,9 +48,9 @@ const interruptedAuthentication =
   /authentication failed: (Closed connection|Connection (error|timeout|closed)|Not connected|Request .* timed out)/
 
 /**
- * Matches the message of SASL authentication that the broker has throttled, as Amazon MSK does with "Too many
- * connects". It has the error code of wrong credentials, but counts as `unreachable`, since waiting helps. "Too many
- * failed attempts" is about the credentials after all.
+ * Matches the message of a SASL error with which the broker throttles authentication, as Amazon MSK does with "Too many
+ * connects". Such an error has the same code as wrong credentials, but counts as `unreachable`, because waiting helps.
+ * "Too many failed attempts" does not match, because it is about the credentials.
  */
 const throttledAuthentication =
   /too many(?!.*(fail|invalid|incorrect|wrong|unsuccessful))|\brate\b|rate.?limit|limit (exceeded|reached)|throttl|quota/i
@@ -123,11 +123,11 @@ export const isFenced = (error: unknown): boolean => typeOf(error) === 'FENCED_I
 export const isCoordinatorUnavailable = (error: unknown): boolean =>
   /COORDINATOR|LOAD_IN_PROGRESS/.test(String(typeOf(error)))
 
-/** Whether the broker says that the request belongs to another: to the coordinator, or to a partition's leader. */
+/** Whether the broker says that the request has to go to another broker: the coordinator or a partition's leader. */
 export const isWrongBroker = (error: unknown): boolean =>
   /^(NOT_COORDINATOR|NOT_LEADER|REPLICA_NOT_AVAILABLE)/.test(String(typeOf(error)))
 
-/** Whether the broker's end has closed or refused the connection. A timeout, by contrast, says nothing of the broker. */
+/** Whether the broker has closed or refused the connection. A timeout does not count: its cause may be elsewhere. */
 export function isHangUp(error: unknown): boolean {
   const { name, code } = (error ?? {}) as KafkaError
   return /KafkaJSConnectionClosedError|ECONNRESET|ECONNREFUSED|EPIPE/.test(`${name} ${code}`)

@@ -4,14 +4,14 @@ import { connectionClosed, isCoordinatorUnavailable, isHangUp, kindOf } from '..
 import { type Address, type Broker, type Connection, coordinatorTypes } from '../cluster/requests'
 import { Condition, now, whileOverdue } from '../timing'
 
-/** While a request is unanswered, FindCoordinator is sent at this interval in case of a failover. */
+/** While a request is unanswered, FindCoordinator is sent at this interval, in case the coordinator has moved. */
 export const coordinatorOverdueMs = 1000
 /** While a JoinGroup or SyncGroup is unanswered, a request at this interval checks that the coordinator is still up. */
 const livenessMs = 3000
 
 type Request<Response> = (broker: Broker) => Promise<Response>
 
-/** Sends nothing, but makes a connection open its socket. */
+/** Sends no request, but makes a connection open its socket. */
 const nothing = async () => true
 
 /** One of the two connections, and what is in flight on it. */
@@ -27,11 +27,12 @@ type Channels = Readonly<Record<Role, Channel> & { address: Address }>
 
 /**
  * Finds the group coordinator, and keeps two connections to it. JoinGroup and SyncGroup wait for the whole group, and
- * would block later requests on their connection. So they use `join`, while commits and all other requests use `main`.
- * Heartbeats take turns on the two, so that both are known to work, and a rebalance need not open one.
+ * would block later requests on their connection. So they use the connection `join`, while commits and all other
+ * requests use `main`. Heartbeats alternate between the two connections. That keeps both open and checked, so that a
+ * rebalance need not open a socket first.
  */
 export class CoordinatorConnections {
-  /** True if the coordinator may have restarted or moved, and has then reloaded the group. The caller clears it. */
+  /** True if the coordinator may have restarted or moved, and so reloaded the group. `noteProtocolsSent` clears it. */
   mayHaveReloaded = false
   /** When a request last got an error such as NOT_COORDINATOR, by `now()`. */
   unavailableAt = Number.NEGATIVE_INFINITY
@@ -44,7 +45,7 @@ export class CoordinatorConnections {
   private lastHeartbeatOn: Role = 'join'
   /** The unanswered JoinGroup or SyncGroup, and the connection that is being opened to repeat it. */
   private round: { readonly ended: Condition; next?: Connection } | null = null
-  /** The connection that the broker has closed or refused, if the other one has not worked since. */
+  /** The connection that the broker has closed or refused; null once the other connection has worked after that. */
   private cut: Role | null = null
 
   constructor(
@@ -67,7 +68,7 @@ export class CoordinatorConnections {
     this.mayHaveReloaded = true
   }
 
-  /** Called when every member has sent all its protocols, so that an earlier reload no longer matters. */
+  /** Called when all members have sent their lists of protocols again, which restores what a reload has lost. */
   noteProtocolsSent(): void {
     this.mayHaveReloaded = false
   }
@@ -83,7 +84,7 @@ export class CoordinatorConnections {
     return this.sendOn(this.channels ?? (await this.find()), 'main', request)
   }
 
-  /** Whether a heartbeat could be sent without waiting behind another one, or behind a JoinGroup or SyncGroup. */
+  /** Whether a heartbeat could be sent without waiting behind another heartbeat, a JoinGroup or a SyncGroup. */
   get isFreeForHeartbeat(): boolean {
     return this.isFree('main') || this.isFree('join')
   }
@@ -92,7 +93,7 @@ export class CoordinatorConnections {
     return !this.channels?.[role].awaitsHeartbeat && !(role === 'join' && this.round)
   }
 
-  /** Sends a heartbeat on the connection whose turn it is, or on the other one if only that is idle. */
+  /** Sends a heartbeat on the connection that the previous heartbeat did not use, unless only the other is idle. */
   async sendHeartbeat(request: Request<unknown>): Promise<unknown> {
     const channels = this.channels ?? (await this.find())
     const inTurn: Role[] = this.lastHeartbeatOn === 'main' ? ['join', 'main'] : ['main', 'join']
@@ -104,15 +105,16 @@ export class CoordinatorConnections {
   }
 
   /**
-   * Sends a JoinGroup or SyncGroup. One that is lost looks like one that waits for the other members, while the
-   * heartbeats keep the group waiting for this one. So it is repeated on a new socket, which is harmless.
+   * Sends a JoinGroup or SyncGroup. If no response comes, the request is sent again on a new socket, which is harmless.
+   * This is needed because a lost request looks the same as a request that waits for the other members, and meanwhile
+   * this member's heartbeats keep the whole group waiting for it.
    *
-   * @param repeatAfterMs how long the request may be unanswered by this broker
+   * @param repeatAfterMs returns how long to wait for this broker's response before sending the request again
    */
   async sendInRound<Response>(request: Request<Response>, repeatAfterMs: (broker: Broker) => number) {
     const isFirst = !this.channels
     const channels = this.channels ?? (await this.find())
-    // The round or the first lookup after it needs `main`, so the two sockets open side by side.
+    // `main` is needed during the rebalance or right after it, so open its socket in parallel with that of `join`.
     if (isFirst) channels.main.connection.send(nothing).catch(() => {})
     while (true) {
       const round: typeof this.round = (this.round = { ended: new Condition() })
@@ -131,7 +133,7 @@ export class CoordinatorConnections {
     }
   }
 
-  /** Makes `sendInRound` repeat its request. The old socket is given up only when a new one is open. */
+  /** Makes `sendInRound` send its request again. The old socket is closed only once a new socket is open. */
   private async repeat(channels: Channels, round = this.round): Promise<void> {
     if (!round || round !== this.round || round.next) return
     round.next = this.connect(channels.address, 'join')
@@ -163,7 +165,7 @@ export class CoordinatorConnections {
       this.reached(role)
       return response
     } catch (error) {
-      // An error from a connection that was replaced says nothing about the current one.
+      // An error on a connection that has been replaced says nothing about the current connection.
       if (channels !== this.channels || connection !== channel.connection) throw error
       this.failed(error)
       if (kindOf(error) === 'unreachable') this.lostContact(channels, role, error)
@@ -179,21 +181,25 @@ export class CoordinatorConnections {
   }
 
   private lostContact(channels: Channels, role: Role, error: unknown): void {
-    // Whatever has broken `main` has probably broken `join` too, where a JoinGroup would keep waiting. The reverse would
-    // abandon a commit in flight, which could later overwrite a newer one.
+    // If `main` has failed, `join` has probably failed too, so resend a pending JoinGroup or SyncGroup on a new
+    // connection. If `join` has failed, leave `main` open: a commit that is abandoned there could still reach the
+    // broker later, and overwrite a newer commit.
     if (role === 'main') this.inBackground(() => this.repeat(channels))
     if (isHangUp(error)) this.noteHangUp(role)
     this.findAgain()
   }
 
-  /** A restart closes every socket. So the loss of one means nothing, as long as the other one works. */
+  /**
+   * Records that the broker has closed or refused a connection. A restart of the broker closes all of its sockets, so a
+   * restart is suspected only if this has happened to both connections.
+   */
   private noteHangUp(role: Role): void {
     const areBothCut = this.cut !== null && this.cut !== role
     this.mayHaveReloaded ||= areBothCut
     this.cut = areBothCut ? null : role
   }
 
-  /** Records an error. After one such as NOT_COORDINATOR, the coordinator is looked up again. */
+  /** Records an error. After an error such as NOT_COORDINATOR, the coordinator is looked up again. */
   failed(error: unknown): void {
     this.lastFailure = error
     if (!isCoordinatorUnavailable(error)) return
@@ -202,7 +208,10 @@ export class CoordinatorConnections {
     this.findAgain()
   }
 
-  /** No request waits for this lookup: it may need a new socket, while a connection to the coordinator still works. */
+  /**
+   * Looks the coordinator up again in the background. Requests do not wait for this lookup, because it may need a new
+   * socket while the connections to the coordinator still work.
+   */
   findAgain(): void {
     if (this.channels) this.find().catch(() => {})
   }

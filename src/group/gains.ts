@@ -5,8 +5,8 @@ import { stockName } from '../protocol'
 import type { Subscription } from './subscription'
 
 /**
- * Counts the partitions that move to this member. Metrics count a move on its new owner, because that member stays,
- * while every deploy replaces the leader.
+ * Counts the partitions that move to this member, for the metrics. A move is counted by the partition's new owner and
+ * not by the leader, because the new owner keeps running, whereas every deploy replaces the leader.
  */
 export class Gains {
   /** The partition count of each subscribed topic at the end of the last round. */
@@ -17,10 +17,11 @@ export class Gains {
     private readonly cluster: Pick<Cluster, 'partitions' | 'wasAdded'>,
   ) {}
 
-  /** Whether a partition has come into being since this member's last round, so that nobody can have owned it. */
+  /** Whether a partition was created after this member's last round, so that no member can have owned it. */
   readonly isNew = (topic: string, id: number): boolean => {
     const size = this.sizes.get(topic) ?? Number.POSITIVE_INFINITY
-    // The metadata of that round may have been old. A partition that has been known for long was planned in it.
+    // `size` may come from metadata that were already outdated in that round. So a partition that has long been in the
+    // cached metadata is not new: the leader knew it then.
     return id >= size && (size === 0 || id >= this.cluster.partitions(topic).length || this.cluster.wasAdded(topic, id))
   }
 
@@ -37,7 +38,8 @@ export class Gains {
     // The leader's metadata may be newer than this member's.
     for (const { topic, partitions } of assigned)
       this.sizes.set(topic, Math.max(this.sizes.get(topic) ?? 0, (partitions.at(-1) ?? -1) + 1))
-    // In its first round a member cannot tell a move from the start of the group, so the leader counts for it.
+    // In its first round a member cannot tell a move from a new group's first assignment, so the leader counts its
+    // gains.
     return last && protocol !== stockName ? sizeOf(subtract(subtract(notNew, before), revoked)) : 0
   }
 }

@@ -7,7 +7,7 @@ import type { Membership } from './membership'
 export const minHeartbeatMs = 20
 
 export interface HeartbeatListener {
-  /** Called each time that a heartbeat is due, even if none is sent because the consumer is no member. */
+  /** Called each time a heartbeat is due, even if none is sent because the consumer is not in the group. */
   due(): void
   /** Called when the coordinator has acknowledged a heartbeat, even with the response REBALANCE_IN_PROGRESS. */
   acknowledged(): void
@@ -15,11 +15,11 @@ export interface HeartbeatListener {
   rebalancing(): void
   /** Called when the coordinator has removed or fenced the member, or has begun a generation without it. */
   lost(error: unknown): void
-  /** Called with an error that allows no further retry. */
+  /** Called with an error after which the heartbeat must not be retried. */
   failed(error: unknown): void
 }
 
-/** Sends heartbeats in the background, also while handlers run and during rebalances, and reports what they reveal. */
+/** Sends heartbeats in the background, also while handlers run and during rebalances, and reports the responses. */
 export class Heartbeats {
   private readonly backoff = new Backoff()
   private retryTimer: NodeJS.Timeout | undefined
@@ -32,8 +32,8 @@ export class Heartbeats {
   ) {}
 
   /**
-   * Resolves when the member has stopped or has had a fatal error. A heartbeat does not wait for the response to the one
-   * before, whose connection may have died unnoticed.
+   * Sends heartbeats until the member has stopped or has had a fatal error. A heartbeat does not wait for the response
+   * to the previous heartbeat, because that one's connection may have died unnoticed.
    */
   async run(): Promise<void> {
     const { membership, coordinator, listener } = this
@@ -68,17 +68,20 @@ export class Heartbeats {
     } catch (error) {
       if (isRebalancing(error)) listener.acknowledged()
       if (generation !== coordinator.generation) return undefined
-      // A new coordinator may use a generation's number again. An error from before the latest round is no loss.
+      // Ignore a lost membership if a round has ended since this heartbeat was sent. The check above is not enough,
+      // because a new coordinator may reuse a generation id.
       if (syncedAt !== membership.syncedAt && isMembershipLost(error)) return undefined
-      // A removed member must not wait for its round. The response to its JoinGroup or SyncGroup may have been lost.
+      // A member that has been removed must stop waiting for its round at once, because the response to its JoinGroup
+      // or SyncGroup may have been lost.
       if (isUnknownMember(error)) throw error
       if (membership.isInRound) return undefined
-      // ILLEGAL_GENERATION is no loss if the response to a JoinGroup went missing: the member is about to resend it.
+      // If a JoinGroup response went missing, ILLEGAL_GENERATION is expected, and the member is about to join again.
       if (coordinator.hasUnansweredJoin && isMembershipLost(error)) return undefined
       if (isRebalancing(error) || isMembershipLost(error)) throw error
       return backoff.failed(error)
     }
-    // A heartbeat also succeeds while the coordinator waits for the member's SyncGroup, and does not extend that wait.
+    // Only a heartbeat of a completed round shows that the group is stable. A heartbeat also succeeds while the
+    // coordinator waits for this member's SyncGroup, but does not extend the time limit for that SyncGroup.
     if (generation === membership.lastRound?.generation) membership.noteStable(sentAt)
     backoff.succeeded()
     listener.acknowledged()
@@ -92,9 +95,9 @@ export class Heartbeats {
   }
 
   /**
-   * The time to the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. A
-   * cooperative rebalance is often followed by a second one at once, and the member learns of it only from a heartbeat.
-   * Once it has joined that round, there is no hurry.
+   * The time to the next heartbeat: 20 ms right after a SyncGroup, then growing to the configured interval. In a
+   * cooperative rebalance a second round often follows at once, and the member learns of that round only from a
+   * heartbeat. While the member is in a round, the configured interval is enough.
    */
   private get intervalMs(): number {
     const { syncedAt, options, leaseMs, isInRound } = this.membership

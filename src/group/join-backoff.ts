@@ -1,7 +1,7 @@
 import { Backoff, backoffMs } from '../cluster/failures'
 import { now } from '../timing'
 
-/** Up to this many refusals are part of normal rebalances, and the member joins again at once. */
+/** Up to this many refusals (see `refusals`) occur in normal rebalances, so the member joins again at once. */
 const usualRefusals = 3
 
 /** Decides when a member may join again after an attempt has failed, or the coordinator has refused it. */
@@ -9,7 +9,10 @@ export class JoinBackoff {
   /** The end of the back-off, by `now()`. */
   retryAt = 0
   private readonly backoff = new Backoff()
-  /** How many attempts have ended in a rebalance or a lost membership since a heartbeat between rounds got through. */
+  /**
+   * How many attempts to join the coordinator has refused, with REBALANCE_IN_PROGRESS or a lost membership, since it
+   * last acknowledged a heartbeat outside a round.
+   */
   private refusals = 0
 
   /** Counts a failed attempt, and returns how many have failed in a row. Throws `error` if no retry is allowed. */
@@ -18,7 +21,10 @@ export class JoinBackoff {
     return this.backoff.failures
   }
 
-  /** Others may be waiting for the next join. So this counts from the start of the last attempt, not from its end. */
+  /**
+   * Counts a refusal. The back-off is added to the previous `retryAt`, and so does not count from the end of the
+   * refused attempt, because the other members may be waiting for the next JoinGroup.
+   */
   refused(): void {
     const excess = ++this.refusals - usualRefusals
     this.retryAt = Math.max(now(), this.retryAt + (excess > 0 ? backoffMs(excess) : 0))
@@ -29,7 +35,7 @@ export class JoinBackoff {
     this.backoff.succeeded()
   }
 
-  /** Called when a heartbeat between rounds has got through. */
+  /** Called when the coordinator has acknowledged a heartbeat outside a round. */
   confirmed(): void {
     this.refusals = 0
   }

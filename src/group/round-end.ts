@@ -1,5 +1,6 @@
-// What a member does once its SyncGroup has succeeded, whether this package's loop runs (rounds.ts) or kafkajs'
-// (kafkajs/plans-only/). Both call these steps in this order, and change their own state in between.
+// The steps that a member takes after its SyncGroup has succeeded. They are shared by this package's own member
+// (rounds.ts) and by the member that runs on kafkajs' loop (kafkajs/plans-only/). Both call the steps in the order of
+// this file, and update their own state in between.
 
 import type { JoinGroupResponse } from '../cluster/requests'
 import { decodeAssignment, describeProblem, noAssignmentExtension, stockName } from '../protocol'
@@ -10,13 +11,13 @@ import type { Group } from './membership'
 import type { LastAssignment } from './subscription'
 import { reportSplitUnit } from './units'
 
-/** A JoinGroup response, and what the member knows of its request. */
+/** A JoinGroup response, with the reason and the timing of its request. */
 export interface JoinedRound extends JoinGroupResponse, Pick<Round, 'reason' | 'startedAt' | 'joinMs'> {
   /** The assignment that the member has claimed in that request. */
   readonly claimed: LastAssignment | null
 }
 
-/** Remembers and logs the plan, if this member has made it. It is in effect even if the member stops right now. */
+/** If this member has made the plan, remembers and logs it. The plan is in effect even if the member stops now. */
 export function acceptPlan(
   { reporter }: Pick<Group, 'reporter'>,
   { generationId: generation, groupProtocol: protocol, reason, startedAt }: JoinedRound,
@@ -30,7 +31,7 @@ export function acceptPlan(
 /** Decodes an assignment. `assigned` is what was `received`, less the topics that the member has not subscribed to. */
 export function readAssignment({ subscription, reporter }: Pick<Group, 'subscription' | 'reporter'>, bytes: Buffer) {
   const { partitions: received, extension = noAssignmentExtension, problem } = decodeAssignment(bytes)
-  // Zero bytes need no warning: a stock kafkajs leader sends them to a member that gets no partitions.
+  // Zero bytes need no warning: a plain kafkajs leader sends them to a member that gets no partitions.
   if (problem && problem.reason !== 'empty')
     reporter.warnOnce(
       'assignment-unreadable',
@@ -43,7 +44,7 @@ export function readAssignment({ subscription, reporter }: Pick<Group, 'subscrip
 interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'afterLoss'> {
   readonly joined: JoinedRound
   readonly synced: SyncedRound
-  /** The member's round before this one, in the same `run()`. */
+  /** The member's previous round in the same `run()`. */
   readonly previous: Round | null
 }
 
@@ -55,8 +56,8 @@ export function keepAssignment(
   const { subscription, leader, callbacks } = group
   const { memberId, leaderId, joinMs } = joined
   const gains = group.gains.count(synced.protocol, assigned, joined.claimed)
-  // An empty assignment under stock kafkajs' protocol may only mean "release everything and rejoin" (see
-  // `Rounds.plan`). The member then claims its previous one again.
+  // Under kafkajs' default protocol, an empty assignment may only mean "release everything and rejoin" (see
+  // `Rounds.plan`). So the member goes on claiming its previous assignment.
   if (assigned.length > 0 || synced.protocol !== stockName) subscription.rememberAssignment(synced.generation, assigned)
   if (leaderId !== memberId) leader.follow()
   return {
@@ -75,7 +76,7 @@ export function keepAssignment(
   }
 }
 
-/** Tells the log, the metrics and `onRebalance`. By now `status()` has to show the new assignment. */
+/** Reports the round to the log, the metrics and `onRebalance`. Call it once `status()` shows the new assignment. */
 export function reportRound({ reporter, callbacks }: Pick<Group, 'reporter' | 'callbacks'>, round: Round): void {
   callbacks.rebalanced(reporter.rebalanced(round))
 }

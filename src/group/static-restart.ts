@@ -9,13 +9,15 @@ import type { Group } from './membership'
 import { strategyOf } from './subscription'
 import type { TopicStates } from './topics'
 
-/** Either the reason to start a round, or the group's topics, for which the present assignment is right. */
+/** Either the reason for starting a round, or, if the current assignment is right, the group's topics to watch. */
 type Verdict = { readonly reason: string } | { readonly topics: readonly string[]; readonly states: TopicStates }
 
 /**
- * A static member that restarts gets its old partitions back without a round (KIP-345), although its subscription or
- * the topics may have changed, or it may have died in the middle of a rebalance. So it computes the plan for the group
- * as DescribeGroups shows it. A round is needed unless that plan is the present assignment. Never rejects.
+ * Checks whether a static member has to start a round after its restart. Never rejects.
+ *
+ * Such a member gets its old partitions back without a rebalance (KIP-345). But its subscription or the topics may have
+ * changed, or it may have crashed in the middle of a rebalance. So this function computes a plan for the group as
+ * DescribeGroups shows it. A round is needed if that plan differs from the current assignment.
  */
 export async function checkAssignment(
   { coordinator, topics, leader, reporter }: Pick<Group, 'coordinator' | 'topics' | 'leader' | 'reporter'>,
@@ -49,7 +51,8 @@ function membersOf(group: GroupDescription | undefined, protocol: string, ownId:
     const { topics, rackId } = subscription
     const { coPartitioned } = claimsOf(subscription, protocol, names)
     const released = decodeAssignment(memberAssignment).partitions
-    // The response has no instance ids, by which `range` and `roundrobin` order static members.
+    // `range` and `roundrobin` order static members by instance id. The response lacks it, so take it from the member
+    // id.
     return { memberId, instanceId: instanceOf(memberId), topics, rackId, coPartitioned, released } satisfies PlanMember
   })
 }

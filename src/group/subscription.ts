@@ -28,8 +28,8 @@ export const noHandOver: HandOverFields = {
 }
 
 /**
- * An assignment and its generation, which are set together, after SyncGroup. With a new generation beside an old
- * assignment, the leader would take the latter for current (KAFKA-13419, KAFKA-14639).
+ * An assignment and its generation. They are always set together, after SyncGroup. If a member reported an old
+ * assignment with a new generation, the leader would take that assignment for current (KAFKA-13419, KAFKA-14639).
  */
 export interface LastAssignment {
   readonly generation: number
@@ -44,7 +44,7 @@ export class Subscription {
   #topics: readonly string[] = []
   #strategies: readonly string[] = []
   #last: LastAssignment | null = null
-  /** The partitions that this member has held of `last`. None if that is from a crashed process. */
+  /** The `Partition` objects that this member had for `last`. Empty if `last` was inherited from a crashed process. */
   #lastHeld: readonly Partition[] = []
   #revoked: readonly PartitionList[] = []
 
@@ -80,7 +80,7 @@ export class Subscription {
     return this.#last
   }
 
-  /** The partitions that this member still held in its last round, and was not assigned. They have no new owner yet. */
+  /** The partitions that were revoked from this member in its last round. They have no new owner yet. */
   get revoked(): readonly PartitionList[] {
     return this.#revoked
   }
@@ -95,11 +95,13 @@ export class Subscription {
   }
 
   /**
-   * The protocols for JoinGroup: the configured assignors, then stock kafkajs', so stock members can join too.
+   * The protocols for JoinGroup: the configured assignors, followed by kafkajs' default protocol, so that plain kafkajs
+   * members can join the group too.
    *
-   * @param isStaticStart leaves the field `generationId` empty; userData has the generation of the claims too. A
-   * follower's JoinGroup starts a round only if it differs from its last one, and a static member may have to start one
-   * in the generation that it was in before its restart.
+   * @param isStaticStart true for a static member's first JoinGroup, which then leaves the field `generationId` empty.
+   * A follower's JoinGroup starts a round only if it differs from the previous JoinGroup. After a restart the member
+   * may have to start a round within the same generation, and filling in the field then makes that difference. The
+   * leader can still read the generation from userData.
    */
   protocols(handOver: HandOverFields | null = null, isStaticStart = false): GroupProtocol[] {
     const names = [...new Set([...this.strategies, stockName])]
@@ -125,8 +127,9 @@ export class Subscription {
     // Report the held partitions, except those that no longer exist. A partition that was never in this member's
     // metadata is reported too: the leader assigned it from newer metadata, and would otherwise move it.
     const claimed = held.filter(({ topic, id, wasInMetadata }) => !wasInMetadata || this.exists(topic, id))
-    // Even `range` and `roundrobin`, which ignore the previous partitions, send them: the leader counts how many moved.
-    // The extension needs standard bytes before it, which tell other clients that a member without partitions has none.
+    // The previous partitions are sent even for `range` and `roundrobin`, which ignore them, so that the leader can
+    // count the moves. An extension has to follow userData in a standard format, which other clients read. So with an
+    // extension, a member that holds no partitions sends its list even if the list is empty.
     const sendsReleased = extension ? held.length === 0 : released.length > 0
     const standard = sendsReleased
       ? encodeStickyUserData(released, generationId)
@@ -147,7 +150,7 @@ export class Subscription {
     return partitions.filter(({ topic }) => topics.has(topic))
   }
 
-  /** The last assignment, without partitions that no longer exist. One that was never in the metadata stays. */
+  /** The last assignment, without partitions that no longer exist. A partition that was never in the metadata stays. */
   private get past(): PartitionList[] {
     const unlisted = new Set(this.#lastHeld.filter(({ wasInMetadata }) => !wasInMetadata).map(({ name }) => name))
     return (this.last?.partitions ?? []).map(({ topic, partitions }) => ({
@@ -179,7 +182,7 @@ export const adviceFor = (protocol: string): string =>
     ? "this is a NestJS ClientKafka, which needs Nest's own assigner. Remove partitionAssigners from its options"
     : `add ${factories[protocol] ?? 'an assigner of that name'} to its partitionAssigners`
 
-/** The leader's planning strategy. For stock kafkajs' protocol it is `sticky`: stock members accept any assignment. */
+/** The leader's planning strategy. For kafkajs' default protocol it is `sticky`, as kafkajs accepts any assignment. */
 export const strategyOf = (protocol: string): Strategy => (protocol === stockName ? 'sticky' : (protocol as Strategy))
 
 /** Whether a member's subscription lists any `ownedPartitions`, meaning that it may still be processing them. */

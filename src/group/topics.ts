@@ -3,7 +3,7 @@ import { type Broker, legalName, type MetadataResponse, type PartitionMetadata, 
 import { now } from '../timing'
 import type { Coordinator } from './coordinator'
 
-/** For how long a broker's rack is kept after the metadata have last named it, as a broker or as a replica. */
+/** For how long a broker's rack is remembered after the metadata last listed that broker, or a replica on it. */
 export const rackKeptMs = 3_600_000
 
 /** For each partition of a topic, the distinct racks of its replicas. Null stands for an unknown rack. */
@@ -34,7 +34,7 @@ export class Topics {
    * Requests the metadata of `topics` from the coordinator, and retries transient failures. Illegal topic names are
    * reported in `failed` without being sent, so that one member's bad subscription cannot make the whole request fail.
    *
-   * @param via a connection to the coordinator to try first. Another one is opened only if that breaks.
+   * @param via a connection to the coordinator to try first. Another connection is opened only if `via` fails.
    */
   async read(topics: Iterable<string>, via?: MetadataSource): Promise<TopicStates & { response?: MetadataResponse }> {
     const found = new Map<string, TopicRacks>()

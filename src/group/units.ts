@@ -1,5 +1,6 @@
-// A unit is the partitions with one number in topics that are listed together in `coPartitioned`. The planner keeps
-// units together (src/planner/sticky/co-partitioning.ts). This file has what a member and a leader check beside that.
+// A unit is a set of co-partitioned partitions: those with the same number in topics that are listed together in
+// `coPartitioned`. Any other partition is a unit by itself. The planner assigns each unit to a single member
+// (src/planner/sticky/co-partitioning.ts). This file has the related checks that members and the leader make.
 
 import type { Cluster } from '../cluster/cluster'
 import { nameOf } from '../cluster/requests'
@@ -13,7 +14,7 @@ import type { Partition } from './partitions'
 
 type Lists = readonly (readonly string[])[]
 
-/** Throws if the consumer subscribes to some topics of a list, but not to all. */
+/** Throws if the consumer subscribes to some topics of a `coPartitioned` list, but not to all of them. */
 export function checkSubscription(lists: Lists, topics: readonly string[]): void {
   for (const list of lists) {
     const missing = list.filter(topic => !topics.includes(topic))
@@ -30,8 +31,9 @@ export const unitOf = (lists: Lists, { topic, id }: Partition): string =>
   nameOf(lists.find(list => list.includes(topic))?.[0] ?? topic, id)
 
 /**
- * A leader that knows nothing of `coPartitioned` may split a unit, and the service would miss records that it joins.
- * This logs an error if only part of a unit is `assigned`, and returns its description for `status()`, else null.
+ * If only part of a unit is `assigned`, logs an error and returns a description for `status()`. Otherwise returns null.
+ * A leader that does not know `coPartitioned` may split a unit between members. An application that joins those topics
+ * by key then sees only one side of the join.
  */
 export function reportSplitUnit(
   lists: Lists,
@@ -55,14 +57,20 @@ export function reportSplitUnit(
   return null
 }
 
-/** Warns the leader of lists with unequal partition counts and of topics that it splits without being told not to. */
+/**
+ * On the leader, warns if co-partitioned topics have different partition counts. Also warns if a plan separates topics
+ * whose equal partition numbers were on the same members before, but that are not listed in `coPartitioned`.
+ */
 export class UnitWarnings {
-  /** The sets of topics that were together when this package took over the planning. */
+  /** The sets of topics whose equal partition numbers were on the same members before the first sticky plan. */
   private inherited: string[][] = []
 
   constructor(private readonly reporter: Pick<Reporter, 'warnOnce' | 'forget'>) {}
 
-  /** @param isTakeOver whether the members' claims come from a strategy that keeps equal topics together by itself */
+  /**
+   * @param isTakeOver whether the previous assignment was made by a strategy that is not sticky. Such a strategy may
+   * have kept equal partition numbers together without being told to.
+   */
   check(request: PlanRequest, plan: Plan, isTakeOver: boolean): void {
     const together = readCoPartitioning(request)
     const countOf = (topic: string) => partitionsOf(request.topics, topic)

@@ -1,8 +1,8 @@
 import type { Condition } from '../timing'
 
 /**
- * The ways in which the loop of `Member` waits. `interrupt()` makes each of them reject at once, so that the loop
- * reacts to a lost membership or a stop wherever it stands. Deadlines are values of `now()`.
+ * The ways in which the main loop of `Member` waits. `interrupt()` makes each of these waits reject at once, so that
+ * the loop reacts to a lost membership or a stop in any of its steps. Deadlines are values of `now()`.
  */
 export class Waits {
   /** Resolves when the last request has ended, which may be after the loop has stopped waiting for it. */
@@ -12,7 +12,7 @@ export class Waits {
 
   constructor(private readonly changed: Condition) {}
 
-  /** Makes the current wait, or else the next one, reject with `reason`. */
+  /** Makes the current wait reject with `reason`. If nothing is waiting, the next wait rejects. */
   interrupt(reason: unknown): void {
     this.interruptions.push(reason)
     this.changed.notify()
@@ -34,8 +34,9 @@ export class Waits {
   }
 
   /**
-   * Sends requests to the coordinator, and waits for the result. They go on after an interruption, and the next ones
-   * wait for them. So there is never more than one JoinGroup or SyncGroup on the connection that they share.
+   * Calls `send`, which sends requests to the coordinator, and waits for its result. An interruption does not cancel
+   * those requests, and the next call first waits for them to end. So there is never more than one JoinGroup or
+   * SyncGroup on the connection.
    */
   async forRequest<Result>(send: () => Promise<Result>): Promise<Result> {
     await this.until(() => !this.isRequesting)

@@ -1,12 +1,15 @@
 /**
  * The internals of kafkajs that this package uses: for each kafkajs object, the paths of the properties that must
- * exist. They are checked before the package takes over a consumer. If one is missing, the warning `fallback-to-kafkajs`
- * names it, and kafkajs runs its own consume loop. The exceptions:
- * - `connection` is checked for each new connection. If that fails, the workarounds in `workarounds/` are silently skipped.
- * - The fallback itself needs `cluster.findGroupCoordinator`, or `kafka.consumer()` throws.
- * - Every request needs what `socket.ts` calls: `createBroker`, `connectionPoolBuilder.build`, a pool's `pool` and
- *   `send`, a connection's `connect`, `send` and `isConnected`, and the requests of `Broker`. Those have no fallback.
- * - `Broker.lookupRequest` is unchecked. Without it `groupInstanceId` is not sent and integration/static.test.ts fails.
+ * exist. They are checked before the package takes over a consumer. If a property is missing, the warning
+ * `fallback-to-kafkajs` names it, and kafkajs runs its own consume loop. The exceptions:
+ * - `connection` is checked for each new connection. If that check fails, the connection silently goes without the
+ *   fixes in `workarounds/`.
+ * - The fallback itself needs `cluster.findGroupCoordinator`. Without that method, `kafka.consumer()` throws.
+ * - There is no fallback for what `socket.ts` calls, because every request needs it: `createBroker`,
+ *   `connectionPoolBuilder.build`, a pool's `pool` and `send`, a connection's `connect`, `send` and `isConnected`, and
+ *   the requests of `Broker`.
+ * - `Broker.lookupRequest` is not checked. Without it `groupInstanceId` is not sent, and integration/static.test.ts
+ *   fails.
  * - Properties that `internals.ts` marks as optional, such as `metadataMaxAge`, are not checked either.
  */
 const assumptions = {

@@ -1,14 +1,18 @@
 import type { AssignedCalls } from '../group/assigned-calls'
 import { now } from '../timing'
 
-/** The least time between two restarts, which doubles up to kafkajs' default `maxRetryTime`. */
+/** The minimum time between two restarts. It doubles with each crash, up to kafkajs' default `maxRetryTime`. */
 const apartMs = { first: 1000, max: 30_000 }
-/** After this time without a crash it starts afresh. A success says little: one partition may be the cause. */
+/**
+ * After this time without a crash, the delay starts again at `apartMs.first`. A successful call does not reset the
+ * delay, because the callback may fail for only one partition.
+ */
 const forgetMs = 300_000
 
 /**
- * Keeps the restarts apart while one consumer's `onPartitionsAssigned` crashes it. Each costs two rebalances, and with
- * few `retries` they would be a storm: unlike a handler, the callback need not wait for a record before it fails.
+ * Delays the restarts of a consumer whose `onPartitionsAssigned` keeps crashing it. Each restart costs two rebalances.
+ * Unlike a handler, the callback can fail without waiting for a record, so with few `retries` the group would rebalance
+ * constantly.
  */
 export class CallbackCrashes {
   private count = 0

@@ -1,4 +1,4 @@
-// What kafkajs does not pass to an assigner, but does pass to each connection pool of the consumer.
+// Reads the client id and the event emitter from a connection pool, because kafkajs does not pass them to an assigner.
 
 import type { CrashEvent, KafkaJSCluster } from './internals'
 
@@ -9,7 +9,7 @@ export async function clientIdOf(cluster: KafkaJSCluster): Promise<string> {
   return (await unconnectedPool(cluster))?.clientId ?? ''
 }
 
-/** Listens to the consumer's CRASH event, ahead of the service's listeners, which may ask for `status()`. */
+/** Listens to the consumer's CRASH event. It runs before the application's listeners, which may call `status()`. */
 export async function onCrashEvent(cluster: KafkaJSCluster, listener: (crash: CrashEvent) => void): Promise<void> {
   const emitter = (await unconnectedPool(cluster))?.pool?.[0]?.requestQueue?.instrumentationEmitter?.emitter
   emitter?.prependListener('consumer.crash', ({ payload }) => listener(payload))

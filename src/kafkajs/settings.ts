@@ -3,17 +3,18 @@ import { describeValue, invalidOption } from '../option-checks'
 import { maxDelayMs } from '../timing'
 import type { KafkaJSCluster, Runner } from './internals'
 
-// kafkajs does not check its options, and services pass them straight from environment variables: as strings, or as
-// NaN, '' or null if a variable is unset. This file is the only reader of these values, and gives each its proper type.
+// kafkajs does not check its options, and applications pass them straight from environment variables: as strings, or as
+// NaN, '' or null if a variable is unset. This file is the only reader of these values, and converts each to its proper
+// type.
 
 /** The number that kafkajs would write into a request for this value. */
 const integer = (value: unknown): number => Math.trunc(Number(value)) || 0
 const integerOrNull = (value: unknown): number | null => (value === null ? null : integer(value))
-/** For the durations that cannot work with 0. `fallback` is kafkajs' default. */
+/** Reads a duration that has to be positive. Otherwise returns `fallback`, which is kafkajs' default. */
 const duration = (value: unknown, fallback: number): number =>
   integer(value) > 0 ? Math.min(integer(value), maxDelayMs) : fallback
 
-/** For the options with which kafkajs consumes nothing unless they are positive. */
+/** Reads an option without which kafkajs would consume nothing. Throws unless it is a positive number. */
 function positive(name: string, value: unknown): number {
   if (integer(value) > 0) return integer(value)
   throw invalidOption(name, `kafkajs option "${name}" must be a number, 1 or more, got ${describeValue(value)}`)

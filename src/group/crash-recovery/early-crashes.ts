@@ -1,31 +1,34 @@
 import { timers } from '../../timing'
 
-/** A crash loop is this many deaths in a row, each within `earlyMs` of the start. */
+/** A crash loop is this many early crashes in a row. A crash is early if it comes within `earlyMs` of the start. */
 export const loopCrashes = 3
 const earlyMs = 60_000
 
-/** What a note says about the deaths before it. */
+/** The fields of a state file that are used to detect a crash loop. */
 export interface CrashRecord {
   readonly clientId?: string
-  /** The number of early deaths in a row, should the note's process die now. */
+  /** The number of early crashes in a row, if the process that wrote the file crashes now. */
   readonly earlyDeaths?: number
-  /** True if the client id has outlasted a restart in this series, and so tells it from other processes of the host. */
+  /**
+   * True if the client id has stayed the same across a restart in this series of crashes. The client id then
+   * distinguishes the restarts of this process from other processes on the host.
+   */
   readonly keepsClientId?: boolean
 }
 
-/** Counts the processes in a row that have died soon after their start. Each passes the count on in its note. */
+/** Counts the early crashes in a row. Each process passes the count on to its restart, in its state file. */
 export class EarlyCrashes {
   private crashed: CrashRecord | undefined
   private isYoung = true
   private timer: NodeJS.Timeout | undefined
 
-  /** @param onChange called when this process has lived for long enough to end the series */
+  /** @param onChange called when this process has run for `earlyMs`, which ends the series of early crashes */
   constructor(
     private readonly client: { readonly clientId: string },
     private readonly onChange: () => void,
   ) {}
 
-  /** The number of early deaths in a row before this process. */
+  /** The number of early crashes in a row before this process. */
   get count(): number {
     return this.crashed?.earlyDeaths ?? 0
   }
@@ -36,7 +39,7 @@ export class EarlyCrashes {
     return { clientId, earlyDeaths: this.count + 1, keepsClientId: this.crashed?.clientId === clientId }
   }
 
-  /** Whether this process may be the restart of a dead one. It can be that of only one. */
+  /** Whether this process may be the restart of the given crashed process. False once `continueFrom` was called. */
   mayBeRestartOf({ clientId, keepsClientId }: CrashRecord): boolean {
     return !this.crashed && (!keepsClientId || clientId === this.client.clientId)
   }
@@ -45,7 +48,10 @@ export class EarlyCrashes {
     this.crashed = crashed
   }
 
-  /** Begins the time in which a death is early, unless it has begun. */
+  /**
+   * Starts the `earlyMs` timer, unless it was already started. If the process crashes before the timer fires, the crash
+   * counts towards a crash loop.
+   */
   startClock(): void {
     this.timer ??= timers
       .setTimeout(() => {

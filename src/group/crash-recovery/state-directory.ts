@@ -6,31 +6,34 @@ import { join } from 'node:path'
 import { timers } from '../../timing'
 import { codeOf, openFolder, userId } from './state-folder'
 
-/** A running member renews its files at this interval. Whoever starts deletes files that are `staleMs` old. */
+/** A running member touches its files at this interval. A starting member deletes files that are `staleMs` old. */
 const renewMs = 60_000
 const staleMs = 10 * renewMs
-/** How many files a start checks for their age. It adds two itself, so stale ones cannot pile up. */
+/** How many files a starting member checks for their age. It adds only two files, so stale files cannot pile up. */
 const sampleSize = 16
-/** The longest path of a Unix socket on macOS; Linux allows four bytes more. Node would silently cut a longer one. */
+/** The longest path of a Unix socket on macOS; Linux allows four bytes more. Node silently truncates a longer path. */
 const maxSocketPathBytes = 103
-/** SCOPE-RANDOM.KIND. The kind is `sock`, `note`, `new` for a file that is not ready yet, or a label in hex. */
+/**
+ * A file's name is SCOPE-RANDOM.KIND. The kind is `sock` for a socket, `note` for a state file, `new` for a file that
+ * is not ready yet, or the hash of a label for a state file that has been labelled.
+ */
 const fileName = /^[0-9a-f]{12}-[0-9a-f]{8}\.(sock|note|new|[0-9a-f]{12})$/
 
-/** The note of a process that is gone. */
+/** The state file of a process that is gone. */
 export interface DeadStateFile {
   /** What the process last passed to `keep`. It was read from a file, so it may be anything. */
   readonly content: unknown
-  /** Whether any process has called `setLabel`, and whether it did so with this `label`. */
+  /** Whether any process has called `setLabel`. `hasLabel` says whether it passed a particular label. */
   readonly isLabelled: boolean
-  /** When that was, by `Date.now()`. It has no meaning for a note without a label. */
+  /** When `setLabel` was called, by `Date.now()`. Meaningless for a file without a label. */
   readonly labelledAt: number
   hasLabel(label: string): boolean
   setLabel(label: string): Promise<void>
-  /** Deletes the note. Of several processes that try, it resolves with true in only one. */
+  /** Deletes the file. If several processes try that, the result is true in only one of them. */
   take(): Promise<boolean>
 }
 
-/** The socket on which a process listens while it has a note. `base` is the path of its files without their kind. */
+/** The socket on which a process listens while it has a state file. `base` is the path of both, without `.KIND`. */
 interface Listener {
   readonly server: Server
   readonly base: string
@@ -38,9 +41,10 @@ interface Listener {
 }
 
 /**
- * Keeps a note for this process, and finds the notes of dead ones. Beside each note is a Unix socket on which its
- * process listens. The kernel accepts connections for a process that is frozen or blocked, from any container that sees
- * the file, and refuses them once the process is gone. No method rejects: errors go to `onError`.
+ * Keeps a state file for this process, and finds the state files of dead processes. Beside each state file is a Unix
+ * socket on which its process listens. A refused connection proves that the process is gone, because the kernel accepts
+ * connections even for a process that is frozen or blocked, and from any container that sees the socket. No method
+ * rejects: errors go to `onError`.
  */
 export class StateDirectory {
   private listener: Listener | undefined
@@ -51,14 +55,14 @@ export class StateDirectory {
   private isClosed = false
   private renewal: NodeJS.Timeout | undefined
 
-  /** @param subject what the notes are about. Those of other subjects are not found. */
+  /** @param subject what the state files are about, such as a group id. Files of other subjects are ignored. */
   constructor(
     private readonly parent: string,
     private readonly subject: string,
     private readonly onError: (error: unknown) => void,
   ) {}
 
-  /** Replaces this process' note with `content`, as JSON. Callers need not wait for it. */
+  /** Replaces this process' state file with `content`, as JSON. Callers need not wait for the write. */
   keep(content: unknown): Promise<void> {
     this.content = content
     if (this.isClosed || this.isSaveQueued) return this.queue
@@ -70,14 +74,15 @@ export class StateDirectory {
     })
   }
 
-  /** Deletes this process' note and socket, for good. */
+  /** Deletes this process' state file and socket. Later calls of `keep` do nothing. */
   close(): Promise<void> {
     this.isClosed = true
     timers.clearInterval(this.renewal)
     return this.enqueue(async () => {
       if (!this.listener) return
       const { base, server } = this.listener
-      // The socket's file goes first. Closed while that exists, the socket would prove the death of a living process.
+      // Delete the socket's file before closing the socket. Otherwise the file would refuse connections for a moment,
+      // and another process would conclude that this process is dead.
       await remove(`${base}.sock`)
       server.close()
       this.listener = undefined
@@ -85,7 +90,7 @@ export class StateDirectory {
     })
   }
 
-  /** Returns the notes on this subject whose process is certainly gone, and deletes stale files, also of others. */
+  /** Returns this subject's state files whose process is certainly gone. Also deletes stale files of any subject. */
   async findDead(): Promise<DeadStateFile[]> {
     try {
       const { folder, scope } = await this.open()
@@ -93,7 +98,7 @@ export class StateDirectory {
       await Promise.allSettled(sampleOf(names).map(name => removeIfStale(join(folder, name))))
       const stateFiles = names.filter(name => name.startsWith(scope) && !/\.(sock|new)$/.test(name))
       const read = ([base, kind]: string[]) => readIfDead(join(folder, base!), kind!)
-      // Other processes rename and delete files meanwhile, and a file may be torn. Such a file proves nothing.
+      // Skip a file that cannot be read: another process may have renamed or deleted it, or it may be incomplete.
       return (await Promise.all(stateFiles.map(name => read(name.split('.')).catch(() => [])))).flat()
     } catch (error) {
       this.onError(error)
@@ -124,7 +129,7 @@ export class StateDirectory {
     await fs.rename(`${base}.new`, `${base}.note`)
   }
 
-  /** The `scope` begins the name of each file that is about this subject, and from this place. */
+  /** Opens the folder. `scope` is the prefix of the file names for this subject and `place` (see `openFolder`). */
   private async open(): Promise<{ folder: string; scope: string }> {
     const { folder, place } = await openFolder(this.parent)
     return { folder, scope: digest(JSON.stringify([this.subject, ...place])) }
@@ -132,8 +137,9 @@ export class StateDirectory {
 }
 
 /**
- * Listens on `base`.sock. The socket gets that name by a rename, for two reasons. It refuses connections between bind
- * and listen. And Node deletes the name to which it was bound when a worker thread ends or the event loop runs empty.
+ * Listens on `base`.sock. The socket is bound under another name and then renamed, for two reasons:
+ * - Between bind and listen a socket refuses connections, which would make this process look dead.
+ * - Node deletes the file to which a socket was bound when a worker thread ends or the event loop runs empty.
  */
 async function listen(base: string): Promise<Listener> {
   if (Buffer.byteLength(`${base}.sock`) > maxSocketPathBytes)
@@ -157,9 +163,11 @@ async function readIfDead(base: string, kind: string): Promise<DeadStateFile[]> 
   const [path, socket] = [`${base}.${kind}`, `${base}.sock`]
   if (!(await isRefused(socket)) || (await removeIfStale(path))) return []
   const { inode, pid, content } = JSON.parse(await readOwnFile(path))
-  // A copy of a living socket's file refuses connections too.
+  // A copy of a socket's file refuses connections even if the process is alive. The inode tells a copy from the
+  // original.
   if (inode !== (await inodeOf(socket))) return []
-  // A socket whose backlog is full says EAGAIN on Linux. On macOS and BSD it refuses, so the process id must be free.
+  // If a live socket's backlog is full, Linux fails the connection with EAGAIN, but macOS and BSD refuse it. So on
+  // those systems the process counts as dead only if its process id is unused too.
   if (platform() !== 'linux' && !isUnused(pid)) return []
   const file: DeadStateFile = {
     content,
@@ -179,7 +187,7 @@ async function readIfDead(base: string, kind: string): Promise<DeadStateFile[]> 
   return [file]
 }
 
-/** Follows no link, and does not wait if the file is a pipe. */
+/** Reads a file that must belong to this user. Follows no symbolic link, and does not block if the file is a pipe. */
 async function readOwnFile(path: string): Promise<string> {
   const file = await fs.open(path, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK)
   try {
@@ -214,7 +222,10 @@ function sampleOf(names: readonly string[]): readonly string[] {
   return [...names, ...names].slice(first, first + sampleSize)
 }
 
-/** Deleting is safe whoever owns the file: without it nothing is proved, and a living owner creates it again. */
+/**
+ * Deletes a file that is older than `staleMs`. That is safe for the files of any process: a missing file never makes a
+ * process count as dead, and a process that is alive creates its files again.
+ */
 async function removeIfStale(path: string): Promise<boolean> {
   const isStale = Date.now() - (await fs.lstat(path)).mtimeMs > staleMs
   if (isStale) await remove(path)

@@ -1,4 +1,4 @@
-// The folder for this user's notes inside `stateDirectory`, and what makes the files in it trustworthy.
+// Creates the folder for this user's state files inside `stateDirectory`, and checks that its files can be trusted.
 
 import * as fs from 'node:fs/promises'
 import { hostname, platform } from 'node:os'
@@ -15,7 +15,7 @@ class NotPermitted extends Error {
   }
 }
 
-/** What the user can do about an error with the notes, as a sentence without its full stop. */
+/** What the user can do about an error with the state files, as a sentence without its full stop. */
 export function remedyFor(error: unknown): string {
   if (error instanceof NotPermitted) return error.remedy
   if (codeOf(error) === 'ERR_ACCESS_DENIED') return 'Allow the process to read and write there, and to read / and /proc'
@@ -23,10 +23,11 @@ export function remedyFor(error: unknown): string {
 }
 
 /**
- * Creates this user's folder in `parent`, and checks that no other user can write to it or put another in its place: a
- * forged note or socket could expel any member. Rejects if the folder cannot be used.
+ * Creates this user's folder in `parent`, and checks that no other user can write to the folder or replace it. With a
+ * forged state file or socket, another user could get any member removed from the group. Rejects if the folder cannot
+ * be used.
  *
- * @returns the folder's path without links, and the `place` within which its sockets tell the truth.
+ * @returns the folder's path without symbolic links, and its `place` (see `placeOf`).
  */
 export async function openFolder(parent: string): Promise<{ folder: string; place: unknown[] }> {
   if (!isAllGranted()) throw new NotPermitted('Deno would ask for permissions', 'Run Deno with --allow-all')
@@ -41,8 +42,9 @@ export async function openFolder(parent: string): Promise<{ folder: string; plac
 }
 
 /**
- * Resolves the links in `path`, and creates the directories that are missing. Node's recursive `mkdir` would try for
- * ever where a directory exists and yet says ENOENT to a new entry, as a mount whose source was deleted does.
+ * Resolves the symbolic links in `path`, and creates the directories that are missing. Node's recursive `mkdir` is not
+ * used, because it loops for ever if a directory exists but creating an entry in it fails with ENOENT. That happens in
+ * a mount whose source was deleted.
  */
 async function realDirectory(path: string): Promise<string> {
   try {
@@ -58,7 +60,7 @@ async function realDirectory(path: string): Promise<string> {
 const makeDirectory = (path: string) =>
   fs.mkdir(path, 0o700).catch(error => codeOf(error) === 'EEXIST' || Promise.reject(error))
 
-/** Checks, from the root down to `path`, that only this user and root can rename what this user has there. */
+/** Checks each directory from the root down to `path`: only this user and root may rename this user's entries. */
 async function checkAncestors(path: string): Promise<void> {
   if (path !== dirname(path)) await checkAncestors(dirname(path))
   const stats = await fs.lstat(path)
@@ -71,8 +73,9 @@ async function checkAncestors(path: string): Promise<void> {
 }
 
 /**
- * Names the place in which a refused connection is a proof. The socket of a living process refuses too if it is reached
- * from another kernel, or through a second mount of a network or overlay file system, which has another device number.
+ * Returns values that identify this kernel and this mount. A refused connection proves that a process is dead only if
+ * the process had the same values. The socket of a live process also refuses connections that come from another kernel,
+ * or through a second mount of a network or overlay file system, which has another device number.
  */
 async function placeOf(device: number): Promise<unknown[]> {
   if (platform() !== 'linux') return [hostname(), device]
@@ -80,9 +83,10 @@ async function placeOf(device: number): Promise<unknown[]> {
 }
 
 /**
- * A container's root is an overlay that gets a new device number at each start. So it goes by its upper directory, in
- * which it keeps its files, and which no two overlays may share. Another directory can have the same path in another
- * mount namespace, so the time of its creation counts too. Returns null if `device` is no such root.
+ * Identifies a container's root file system, or returns null if `device` is not such a root. The root is an overlay
+ * that gets a new device number at each start of the container. So it is identified by its upper directory, in which
+ * the overlay stores its files, and which no two overlays may share. The root's creation time is included, because
+ * another directory can have the same path in another mount namespace.
  */
 async function containerRootOn(device: number): Promise<unknown[] | null> {
   const root = await fs.lstat('/')

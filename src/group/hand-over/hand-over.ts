@@ -40,30 +40,34 @@ export interface HandOverResult {
   readonly remaining: PartitionsByTopic
 }
 
-/** A member's wait for its successors. */
+/** The state of `handOver()`, while this member waits for its successors to take its partitions. */
 interface Departure {
-  /** The partitions held since the wait began: those it still had after the last round, and the rest. */
+  /** The partitions that the member still held after the last round, and those that it has handed over. */
   remaining: readonly Partition[]
   handedOver: readonly Partition[]
-  /** True once a JoinGroup has told the leader. */
+  /** True once a JoinGroup has told the leader that this member is leaving. */
   isAnnounced: boolean
   /** Whether the last plan has named a successor that is not ready yet. */
   hasSuccessor: boolean
-  /** Ends the wait. Only the first call counts. */
+  /** Makes `handOver()` resolve with this outcome. Only the first call counts. */
   end(outcome: HandOverResult['outcome']): void
 }
 
 /**
- * A member's part in hand-overs: as a new member it waits for an old one to stop and warms up, and as a stopping member
- * it waits for its successors. The leader pairs them (src/planner/sticky/hand-over.ts). Every timer is the member's
- * own, so that the leader can change at any moment.
+ * A member's part in hand-overs. In a hand-over, the partitions of a stopping member go directly to the new member that
+ * replaces it, its successor, so that they move only once in a deploy.
+ *
+ * A new member waits for an old member to stop, and warms up for its partitions. A stopping member goes on consuming
+ * until its successors have taken its partitions. The leader pairs the two (src/planner/sticky/hand-over.ts). All
+ * timers run on the members themselves, so that the leader can change at any moment.
  */
 export class HandOver {
   private readonly warmUps: WarmUps
   private readonly reporter: Reporter
   /**
    * True until the member has got its place in the group, or has waited for `takeOverTimeoutMs`. A consumer that
-   * restarts after a crash is not new: it would wait, and look fit to a rollout that should stop.
+   * restarts after a crash does not count as new. It would otherwise wait without partitions and look healthy, and a
+   * rollout of a broken version would go on.
    */
   private isNew: boolean
   /** Whether the last plan has told this member to wait. */
@@ -94,7 +98,8 @@ export class HandOver {
     if (options.takeOverTimeoutMs === 0) return null
     if (this.departure) this.departure.isAnnounced = true
     return {
-      // No new member should wait for one that cannot handle its records, as when a broken version is rolled back.
+      // A member whose handler keeps failing reports no version, so that no new member waits for it to stop. That
+      // matters when a broken version is rolled back.
       version: this.keepsFailing() ? null : options.version,
       waiting: this.isNew && this.group.coordinator.instanceId === null,
       leaving: this.departure !== undefined,
@@ -105,8 +110,9 @@ export class HandOver {
   }
 
   /**
-   * The session timeout to join with. A leaving member may be killed at any moment, and the group then waits for its
-   * session to end. So that is short, unless the event loop has been blocked for long enough to put it at risk.
+   * The session timeout for the next JoinGroup. A leaving member may be killed at any moment, and the group then has to
+   * wait for its session to expire. So a leaving member uses a short timeout, but at least twice the longest time for
+   * which the event loop was recently blocked.
    */
   get sessionMs(): number {
     const { config, longestBlockMs } = this.membership
@@ -149,7 +155,7 @@ export class HandOver {
     this.isNew &&= isToldToWait || this.warmUps.isExpecting
     if (!this.departure) this.waitingSince = this.isNew ? (this.waitingSince ?? generation) : null
     const askForShare = () => membership.rejoin('this member has waited for takeOverTimeoutMs')
-    // The timer has fired during a round in which this member still offered to wait.
+    // `waitTimer` fired during this round, after the JoinGroup had said that this member is willing to wait.
     if (isToldToWait && !this.isNew) askForShare()
     const timedOut = () => {
       this.isNew = false
@@ -165,7 +171,7 @@ export class HandOver {
     else this.waitTimer ??= timers.setTimeout(() => this.group.inBackground(timedOut), takeOverTimeoutMs)
   }
 
-  /** Consumes on until successors have taken all partitions. Implements `Assignor.handOver()`; never rejects. */
+  /** Keeps consuming until successors have taken all partitions. Implements `Assignor.handOver()`; never rejects. */
   leave(timeoutMs: number): Promise<HandOverResult> {
     this.result ??= this.awaitSuccessors(timeoutMs)
     return this.result
@@ -204,7 +210,7 @@ export class HandOver {
     return `No successor has taken ${partitions}. That is expected when the group shrinks, or the new version has dropped their topic. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member before the old one stops, or ${raise}`
   }
 
-  /** Why this member cannot hand its partitions over, if that is known without asking. */
+  /** Why this member cannot hand its partitions over, if that is known without asking the leader. */
   private get obstacle(): HandOverResult['outcome'] | undefined {
     const { group } = this
     const { options, lastRound, isActive } = this.membership
@@ -223,12 +229,12 @@ export class HandOver {
     const names = new Set(held.map(({ name }) => name))
     departure.handedOver = [...departure.handedOver, ...departure.remaining].filter(({ name }) => !names.has(name))
     departure.remaining = held
-    // What was released during this round was still withheld in it. If the member left before the next one, a new
-    // leader could not tell whether those moves have been logged.
+    // The hand-over is complete only when a round has given the released partitions to their new owners. If this member
+    // left before that round, a new leader could not tell whether those moves have been logged.
     if (held.length + this.group.subscription.revoked.length === 0) departure.end('complete')
   }
 
-  /** Called when the membership is lost. The leader plans without this member then, so what it announced is void. */
+  /** Called when the membership is lost. The leader then plans without this member, so its hand-overs are cancelled. */
   lost(): void {
     this.warmUps.update([], [])
     this.departure?.end('stopped')
@@ -236,7 +242,7 @@ export class HandOver {
     this.publishState()
   }
 
-  /** Ends every wait at once. Called as soon as the consumer is told to stop, while its handlers may still run. */
+  /** Ends all waiting for hand-overs. Called as soon as the consumer is told to stop, while handlers may still run. */
   stop(): void {
     this.isStopped = true
     timers.clearTimeout(this.waitTimer)

@@ -10,7 +10,7 @@ import { counted } from '../../report/wording'
 import { now, timers } from '../../timing'
 import { listOf } from '../partitions'
 
-/** A partition that is on its way to this member. */
+/** A partition that the leader will move to this member in a hand-over. */
 type Incoming = Arrival & { readonly topic: string; readonly id: number }
 
 /** One call of `onWarmUp`. */
@@ -21,7 +21,7 @@ interface Call {
   timer: NodeJS.Timeout | undefined
 }
 
-/** Keeps track of the partitions that are on their way to this member, and calls `onWarmUp` for them. */
+/** Tracks the partitions that the leader will move to this member, and calls `onWarmUp` for them. */
 export class WarmUps {
   private incoming = new Map<string, Incoming>()
   private readonly calls = new Set<Call>()
@@ -48,7 +48,10 @@ export class WarmUps {
     return [...this.calls].some(({ timer }) => timer)
   }
 
-  /** Takes over what the leader has `announced` in a round. Returns the `gained` partitions that were expected. */
+  /**
+   * Replaces the incoming partitions with those that the leader has `announced` in a round. Returns those of the
+   * `gained` partitions that had been announced before.
+   */
   update(announced: AssignmentExtension['incoming'], gained: readonly { readonly name: string }[]): Incoming[] {
     const before = this.incoming
     this.incoming = new Map()
@@ -87,7 +90,7 @@ export class WarmUps {
     this.reporter.handOverTimedOut('warm-up', Math.round(now() - firstAnnounced(partitions)), advice)
   }
 
-  /** Calls `onWarmUp` for the partitions that their owner keeps for this member, and that no call covers yet. */
+  /** Calls `onWarmUp` for the incoming partitions that their owner still consumes, and that no call covers yet. */
   private warmUp(): void {
     const covered = new Set([...this.calls].flatMap(({ partitions }) => partitions))
     const partitions = [...this.incoming.values()].filter(
@@ -111,7 +114,7 @@ export class WarmUps {
       abort(call)
       end()
     }
-    // The time counts from the announcement, so that a second call for the same partitions does not prolong the wait.
+    // The timeout counts from the announcement, so that a second call for the same partitions does not extend it.
     const leftMs = Math.max(0, firstAnnounced(partitions) + takeOverTimeoutMs - now())
     call.timer = timers.setTimeout(() => this.inBackground(timedOut), leftMs)
     this.calls.add(call)

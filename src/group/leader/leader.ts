@@ -54,7 +54,7 @@ export const noPlan = (members: readonly GroupMember[]): GroupPlan => ({
 
 interface Remembered {
   readonly claims: Pick<PlanMember, 'released' | 'generation'>
-  /** When the first plan without this member took effect, by `now()`. */
+  /** When the first plan without this static member took effect, by `now()`. */
   absentSince?: number
 }
 
@@ -98,11 +98,12 @@ export class Leader {
 
   /**
    * Computes all members' assignments. Throws only if the consumer has stopped or is denied access. A malformed
-   * subscription never causes an exception, because the same bytes would crash each new leader in turn. After any
-   * other error the result is null, and the caller has to start another round.
+   * subscription never causes an exception, because the same bytes would crash each new leader in turn. After any other
+   * error the result is null, and the caller has to start another round.
    *
    * @param previous the leader and the protocol of this member's previous round, as far as they are known
-   * @param round its generation and its connection, if kafkajs has joined the round and not `Coordinator`
+   * @param round the generation and the coordinator connection of the current round. Needed only if kafkajs has sent
+   * the JoinGroup, because `Coordinator` then knows neither.
    */
   async plan(
     strategy: Strategy,
@@ -191,7 +192,10 @@ export class Leader {
     this.remembered.clear()
   }
 
-  /** Decodes the subscriptions. A malformed one harms only its sender: it counts as owning nothing, or gets nothing. */
+  /**
+   * Decodes the subscriptions. A malformed subscription affects only the member that sent it: that member counts as
+   * owning no partitions, or, if even its topics are unreadable, gets none.
+   */
   private *readGroup(joined: readonly GroupMember[], strategy: Strategy) {
     const names = new NameTable()
     const unreadable: UnreadableMember[] = []

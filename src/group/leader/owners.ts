@@ -4,7 +4,7 @@ import type { ClaimedPartitions, Plan, PlanMember } from '../../planner/types'
 import type { Work } from '../../planner/work'
 import type { OwnerChanges } from '../../report/rebalance-report'
 
-/** A member, with what its subscription says about the past. */
+/** A member, with what its subscription says about its earlier rounds. */
 export interface MemberHistory extends PlanMember {
   /** The generation of the last assignment that it has received, even an empty one. Null if this is its first round. */
   readonly lastGeneration: number | null
@@ -13,21 +13,22 @@ export interface MemberHistory extends PlanMember {
 interface Owner {
   /** The instance id of a static member, otherwise the member id. */
   readonly id: string
-  /** A generation in which it had the partition: the first one, as far as that is known. */
+  /** The earliest generation in which this owner is known to have had the partition. */
   readonly since: number
 }
 
-/** The owner of a partition that no member claims. */
+/** Stands for an unknown member that has left the group, as the owner of a partition that no member claims. */
 const departed: Owner = { id: '', since: Number.NEGATIVE_INFINITY }
 
-/** By topic and partition id. A partition that has never been assigned has no owner. */
+/** The owners by topic and partition id. A partition that has never been assigned has no owner. */
 type Table = Map<string, (Owner | undefined)[]>
 
 const idOf = ({ instanceId, memberId }: PlanMember) => instanceId ?? memberId
 
 /**
- * Who had each partition last, as far as the leader knows. The planner's `moved` cannot tell a change of owner from a
- * first assignment, from a revoked partition that returns, or from a repeated assignment to a member that missed it.
+ * The last owner of each partition, as far as the leader knows, for counting the moves in a plan. The planner's `moved`
+ * is not enough for that. It does not distinguish a change of owner from a first assignment, from a revoked partition
+ * that returns to its owner, or from an assignment that is repeated for a member that missed it.
  */
 export class Owners {
   constructor(
@@ -37,10 +38,11 @@ export class Owners {
   ) {}
 
   /**
-   * Counts the changes of owner in a plan, and returns them with the `owners` that it leads to.
+   * Counts the changes of owner in a plan, and returns the counts together with the `owners` after that plan.
    *
    * @param sizes the partition count of each planned topic
-   * @param isNew whether a partition was added after this member's last round; asked only if another member led that
+   * @param isNew whether a partition was added after this member's last round. Used only if another member has led the
+   * group since this member's last plan.
    */
   *after(
     plan: Plan,
@@ -67,7 +69,7 @@ export class Owners {
     return { ...counts, owners: new Owners(generation, table) }
   }
 
-  /** Combines what this member remembers with what the members say. */
+  /** Returns the owners before the plan, from the members' claims and from what this leader remembers. */
   private *before(
     generation: number,
     members: readonly MemberHistory[],
@@ -82,13 +84,14 @@ export class Owners {
       claim(table, member.owned, { id, since })
       claim(table, member.released, { id, since })
       claim(table, member.revoked, { id, since: since - 1 })
-      // A successor that has missed a round was given in it what it was ready for, if nobody else claims that now.
+      // If a successor has missed a round, that round gave it the partitions for which it was ready. So it counts as
+      // their owner, unless another member claims them.
       if (isOutdated && member.lastGeneration !== null && member.lastGeneration < generation - 1)
         claim(table, subtract(listsOf(member.incoming), listsOf(member.warming)), { ...departed, id })
       yield
     }
     if (!isOutdated) return yield* this.recall(table)
-    // In a topic that the group has been reading, an unclaimed partition is that of a departed member, or it is new.
+    // An unclaimed partition of a topic that the group was already reading is either new, or its owner has left.
     const consumed = new Set([...new Set(established.map(({ topics }) => topics))].flat())
     for (const [topic, owners] of table) {
       const lastClaimed = owners.findLastIndex(Boolean)
@@ -100,8 +103,9 @@ export class Owners {
   }
 
   /**
-   * Enters the remembered owners among the claims, unless a claim is at least as new. So a member that is back under a
-   * new id, or has taken over the claims of a dead member, is still the owner if nobody has got them since.
+   * Adds the remembered owners to `table`, except where another member's claim is at least as new. So a member that has
+   * rejoined under a new id, or has inherited a crashed member's claims, still counts as the owner, unless the
+   * partitions were assigned to somebody else in between.
    */
   private *recall(table: Table): Work<Table> {
     for (const [topic, owners] of table) {

@@ -7,7 +7,9 @@ import { fieldsOf } from './response-fields'
 const api = { apiKey: 23, apiVersion: 3, apiName: 'OffsetForLeaderEpoch' }
 const consumerReplicaId = -1
 const unknownEpoch = -1
-/** Success, and the errors of a partition whose leader is changing. Any other code is a refusal of the request. */
+/**
+ * No error, and the errors of a partition whose leader is changing. Any other code means that the request is refused.
+ */
 const usualCodes: readonly number[] = [
   errorCodes.NONE,
   errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
@@ -60,7 +62,7 @@ async function decode(bytes: Buffer) {
   return { responses: array(() => ({ topic: string(), partitions: array(readPartition) })) }
 }
 
-/** Throws if the broker has answered for no partition. */
+/** Throws if the response is empty, or if the broker has refused the request for every partition. */
 async function parse(data: unknown): Promise<unknown> {
   const codes = (data as EpochEndsResponse).responses.flatMap(({ partitions }) =>
     partitions.map(({ errorCode }) => errorCode),

@@ -5,7 +5,7 @@ type Headers = Record<string, HeaderValue | HeaderValue[]>
 export class RecordReader {
   at = 0
 
-  /** @param headerNames the latest name at each position among a record's headers. The reader updates it */
+  /** @param headerNames a cache of the latest header name at each position in a record. The reader updates it. */
   constructor(
     private readonly bytes: Buffer,
     private readonly headerNames: string[],
@@ -27,7 +27,7 @@ export class RecordReader {
     }
   }
 
-  /** Returns a number if the field has at most four bytes, which always fit the 32 bits of `varint()`. */
+  /** Returns a number if the field has at most four bytes, which always fit into 32 bits. Otherwise a bigint. */
   varlong(): number | bigint {
     const start = this.at
     const short = this.varint()
@@ -58,13 +58,17 @@ export class RecordReader {
       const value = this.nullableBytes()
       if (headers[name] === undefined) headers[name] = value
       else if (Object.hasOwn(headers, name)) headers[name] = [headers[name], value].flat()
-      // The name is one that all objects inherit. An assignment to `__proto__` would replace the prototype.
+      // All objects inherit a property of this name. Define it instead of assigning it, because an assignment to
+      // `__proto__` would replace the prototype.
       else headers = { ...headers, [name]: value }
     }
     return headers
   }
 
-  /** Most records have the same names as the one before, and comparing a name is much faster than decoding it. */
+  /**
+   * Reads a header's name. Most records have the same header names as the previous record, and comparing the bytes with
+   * the cached name is much faster than decoding them.
+   */
   private headerName(position: number): string {
     const length = this.varint()
     if (length < 0) return 'null'

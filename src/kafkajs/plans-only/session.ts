@@ -5,7 +5,7 @@ import { now } from '../../timing'
 /** Tells from kafkajs' heartbeats and commits whether a member is still in the generation of its last round. */
 export class Session {
   #stableAt = now()
-  /** When the last request was sent for which the coordinator has renewed the session. */
+  /** When the last heartbeat or commit was sent that has renewed the session at the coordinator. */
   #renewedAt = now()
   #refusal: string | null = null
 
@@ -25,7 +25,10 @@ export class Session {
     return this.#refusal ?? (hasExpired ? 'no heartbeat was acknowledged within sessionTimeout' : null)
   }
 
-  /** Settles as `response` does. A handler that outlasts a round may still commit in the generation before. */
+  /**
+   * Records the outcome of a request, and settles as `response` does. A request of another generation is ignored: a
+   * handler that outlasts a round may still commit in the previous generation.
+   */
   async watch<Response>(kind: 'heartbeat' | 'commit', request: MemberIdentity, response: Promise<Response>) {
     if (request.groupGenerationId !== this.generation) return response
     const sentAt = now()

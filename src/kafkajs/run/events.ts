@@ -20,7 +20,7 @@ type EventName =
   | 'end_batch_process'
   | 'commit_offsets'
 
-/** Emits the instrumentation events and log lines of a kafkajs consumer, with stock kafkajs' payloads and texts. */
+/** Emits the instrumentation events and log lines of a kafkajs consumer, with the payloads and texts of kafkajs. */
 export class Events implements RecordEvents {
   constructor(
     private readonly runner: Runner,
@@ -52,7 +52,7 @@ export class Events implements RecordEvents {
   }
 
   rebalancing(reason: string): void {
-    // In a cooperative group this event follows an ordinary change of partitions, and there is nothing to warn of.
+    // In a cooperative group this event follows an ordinary change of partitions, so it deserves no warning.
     const level = this.group.subscription.isCooperative ? 'debug' : 'warn'
     this.runner.logger[level]('The group is rebalancing, re-joining', { ...this.member, error: reason })
     this.emit('rebalancing', this.member)
@@ -82,7 +82,7 @@ export class Events implements RecordEvents {
     this.emit('fetch_start', { nodeId: String(nodeId) })
   }
 
-  /** Emits FETCH. Its field `numberOfBatches` is always 0, because stock kafkajs 2.2 always reports 0 too. */
+  /** Emits FETCH. Its field `numberOfBatches` is always 0, because kafkajs 2.2 always reports 0 too. */
   fetchEnded(nodeId: number, duration: number): void {
     this.emit('fetch', { numberOfBatches: 0, duration, nodeId: String(nodeId) })
   }

@@ -14,7 +14,7 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
     eachMessage: runner.eachMessage ? payload => runner.eachMessage!(payload) : undefined,
     eachBatch: runner.eachBatch ? payload => runner.eachBatch!(payload) : undefined,
     events,
-    // If `run()` got neither `eachMessage` nor `eachBatch`, stock kafkajs joins the group and commits seeks, but
+    // If `run()` got neither `eachMessage` nor `eachBatch`, plain kafkajs joins the group and commits seeks, but
     // consumes nothing. Treating all partitions as paused has the same effect.
     isPaused: ({ topic, id }) =>
       !(runner.eachMessage || runner.eachBatch) || group.subscriptionState.isPaused(topic, id),
@@ -49,7 +49,7 @@ export function serviceOf(runner: Runner, settings: Settings, modules: Modules, 
       batch.messages = withinOffset(committed).filter(({ isControlRecord }) => !isControlRecord)
       return batch
     },
-    // Raw bytes cannot be joined, as each Fetch response has its own list of aborted transactions.
+    // Batches are joined after decoding, because each Fetch response has its own list of aborted transactions.
     join(batches: readonly KafkaJSBatch[]) {
       const first = batches[0]!
       if (batches.length === 1) return first

@@ -4,27 +4,32 @@ import type { CrashEvent, Runner } from '../internals'
 import type { ModeSteps } from '../patches'
 import type { Run } from './run'
 
-/** kafkajs schedules its restart just after it has emitted CRASH. Throwing this from `emit` keeps it from doing so. */
+/** kafkajs schedules a restart right after it has emitted CRASH. Throwing this error from `emit` prevents that. */
 const noRestart = new Error('The restart is cancelled')
 
 /**
- * A consumer has one run at a time, and its methods always reach that run. kafkajs restarts a crashed consumer without
- * looking at what the service has done since; here that restart is dropped if the service has called `run()`,
- * `handOver()`, `stop()` or `disconnect()`. If `connect()` follows a stop or a disconnect, the restart does take place.
+ * Ensures that a consumer has only one `Run` at a time, and that the consumer's methods always reach that run.
+ *
+ * kafkajs restarts a crashed consumer whatever the application has done since the crash. This class cancels the restart
+ * if the application has called `run()`, `handOver()`, `stop()` or `disconnect()`. The restart does take place if the
+ * application calls `connect()` after `stop()` or `disconnect()`.
  */
 export class RunSupervisor {
   /** The newest run, which may have ended; null before the first. */
   latest: Run | null = null
   /**
    * The crash of the newest run, and how often `stop()` and `disconnect()` were called since. kafkajs itself calls each
-   * once after a crash, so any further call is the service's.
+   * method once after a crash, so any further call comes from the application.
    */
   private crash: { readonly error: unknown; stops: number; disconnects: number } | null = null
   /** True if the consumer has disconnected since the newest run began. */
   private hasDisconnected = false
-  /** True from `handOver()` until the service calls `run()` again. */
+  /** True from `handOver()` until the application calls `run()` again. */
   private hasHandedOver = false
-  /** kafkajs makes one `onCrash` for each call of `run()`, and reuses it in restarts. That tells the two apart. */
+  /**
+   * The `onCrash` functions seen so far. kafkajs creates one for each call of `run()` and reuses it in restarts, so a
+   * known function means a restart.
+   */
   private readonly crashHandlers = new WeakSet<object>()
 
   /** @param logger is the logger of kafkajs' consumer object. */
@@ -38,7 +43,9 @@ export class RunSupervisor {
     return this.latest?.hasEnded ? null : this.latest
   }
 
-  /** Starts the run that `create` makes for `runner`, unless there is a live run, which then serves `runner` too. */
+  /**
+   * Starts a new run with `create`. If a run is still live, the calls on `runner` are redirected to that run instead.
+   */
   start(runner: Runner, create: () => Run): Promise<void> {
     const isRestart = this.crashHandlers.has(runner.onCrash)
     this.crashHandlers.add(runner.onCrash)
@@ -68,7 +75,7 @@ export class RunSupervisor {
     })
   }
 
-  /** Hands the newest run's partitions over. kafkajs' restarts are dropped from now on, as they would take new ones. */
+  /** Hands the newest run's partitions over. From now on restarts are cancelled, as they would get new partitions. */
   handOver(timeoutMs: number): Promise<HandOverResult> | undefined {
     this.hasHandedOver = true
     return this.latest?.handOver(timeoutMs)
@@ -90,7 +97,8 @@ export class RunSupervisor {
 
   private watchStops(): void {
     const info = this.logger.info.bind(this.logger)
-    // After a crash kafkajs has no runner, and this log line is all that its `stop()` does.
+    // After a crash kafkajs has no runner, and its `stop()` only logs this line. So the line is the only sign of a
+    // stop.
     this.logger.info = (message, extra) => {
       if (this.crash && message === 'Stopped') this.crash.stops++
       info(message, extra)
@@ -102,8 +110,9 @@ export class RunSupervisor {
     let delayed: object | undefined
     emitter.emit = (event, payload) => {
       if (event !== 'consumer.crash' || payload === delayed) return emit(event, payload)
-      // `stop()` and `disconnect()` cancel only a restart that is already scheduled. Delaying the event by a microtask
-      // lets its listeners do that.
+      // `stop()` and `disconnect()` can cancel a restart only once it is scheduled, and kafkajs schedules it after
+      // emitting CRASH. Delay the event by a microtask, so that a CRASH listener that stops the consumer cancels the
+      // restart.
       void Promise.resolve().then(() => {
         delayed = payload
         this.latest?.events.emit('crash', payload)

@@ -5,7 +5,10 @@ import type { Reporter } from '../../report/reporter'
 import { Condition, now } from '../../timing'
 import { type Endpoint, type Sender, Socket } from './socket'
 
-/** While borrowing serves the requests, the reconnect back-off grows to a quarter of the time so far, up to this. */
+/**
+ * While requests can borrow another socket, reconnecting is not urgent. The reconnect back-off then grows to a quarter
+ * of the time since the first failure, up to this limit.
+ */
 const maxUnhurriedMs = 30_000
 
 /** The attempts to open a socket that have failed since the last success. Times are by `now()`. */
@@ -22,7 +25,10 @@ export class BrokerSockets {
   /** Notified when a socket has opened, has failed to, or may have become free. */
   readonly changed = new Condition()
   failures: Failures | undefined
-  /** True from a Fetch or a round here until `disconnect()`. Other brokers have only served lookups, as all can. */
+  /**
+   * True from the first Fetch, JoinGroup or SyncGroup to this broker until `disconnect()`. Only then is a spare socket
+   * kept open. Until then the broker has served only short requests, such as Metadata, which any broker can answer.
+   */
   private isNeeded = false
   private readonly sockets = new Set<Socket>()
   private readonly senders = new Set<Sender>()
@@ -37,7 +43,7 @@ export class BrokerSockets {
     return [...this.sockets].filter(({ isOpen }) => isOpen)
   }
 
-  /** Whether no connection, socket or back-off is left, as at an address that its broker has given up. */
+  /** Whether no connection, socket or back-off is left, for example because the broker has moved to another address. */
   get isUnused(): boolean {
     const hasFailedLately = this.failures && now() - this.failures.backoffFrom < maxUnhurriedMs
     return this.senders.size + this.sockets.size === 0 && !hasFailedLately
@@ -48,13 +54,16 @@ export class BrokerSockets {
     this.senders.add(sender)
   }
 
-  /** The open socket on which a request of `sender` should get its response soonest, if any is not blocked. */
+  /** The open socket on which a request of `sender` should get its response soonest; undefined if all are blocked. */
   lenderFor(sender: Sender): Socket | undefined {
     const free = this.open.filter(socket => !socket.isBlockedFor(sender))
     return free.sort((a, b) => Number(b.isSound) - Number(a.isSound) || a.load - b.load)[0]
   }
 
-  /** The ms until the next socket may be opened. Bootstrap brokers have no back-off: each attempt goes to another. */
+  /**
+   * The ms until the next socket may be opened. Bootstrap brokers have no back-off, because each attempt goes to a
+   * different address.
+   */
   backoffLeftMs(isUrgent: boolean): number {
     if (!this.failures || !this.endpoint.address) return 0
     const { since, backoffFrom, backoffMs } = this.failures
@@ -97,7 +106,7 @@ export class BrokerSockets {
       )
   }
 
-  /** Rejects the requests of a connection, on whichever socket they are. */
+  /** Rejects the requests of a connection, on its own socket and on borrowed sockets. */
   abandon(sender: Sender): void {
     this.senders.delete(sender)
     for (const socket of this.sockets) socket.abandon(sender)
@@ -108,13 +117,16 @@ export class BrokerSockets {
     this.isNeeded = true
   }
 
-  /** Gives up the socket that is kept for borrowers. As in stock kafkajs it outlasts `stop()`, for the next `run()`. */
+  /**
+   * Closes the spare socket that is kept for borrowers. As in plain kafkajs, `stop()` alone leaves that socket open for
+   * the next `run()`.
+   */
   disconnect(): void {
     this.isNeeded = false
     this.closeSpare()
   }
 
-  /** A spare socket stays open while it has borrowers, or if it is the last one that they could get. */
+  /** A spare socket stays open while other connections borrow it, or if it is the last socket they could borrow. */
   private mustKeep(socket: Socket): boolean {
     return this.isNeeded && socket.isOpen && (socket.isShared || this.open.length === 1)
   }

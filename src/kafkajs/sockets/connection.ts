@@ -9,14 +9,14 @@ import { closeSilentConnections } from './silent-connections'
 import { type BuildPool, closed, type Socket } from './socket'
 import { WrongBrokerSeries } from './wrong-broker'
 
-/** How long a request waits for its socket to open before it borrows one. Equals kafkajs' `connectionTimeout`. */
+/** How long a request waits for its own socket to open before it borrows one: kafkajs' default `connectionTimeout`. */
 const borrowAfterMs = 1000
-/** How long an `isolated` request waits for its socket to open, while the broker responds on others. */
+/** How long an `isolated` request waits for its own socket to open, if the broker responds on other sockets. */
 const giveUpAfterMs = 5000
 
 /**
- * Makes connections with the kafkajs consumer's own TLS, SASL, timeouts, socket factory and instrumentation events.
- * The last socket to a broker closes at `disconnect()`.
+ * Creates connections that use the kafkajs consumer's own TLS, SASL, timeouts, socket factory and instrumentation
+ * events. The last socket to each broker stays open until `disconnect()`.
  *
  * @param sessionMs returns the consumer's session timeout in ms, or 0 while that is unknown
  */
@@ -43,16 +43,20 @@ export function connectionsOf(
 }
 
 /**
- * A connection has a socket of its own, and opens a new one when that is no longer fit. **A request that cannot open its
- * own socket borrows one that is open to the same broker.** So a consumer outlasts a rotated password or a connection
- * quota, as it does with stock kafkajs, which keeps its sockets.
+ * A connection has its own socket, and opens a new socket when the old one is closed, stale or expired. **If the new
+ * socket cannot be opened, a request borrows the open socket of another connection to the same broker.** So a consumer
+ * keeps working after a password is rotated or a connection quota is reached, as it does with plain kafkajs, which
+ * keeps its sockets open.
  */
 class BrokerConnection implements Connection {
   readonly wrongBroker = new WrongBrokerSeries()
   private own: Socket | undefined
-  /** The socket that replaces `own` once it is open, and no sooner, because it may never be. */
+  /** The socket that is being opened. It replaces `own` only once it is open, because opening may fail. */
   private opening: Socket | undefined
-  /** The last of the requests that wait for a socket or are on a borrowed one. They go one by one, to stay in order. */
+  /**
+   * The last of the requests that wait for a socket or use a borrowed socket. These requests are sent one at a time, so
+   * that they stay in order.
+   */
   private queue: Promise<unknown> | undefined
   private isClosed = false
 
@@ -95,7 +99,8 @@ class BrokerConnection implements Connection {
   }
 
   /**
-   * Returns the socket for a request, or undefined if it has to wait. Throws if there is nothing to wait for.
+   * Returns the socket for a request, or undefined if the request has to wait. Throws if no socket can be opened or
+   * borrowed.
    *
    * @param hasTried whether an attempt to connect to this broker has ended since the request was made
    */
@@ -122,7 +127,10 @@ class BrokerConnection implements Connection {
     return lender
   }
 
-  /** If the broker responds but accepts no new socket, the error is fatal, so that the caller does without. */
+  /**
+   * Makes an `isolated` request wait for the connection's own socket. If the broker responds on other sockets but
+   * accepts no new socket, this throws a fatal error, so that the caller does without the request.
+   */
   private awaitOwn(failure: { error: unknown } | undefined): undefined {
     if (!failure) this.reconnect()
     const { open, failures } = this.sockets

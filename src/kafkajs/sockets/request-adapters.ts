@@ -7,7 +7,10 @@ import type { KafkaJSBroker, ProtocolRequest } from '../internals'
 /** For these requests, kafkajs throws if any partition has an error. `addPartitionErrors` keeps the rest usable. */
 const withPartitionErrors = new Set(['Fetch', 'ListOffsets', 'OffsetCommit', 'OffsetFetch'])
 
-/** Returns a view of one of kafkajs' own brokers, whose Metadata requests create no topic and fail for none. */
+/**
+ * Returns a view of one of kafkajs' own brokers. Its Metadata requests never create a topic, and do not reject if a
+ * topic has an error.
+ */
 export function metadataOn(broker: Broker): Pick<Broker, 'metadata'> | undefined {
   const { connectionPool: pool } = broker as KafkaJSBroker
   if (!pool) return undefined
@@ -30,8 +33,8 @@ export function adapt(protocol: ProtocolRequest): ProtocolRequest {
 }
 
 /**
- * Sets `error` on each partition of the response that has an error code. To get the same error object as stock kafkajs,
- * it calls kafkajs' `parse` on a response with only that partition, and catches what that throws.
+ * Sets `error` on each partition of the response that has an error code. To get the same error object as plain kafkajs,
+ * it calls kafkajs' `parse` on a response with only that partition, and catches what `parse` throws.
  */
 async function addPartitionErrors(data: unknown, { parse }: ProtocolRequest['response']): Promise<unknown> {
   const response = data as PartitionResults<{ errorCode: number }>

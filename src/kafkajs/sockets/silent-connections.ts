@@ -25,14 +25,16 @@ class LearnedTimeouts {
     return Math.max(0, ...[...this.byApi.values()].map(({ ms, expiresAt }) => (time < expiresAt ? ms : 0)))
   }
 
-  /** Doubles the timeout. It is not known whether the broker was slow or the connection dead, so that is a guess. */
+  /**
+   * Doubles the timeout. That is a guess, because it is not known whether the broker was slow or the connection dead.
+   */
   timedOut(apiName: string, afterMs: number): void {
     this.byApi.set(apiName, { ms: 2 * afterMs, expiresAt: now() + rememberMs, isGuess: true })
   }
 
   /**
-   * Sets the timeout to twice the time of a slow response. A quick response replaces only a guess, because a broker may
-   * be slow for only some of its requests.
+   * Sets the timeout to twice the time of a slow response. A quick response lowers the timeout only if the timeout was
+   * a guess, because a broker may be slow for only some requests.
    */
   responded(apiName: string, afterMs: number, usualMs: number): void {
     if (2 * afterMs > usualMs || this.byApi.get(apiName)?.isGuess)
@@ -42,9 +44,9 @@ class LearnedTimeouts {
 
 /**
  * Works around a bug of kafkajs: a connection that has died without being closed counts as open for ever, so one
- * request after another waits on it for the whole `requestTimeout`. This workaround closes a connection if a response is a
- * few seconds overdue and no bytes arrive. The next request then opens a new socket. It is only for this package's own
- * connections, whose requests are retried.
+ * request after another waits on it for the whole `requestTimeout`. This workaround closes a connection if a response
+ * is a few seconds overdue and no bytes arrive. The next request then opens a new socket. It is used only for this
+ * package's own connections, whose requests are retried.
  */
 export function closeSilentConnections(
   sessionMs: () => number,
@@ -58,13 +60,16 @@ export function closeSilentConnections(
   }
 
   return connection => {
-    // A timeout that has just expired still applies to the requests that were sent before.
+    // Forget a broker's timeouts only well after they have expired, because they still apply to requests sent earlier.
     for (const [broker, timeouts] of byBroker) if (timeouts.longestAt(now() - rememberMs) === 0) byBroker.delete(broker)
     /** Oldest first. A broker responds in the order of the requests, so only the oldest request is timed. */
     const inFlight: ProtocolRequest[] = []
     let timer: NodeJS.Timeout | undefined
     let oldestSince = 0
-    /** From when `timer` is very late, and when it last was. The time of a response then says nothing of the broker. */
+    /**
+     * If `timer` fires after `lateAt`, this process was blocked or suspended. `blockedAt` is when that was last seen.
+     * The duration of a request then says nothing about the broker's speed.
+     */
     let lateAt = Number.POSITIVE_INFINITY
     let blockedAt = Number.NEGATIVE_INFINITY
     const learned = () => learnedOf(connection.broker)

@@ -1,15 +1,17 @@
 import { now } from '../../timing'
 
 /**
- * A series of responses which say that their requests belong to another broker. Each request was sent after a new
- * lookup. So if the series lasts, the broker's name may have led to the wrong host when the socket was opened.
+ * Tracks a series of responses such as NOT_COORDINATOR or NOT_LEADER_OR_FOLLOWER, which say that the request went to
+ * the wrong broker. The right broker is looked up again after each such response. So if the series goes on, the
+ * broker's host name may have resolved to another broker's address when the socket was opened.
  */
 export class WrongBrokerSeries {
   private series = { count: 0, since: 0, dueAt: 0, lastAt: Number.NEGATIVE_INFINITY }
 
   /**
-   * Counts such a response, and returns whether to replace the socket: after four of them in over 2 s, and then ever
-   * more rarely, because a broker that is still creating its partitions responds in the same way.
+   * Counts such a response, and returns whether to replace the socket. That is first the case after four responses and
+   * 2 s, and then at growing intervals, because a broker that is still creating its partitions responds in the same
+   * way.
    */
   isLasting(): boolean {
     const at = now()

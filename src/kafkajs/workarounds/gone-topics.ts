@@ -8,7 +8,7 @@ import type { Steps } from '../steps'
  * errors are ignored, except that `subscribe()` still fails if a topic that it names has an error.
  */
 export function tolerateGoneTopics(): Steps<KafkaJSCluster & Pick<KafkaJSConnection, 'send'>> {
-  /** The topics of each call in progress. Two calls may name the same topic. */
+  /** The topics of each `subscribe()` in progress. Two calls may name the same topic. */
   const subscribing = new Set<readonly string[]>()
   const isUsable = ({ topicMetadata }: MetadataResponse) =>
     topicMetadata.every(

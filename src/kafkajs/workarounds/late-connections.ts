@@ -4,7 +4,7 @@ import type { Steps } from '../steps'
 /**
  * Works around a bug of kafkajs. If the consumer disconnects during a call to the cluster, that call retries and opens
  * a new connection, so the process cannot exit. These steps cut the retries short, and close the connections when the
- * last call ends. They do neither if the service has called `connect()` again meanwhile.
+ * last call ends. They do neither if the application has called `connect()` again meanwhile.
  */
 export function closeLateConnections({
   brokerPool,
@@ -21,8 +21,10 @@ export function closeLateConnections({
   const forgotten = new Set<KafkaJSBroker>()
 
   /**
-   * Makes a call that can open a connection. With `failsIfLate`, it rejects if the consumer disconnects meanwhile. With
-   * `isContinued`, kafkajs follows its success with another call, which would open the connections again.
+   * Runs a call that can open a connection. The call is late if the consumer disconnects while it runs.
+   * - `failsIfLate` makes a late call reject.
+   * - `isContinued` says that kafkajs makes another call if this call succeeds. The connections are then not closed
+   *   yet, because the next call would open them again.
    */
   async function track<Result>(
     call: () => Promise<Result>,
@@ -34,7 +36,7 @@ export function closeLateConnections({
     callsInProgress--
     const isLate = isDisconnected && disconnects > before
     hasLateCallEnded ||= isLate
-    // Calls share their connections, so closing those any sooner would fail another call.
+    // All calls share the connections, so they are closed only after the last call. Otherwise another call would fail.
     const isLast = callsInProgress === 0 && !(isContinued && outcome.status === 'fulfilled')
     if (isLast) await cleanUp()
     if (isLate && failsIfLate) throw disconnected()
@@ -57,7 +59,8 @@ export function closeLateConnections({
       disconnectAgain = disconnect
       if (callsInProgress > 0) for (const broker of Object.values(brokerPool.brokers)) forgotten.add(broker)
       const closed = disconnect()
-      // A `connect()` that waited for a finished `disconnect()` would be overtaken by the `subscribe()` after it.
+      // Clear `closing` when the disconnect has ended. Otherwise a later `connect()` would still wait a microtask for
+      // it, and the `subscribe()` that follows would run first.
       const end = () => {
         if (closing === ended) closing = undefined
       }
@@ -77,8 +80,9 @@ export function closeLateConnections({
     retrier: (retry, attempt) =>
       retry((bail, count, ms) =>
         attempt(bail, count, ms).catch(error => {
-          // One retry is left, as the first attempt may have failed only because `disconnect()` closed its socket. The
-          // service may still want it: an unawaited `disconnect()` gets here after a `connect()` that follows it.
+          // Allow one retry, because the first attempt may have failed only because `disconnect()` closed its socket.
+          // The application may still want the result: if it calls `connect()` without awaiting `disconnect()`, the
+          // disconnect reaches the cluster after that `connect()`.
           throw isDisconnected && callsInProgress > 0 && count > 0 ? disconnected() : error
         }),
       ),

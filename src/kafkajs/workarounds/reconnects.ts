@@ -21,7 +21,8 @@ export function resetOnReconnect(connection: KafkaJSConnection): Steps<KafkaJSCo
     end() {},
     unref() {},
     write() {
-      // This is kafkajs' own error for a closed socket. If SASL wraps it, only its text is left for `kindOf`.
+      // This is the text of kafkajs' own error for a closed socket. If SASL wraps the error, `kindOf` sees only the
+      // text.
       connection.rejectRequests(connectionClosed('Closed connection'))
     },
   }

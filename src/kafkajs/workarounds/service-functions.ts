@@ -5,20 +5,24 @@ import { now, timers } from '../../timing'
 import type { KafkaJSConnection } from '../internals'
 import type { Step } from '../steps'
 
-/** How long a function of the service may take, unless it took long before. Equals kafkajs' `authenticationTimeout`. */
+/** The minimum time limit for a function of the application. It equals kafkajs' default `authenticationTimeout`. */
 const usualLimitMs = 10_000
-/** kafkajs' errors for a function that has failed or returned nothing. Its other errors are about the broker. */
+/** Matches kafkajs' errors for a function that has failed or returned nothing. Its other errors concern the broker. */
 const aboutTheService = /^Failed to connect: |Invalid OAuth bearer token/
 
 type Name = 'brokers' | 'socketFactory' | 'sasl'
 
 /**
- * Works around a bug of kafkajs: a consumer ends for good, or waits for ever, if a function that the service has given
- * to `new Kafka()` throws, returns nothing or hangs. While the consumer runs, that is logged and counts as a connection
- * error, which is retried. Before `run()` nothing changes, so that a wrong configuration still fails `connect()`.
+ * Works around a bug of kafkajs: a consumer ends for good, or waits for ever, if a function that the application has
+ * passed to `new Kafka()` (`brokers`, `socketFactory` or a SASL provider) throws, returns nothing or hangs. While the
+ * consumer runs, such a failure is logged and treated as a connection error, which is retried. Before `run()` nothing
+ * changes, so that a wrong configuration still fails `connect()`.
  */
 export class ServiceFunctions {
-  /** Twice the time that the last call took, even if it was given up, so that a slow function succeeds in the end. */
+  /**
+   * The time limit for each function's next call: twice the time that its last call took, even if that call had timed
+   * out. So a function that is always slow succeeds in the end.
+   */
   private readonly limitsMs = { brokers: 0, socketFactory: 0, sasl: 0 }
   /** The functions whose failure has been logged, and that have not succeeded since. */
   private readonly failing = new Set<Name>()
@@ -36,7 +40,7 @@ export class ServiceFunctions {
     try {
       const result = await new Promise<Result>((resolve, reject) => {
         const giveUp = () => this.isRunning() && reject(new Error(`no result after ${Math.round(limitMs / 1000)} s`))
-        // A socket has kafkajs' `connectionTimeout`.
+        // `socketFactory` needs no timer, because kafkajs' `connectionTimeout` already limits it.
         if (name !== 'socketFactory') timer = timers.setTimeout(giveUp, limitMs).unref()
         void call()
           .then(resolve, reject)
@@ -49,7 +53,7 @@ export class ServiceFunctions {
       const { name: errorName, message } = Object(error)
       if (!this.isRunning() || (/^KafkaJS/.test(errorName) && !aboutTheService.test(message))) throw error
       const text = `The function for the kafkajs option "${name}" has failed (${describeError(error)})`
-      // A call that a later one has overtaken belongs to an outage that is over.
+      // If a later call has succeeded, this failure belongs to an outage that is over, and is not logged.
       if (!this.failing.has(name) && startedAt >= this.succeededAt[name]) {
         this.reporter.warn('cannot-connect', { option: name }, `${text}; retrying`)
         this.failing.add(name)
@@ -65,8 +69,9 @@ export class ServiceFunctions {
   guardSasl(connection: Pick<KafkaJSConnection, 'sasl'>): void {
     const { sasl } = connection
     if (!sasl) return
-    // The application may change the password in its `sasl` object later, so it is proxied instead of copied. kafkajs
-    // also writes its built-in provider to `connection.sasl`. That goes to `written`, as the object may be frozen.
+    // The application may change the password in its `sasl` object later, so the object is proxied instead of copied.
+    // kafkajs also writes its built-in provider to `connection.sasl`. That write goes to `written`, because the
+    // application's object may be frozen.
     const written: typeof sasl = {}
     const provider = () => written.authenticationProvider ?? sasl.authenticationProvider
     const guarded = (place: unknown) => ({
