@@ -264,10 +264,14 @@ export default {
     sim.check('longestGapMs', Math.max(...gaps), below(50))
   },
 
-  'partitions that take turns in long batches are all handled and committed meanwhile': async testbed => {
-    const sim = testbed({ partitions: 2, records: 300, difference: 'turns' })
-    await sim.start({ eachMessage: () => sleep(50) })
-    await sleep(5000)
-    sim.check('leastCommitted', Math.min(...sim.committed), (ours: number) => ours > 20)
+  'partitions that take turns are all committed once as many records as a batch has are handled': async testbed => {
+    const batchSize = 300
+    const sim = testbed({ partitions: 2, records: batchSize, difference: 'turns' })
+    let handled = 0
+    await sim.start({ eachMessage: () => sleep(50).then(() => handled++) })
+    await sim.until(() => handled >= batchSize - 10)
+    sim.check('isCommittedEarly', Math.max(...sim.committed) > 0, false)
+    await sim.until(() => handled >= batchSize + 10)
+    sim.check('leastCommitted', Math.min(...sim.committed), (ours: number) => ours > batchSize / 3)
   },
 } satisfies Scripts

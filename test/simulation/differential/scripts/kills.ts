@@ -1,0 +1,142 @@
+// What a SIGKILL would repeat and lose, on average over a run. That depends on how often offsets are committed.
+import { rebalanceEvents } from '../../driver/events'
+import type { RunOptions, Service } from '../../driver/service'
+import { atLeast, atMost, range, sleep, sum } from '../helpers'
+import type { Script, Scripts } from '../script'
+import type { Testbed } from '../testbed'
+
+interface Load {
+  partitions: number
+  /** How many records of a partition one Fetch response has. */
+  batchSize: number
+  /** How many such batches each partition has. */
+  batches?: number
+  /** The mean time of a handler call. */
+  handlerMs: number
+  /** Whether the handler calls end together, as when they share a write. Otherwise each varies by half of its time. */
+  isInStep?: true
+  /** How long the coordinator takes for a commit. */
+  commitMs?: number
+  run?: RunOptions
+  /** If set, the handler only buffers its records. They are written every so many ms, or when the buffer is full. */
+  flush?: number | 'when full'
+  /** For how long the run is observed. */
+  ms?: number
+}
+
+const fullBuffer = 70
+const writeMs = 50
+/** A prime number, so that the samples do not keep step with the handlers or the flushes. */
+const sampleEveryMs = 37
+
+/** Delays the response to each commit. As in Kafka, the connection's later responses wait behind that response. */
+function slowCommits(sim: Testbed, service: Service, ms: number) {
+  const slowed = new WeakSet<object>()
+  service.onRequest = (_, link) => {
+    if (slowed.has(link)) return
+    slowed.add(link)
+    const respond = link.respond.bind(link)
+    let freeAt = 0
+    link.respond = bytes => {
+      freeAt = Math.max(freeAt + 0.001, sim.now) + (link.lastRequest === 'OffsetCommit' ? ms : 0)
+      sim.clock.at(freeAt, null, link.id, () => respond(bytes))
+    }
+  }
+}
+
+/** Works on a backlog, and keeps comparing what is written with what is committed, as a kill would leave them. */
+async function measure(testbed: Parameters<Script>[0], load: Load) {
+  const { partitions, batchSize, batches = 1, handlerMs, isInStep, commitMs, run, flush, ms = 20_000 } = load
+  const sim = testbed({ partitions, latency: 1 })
+  sim.fill(batchSize, { batches, size: 200 })
+  const service = sim.service({ maxBytesPerPartition: 300 * batchSize }, rebalanceEvents)
+  if (commitMs) slowCommits(sim, service, commitMs)
+  const handled = range(partitions).map(() => 0)
+  let written = flush ? [...handled] : handled
+  let flushed = 0
+  const write = async () => {
+    const upTo = [...handled]
+    flushed = sum(upTo)
+    await sleep(writeMs)
+    written = upTo
+  }
+  const timer = typeof flush === 'number' ? setInterval(write, flush) : undefined
+  await service.start({
+    ...run,
+    async eachMessage({ partition, message }) {
+      await sleep(isInStep ? handlerMs - (sim.now % handlerMs) + 1 : handlerMs * (0.5 + Math.random()))
+      handled[partition] = Number(message.offset) + 1
+      if (flush === 'when full' && sum(handled) - flushed >= fullBuffer) await write()
+    },
+  })
+  await sim.until(() => sum(handled) > 0)
+  const repeated: number[] = []
+  const lost: number[] = []
+  const startedAt = sim.now
+  while (sim.now < startedAt + ms && sum(handled) < sim.sent) {
+    const uncommitted = written.map((offset, id) => offset - Math.max(0, sim.committed[id]!))
+    repeated.push(sum(uncommitted.map(count => Math.max(0, count))))
+    lost.push(sum(uncommitted.map(count => Math.max(0, -count))))
+    await sleep(sampleEveryMs)
+  }
+  clearInterval(timer)
+  const perSecond = (1000 * sum(handled)) / (sim.now - startedAt)
+  return { sim, repeated: mean(repeated), lost: mean(lost), perSecond: Math.round(10 * perSecond) / 10 }
+}
+
+const mean = (list: number[]) => Math.round((10 * sum(list)) / list.length) / 10
+
+const repeats =
+  (load: Load, timesStock = 1.2): Script =>
+  async testbed => {
+    const { sim, repeated, perSecond } = await measure(testbed, load)
+    sim.check('perSecond', perSecond, atLeast(0.9))
+    sim.check('repeated', repeated, atMost(timesStock, 2))
+    sim.expect({ crashes: 0 })
+  }
+
+const loses =
+  (load: Load, timesStock = 1.5): Script =>
+  async testbed => {
+    const { sim, lost } = await measure(testbed, load)
+    sim.check('lost', lost, atMost(timesStock, 1))
+  }
+
+const short = { partitions: 6, batchSize: 30, batches: 14, handlerMs: 10 }
+const long = { partitions: 6, batchSize: 500, batches: 2, handlerMs: 10, ms: 32_000 }
+const workers = (partitionsConsumedConcurrently: number) => ({ run: { partitionsConsumedConcurrently } })
+
+export default {
+  'a kill repeats no more records than with stock, in batches of 0.3 s': repeats(short),
+  'a kill repeats no more records than with stock, in batches of 5 s': repeats(long),
+  'a kill repeats no more records than with stock, with autoCommitInterval': repeats({
+    ...short,
+    run: { autoCommitInterval: 5000 },
+  }),
+  'a kill repeats no more records than with stock, with six workers and slow commits': repeats({
+    partitions: 12,
+    batchSize: 100,
+    handlerMs: 50,
+    isInStep: true,
+    commitMs: 200,
+    ...workers(6),
+  }),
+  'a kill loses no more buffered records than with stock, if they are flushed each second': loses({
+    ...long,
+    flush: 1000,
+  }),
+  'a kill loses no more buffered records than with stock, if a full buffer is flushed': loses({
+    ...long,
+    flush: 'when full',
+  }),
+
+  // These two are documented differences.
+  'a kill loses up to three times as many buffered records as with stock, with three workers': loses(
+    { partitions: 12, batchSize: 200, handlerMs: 30, flush: 1000, ...workers(3) },
+    3,
+  ),
+  'a kill repeats about twice as many records as with stock, if a commit takes 400 ms': repeats(
+    { partitions: 2, batchSize: 25, batches: 20, handlerMs: 20, commitMs: 400 },
+    2.5,
+  ),
+} satisfies Scripts
