@@ -25,6 +25,14 @@ test('a second seek to the end of the log gets a lookup of its own, once the fir
   expect(cursor.lookupEnded(cursor.lookupSent(1))).toBe('current')
 })
 
+test('when the leader changes and then changes back, only the response to the latest lookup counts', () => {
+  const { cursor } = fakeRun().a
+  cursor.sought('latest')
+  const [first, second, third] = [cursor.lookupSent(1), cursor.lookupSent(2), cursor.lookupSent(1)]
+  expect([cursor.lookupEnded(first), cursor.lookupEnded(second)]).toEqual(['overtaken', 'overtaken'])
+  expect([cursor.isAsking(1), cursor.lookupEnded(third)]).toEqual([true, 'current'])
+})
+
 test('a record that is resolved during a validation moves the position, and does not overtake the lookup', () => {
   const { cursor } = fakeRun().a
   cursor.logMayHaveChanged()

@@ -47,8 +47,8 @@ export interface SentLookup {
 export class Cursor {
   private state: FetchState = { name: 'initializing', lookup: 'committed' }
   private records: FetchBuffer
-  /** Who has got the latest lookup, until that has ended. */
-  private asked: LookupTarget | null = null
+  /** The lookup that was sent last, until it has ended. */
+  private inFlight: SentLookup | null = null
 
   constructor(
     private readonly partition: Partition,
@@ -124,20 +124,20 @@ export class Cursor {
 
   /** Whether `target` has yet to answer a lookup, even an overtaken one. It gets no other until then. */
   isAsking(target: LookupTarget): boolean {
-    return this.asked === target
+    return this.inFlight?.target === target
   }
 
   /** The lookup has been sent. One that is still in flight to another target, such as a former leader, is given up. */
   lookupSent(target: LookupTarget): SentLookup {
-    this.asked = target
-    return { target, state: this.state }
+    this.inFlight = { target, state: this.state }
+    return this.inFlight
   }
 
   /** A lookup has been answered or has failed. Only the outcome of a `current` one may be used. */
-  lookupEnded({ target, state }: SentLookup): 'current' | 'overtaken' {
-    if (this.asked !== target) return 'overtaken'
-    this.asked = null
-    return state === this.state ? 'current' : 'overtaken'
+  lookupEnded(sent: SentLookup): 'current' | 'overtaken' {
+    if (sent !== this.inFlight) return 'overtaken'
+    this.inFlight = null
+    return sent.state === this.state ? 'current' : 'overtaken'
   }
 
   // ---- Initializing and reset. `Starts` chooses the offsets.
