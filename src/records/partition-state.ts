@@ -34,6 +34,11 @@ export class PartitionState {
    */
   awaitsCommit = false
   /**
+   * True if the partition is neither fetched, handled nor committed, because it was assigned at a time when a kafkajs
+   * consumer would have stopped already. `Seeks` sets this flag, and says why.
+   */
+  isHeldBack = false
+  /**
    * True if `eachBatch` left some records of its last batch unresolved. Those are refetched, which discards the whole
    * buffer. The handler will probably do the same next time, so the partition is not prefetched meanwhile.
    */

@@ -43,7 +43,7 @@ const applied = ({ seeks, a }: FakeRun) => seeks.update(a)
 const handled = ({ a }: FakeRun) => a.lastTurn++
 const dropped = ({ seeks, a }: FakeRun) => seeks.drop(a)
 const removed = ({ run }: FakeRun) => run.partitions.clear()
-const roundEnded = ({ seeks }: FakeRun) => seeks.roundEnded()
+const roundEnded = ({ seeks }: FakeRun) => seeks.roundEnded([])
 
 test.each<[string, ((fake: FakeRun) => unknown)[], number]>([
   ['is repeated if it was pending', [dropped], 3],
@@ -60,7 +60,21 @@ test.each<[string, ((fake: FakeRun) => unknown)[], number]>([
   fake.seeks.request('t-0', 3n)
   for (const step of steps) step(fake)
   const again = fake.assign(0)
-  fake.seeks.roundEnded()
+  fake.seeks.roundEnded([])
   fake.seeks.update(again)
   expect([again.cursor.position, again.cursor.lookup, fake.seeks.has(again)]).toEqual([BigInt(position), null, false])
+})
+
+test('a partition that is gained in a hand-over is held back for a seek that was pending, until the next seek', () => {
+  const { seeks, membership, assign, sentCommits } = fakeRun()
+  Object.assign(membership, { handOver: 'leaving' })
+  seeks.request('t-2', 3n)
+  const [sought, other] = [assign(2), assign(3)]
+  seeks.roundEnded([sought.partition, other.partition])
+  seeks.update(sought)
+  seeks.releasing(sought)
+  expect([sought.isHeldBack, other.isHeldBack, sentCommits()]).toEqual([true, false, []])
+  seeks.request('t-2', 4n)
+  seeks.update(sought)
+  expect([sought.isHeldBack, sentCommits()]).toEqual([false, ['2@4']])
 })

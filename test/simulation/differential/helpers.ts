@@ -1,7 +1,7 @@
 // Helpers for the tests in scripts/. This file must not import runtime/clock.ts: the main process of simulate.ts
 // imports the scripts to list their names, and would lose its real timers.
 import type { EachMessagePayload } from 'kafkajs'
-import type { EachBatch } from '../driver/service'
+import type { EachBatch, Service } from '../driver/service'
 
 export const topic = 'orders'
 export const range = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i)
@@ -35,6 +35,16 @@ export async function joinsInTraffic(sim: { stream(ms: number): () => void }, st
   const end = sim.stream(20)
   for (const _ of range(3)) await start().then(() => sleep(2300))
   end()
+}
+
+/** Stops the pods as the README's example does, `apartMs` apart. Only those with a `version` hand over. */
+export function stopAll(pods: readonly Service[], apartMs: number): Promise<unknown> {
+  const stop = async (pod: Service, index: number) => {
+    await sleep(index * apartMs)
+    await pod.assignor?.handOver()
+    await pod.consumer.disconnect()
+  }
+  return Promise.all(pods.map(stop))
 }
 
 /** Consumer options with short timeouts. By default, stock kafkajs takes seconds to notice a rebalance or a seek. */
