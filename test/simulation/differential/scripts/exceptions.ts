@@ -1,4 +1,5 @@
 // No exception of the package, or of the service's logger, ends the process. An unhandled one fails any script.
+import type { KafkaConfig } from 'kafkajs'
 import type { ServiceOptions } from '../../driver/service'
 import { below, fail, quick, sasl, sleep } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
@@ -23,6 +24,23 @@ const loggerThrowsInRebalance: Script = async testbed => {
   await sleep(20_000)
   sim.check('hasThrown', joinsLogged >= 2, true)
   sim.expect({ unhandled: 0, crashes: below(1), members: 2 })
+}
+
+/** kafkajs' default logger calls JSON.stringify, which throws for a circular error, such as one of an HTTP client. */
+const handlerThrowsCircularError: Script = async testbed => {
+  const sim = testbed({ records: 5 })
+  const lines: string[] = []
+  const logCreator: KafkaConfig['logCreator'] = () => entry => void lines.push(JSON.stringify(entry.log))
+  let failures = 0
+  await sim.service({ client: { logCreator } }).start({
+    eachMessage() {
+      const error = new Error('the database is down')
+      if (failures++ < 3) throw Object.assign(error, { request: { error } })
+    },
+  })
+  await sleep(30_000)
+  sim.check('linesWithItsMessage', lines.filter(line => line.includes('the database is down')).length, ours => ours > 0)
+  sim.check('unhandled', sim.unhandled, ours => ours === 0)
 }
 
 /** From the start on, the logger throws at every line: in a rebalance, an outage, a crash, its restart and the stop. */
@@ -145,6 +163,7 @@ const bugInCrashOfKafkaJS = (method: string) =>
 
 export default {
   'exception: a logger that throws once in a rebalance does no harm': loggerThrowsInRebalance,
+  "exception: a handler's circular error is logged": handlerThrowsCircularError,
   'exception: a logger that keeps throwing does no harm': withoutStock(loggerKeepsThrowing),
   'exception: a topic named constructor causes a CRASH, not the end of the process': topicNamedConstructor,
   'exception: a bug in an offset lookup is a CRASH': bugIn('Cluster.leaderOf'),
