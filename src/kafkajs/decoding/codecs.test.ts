@@ -35,6 +35,12 @@ test('all partitions together inflate on the main thread for one budget in each 
   expect(decompress(zipped)).toEqual(records)
 })
 
+test("a handler can transfer a value of a small batch to a worker, because it is outside Node's buffer pool", async () => {
+  const [first, second] = [decompress(zipped) as Buffer, decompress(zipped) as Buffer]
+  structuredClone(first, { transfer: [first.buffer as ArrayBuffer] })
+  expect([first.length, second]).toEqual([0, records])
+})
+
 test('a small batch that inflates hugely goes to the thread pool, even if it ends with a small size', async () => {
   const size = 2 * maxInflatedBytes
   const huge = gzipSync(Buffer.alloc(size))

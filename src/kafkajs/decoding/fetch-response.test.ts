@@ -59,3 +59,21 @@ test('the next offset comes from the header of the last complete batch, even one
 test('batches after a change of the message format are left for the next Fetch', async () => {
   expect(partitionOf(legacyMessage(), await emptied(8))).toMatchObject({ nextOffset: 8n })
 })
+
+/** Node does not let a handler transfer the memory of a pooled buffer to a worker. */
+function isTransferable({ buffer }: Buffer): boolean {
+  try {
+    structuredClone(buffer, { transfer: [buffer as ArrayBuffer] })
+  } catch {}
+  return buffer.byteLength === 0
+}
+
+test("a partition's records can be transferred to a worker exactly if kafkajs' response can", () => {
+  const small = response(11, legacyMessage())
+  for (let size = (Buffer.poolSize >>> 1) - 4; size < (Buffer.poolSize >>> 1) + 4; size++) {
+    // kafkajs joins what it has read from the socket. The response follows its size and its correlation id.
+    const received = Buffer.concat([Buffer.alloc(8), small], size)
+    const { records } = readFetchResponse(received.subarray(8), 11).responses[0]!.partitions[0]!
+    expect([size, isTransferable(records)]).toEqual([size, isTransferable(received)])
+  }
+})

@@ -7,6 +7,8 @@ const bodyAt = 12
 const leaderEpochAt = 12
 const magicAt = 16
 const lastOffsetDeltaAt = 23
+/** The size and the correlation id, which precede a response's body. */
+const responseHeaderBytes = 8
 const noRecords = { records: Buffer.alloc(0), nextOffset: -1n, firstEpoch: -1, lastEpoch: -1 }
 
 /**
@@ -16,6 +18,10 @@ const noRecords = { records: Buffer.alloc(0), nextOffset: -1n, firstEpoch: -1, l
  */
 export function readFetchResponse(bytes: Buffer, version: number) {
   const { skip, int16, int32, int64, slice, string, array } = fieldsOf(bytes)
+  // A handler cannot transfer a value to a worker if that lies in Node's shared buffer pool. kafkajs' values lie there
+  // only if the whole response is small, so the copy of a partition's records must not depend on its own size.
+  const isPooled = responseHeaderBytes + bytes.length < Buffer.poolSize >>> 1
+  const allocate = isPooled ? Buffer.allocUnsafe : Buffer.allocUnsafeSlow
 
   // The properties are in the order of the fields in the response.
   const readPartition = (): FetchedPartition & { errorCode: number; logStartOffset: bigint } => ({
@@ -27,7 +33,7 @@ export function readFetchResponse(bytes: Buffer, version: number) {
     abortedTransactions:
       version >= 4 ? array(() => ({ producerId: String(int64()), firstOffset: String(int64()) })) : [],
     preferredReadReplica: version >= 11 ? int32() : -1,
-    ...wholeBatches(slice(int32())),
+    ...wholeBatches(slice(int32()), allocate),
   })
 
   const throttleTime = version >= 1 ? int32() : 0
@@ -50,7 +56,10 @@ function toJSON(this: { responses: unknown }): unknown {
  * broker has cut off at the size limit, and at a batch in another message format than the first, because kafkajs
  * decodes only one format at a time. The next Fetch gets the batches that are left out.
  */
-function wholeBatches(bytes: Buffer): Pick<FetchedPartition, keyof typeof noRecords> {
+function wholeBatches(
+  bytes: Buffer,
+  allocate: (size: number) => Buffer,
+): Pick<FetchedPartition, keyof typeof noRecords> {
   let last = -1
   let end = 0
   while (end + magicAt < bytes.length && bytes[end + magicAt] === bytes[magicAt]) {
@@ -62,9 +71,11 @@ function wholeBatches(bytes: Buffer): Pick<FetchedPartition, keyof typeof noReco
   if (last < 0) return noRecords
   const isLegacy = bytes[magicAt]! < 2
   const delta = isLegacy ? 0 : bytes.readInt32BE(last + lastOffsetDeltaAt)
+  // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
+  const records = allocate(end)
+  bytes.copy(records, 0, 0, end)
   return {
-    // The bytes are copied, as a subarray would keep the whole response alive until its slowest partition is handled.
-    records: Buffer.from(bytes.subarray(0, end)),
+    records,
     nextOffset: bytes.readBigInt64BE(last) + BigInt(delta) + 1n,
     firstEpoch: isLegacy ? -1 : bytes.readInt32BE(leaderEpochAt),
     lastEpoch: isLegacy ? -1 : bytes.readInt32BE(last + leaderEpochAt),
