@@ -124,6 +124,20 @@ test('a leaving member announces itself, and reports what is left when its time 
   expect(membership.handOver).toBeNull()
 })
 
+test.each<['onWarmUp' | 'onPartitionsRevoked', (member: ReturnType<typeof running>) => unknown]>([
+  ['onWarmUp', ({ round }) => round({ leaving: true, hasSuccessor: true })],
+  ['onPartitionsRevoked', ({ partitions }) => partitions.revokeAll()],
+])('the warning after a timeout names %s only to a service that has this callback', async (callback, happen) => {
+  for (const hasCallback of [true, false]) {
+    const member = running(hasCallback ? { [callback]() {} } : {})
+    const leaving = member.handOver.leave(500)
+    happen(member)
+    await timed(leaving)
+    expect(member.lines.at(-1)).toMatchObject({ fields: { event: 'hand-over-timeout' } })
+    expect(member.lines.at(-1)!.message.includes(callback)).toBe(hasCallback)
+  }
+})
+
 test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => unknown]>([
   ['complete', ({ release, round }) => [release(), round({ leaving: true }), release(), round({ leaving: true })]],
   ['unsupported-leader', ({ round }) => round({})],

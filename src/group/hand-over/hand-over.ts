@@ -81,7 +81,10 @@ export class HandOver {
 
   constructor(
     private readonly membership: Membership,
-    private readonly group: Pick<Group, 'coordinator' | 'partitions' | 'subscription' | 'reporter' | 'inBackground'>,
+    private readonly group: Pick<
+      Group,
+      'coordinator' | 'partitions' | 'subscription' | 'callbacks' | 'reporter' | 'inBackground'
+    >,
     private readonly keepsFailing: () => boolean,
   ) {
     this.isNew = !group.subscription.last?.partitions.length
@@ -203,10 +206,13 @@ export class HandOver {
   private causeOfTimeout({ remaining, hasSuccessor }: Departure): string {
     const partitions = counted(remaining.length, 'partition')
     const raise = 'raise the timeoutMs of handOver() and the grace period for a stop'
+    if (hasSuccessor && this.membership.options.onWarmUp)
+      return `The successor is still warming up, and gets ${partitions} before it is ready. Start it earlier, make onWarmUp faster, or ${raise}`
     if (hasSuccessor)
-      return `The successor is still warming up, and gets ${partitions} before it is ready. Make onWarmUp faster, or ${raise}`
+      return `The successor has joined too late, or has not yet reported that it is ready for ${partitions}. Start it earlier, or ${raise}`
+    const callback = this.group.callbacks.hasOnPartitionsRevoked ? ', onPartitionsRevoked' : ''
     if (this.group.partitions.assigned.length === 0)
-      return `The successor is ready, but a handler call, a commit, onPartitionsRevoked or the last round has not ended. If that is usual, ${raise}`
+      return `The successor is ready, but a handler call, a commit${callback} or the last rebalance has not ended. If that is usual, ${raise}`
     return `No successor has taken ${partitions}. That is expected when the group shrinks, or the new version has dropped their topic. In a deploy, the old and the new members need different values of the option "version". If they have those, start the new member before the old one stops, or ${raise}`
   }
 
