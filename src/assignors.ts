@@ -24,10 +24,16 @@ export interface Assignor {
   /** The status of the newest consumer that uses this assigner, for health probes (docs/monitoring.md). */
   status(): ConsumerStatus
   /**
-   * Call this at SIGTERM and SIGINT, before `consumer.disconnect()`. The consumer goes on until successors have taken
-   * all its partitions, for at most `timeoutMs`, and gets no more. Without a `version` it returns at once. A consumer
-   * that has no partitions, as during `run()`, leaves its group instead. `stop()` and `disconnect()` end the wait. A
-   * second call has the same result. If several consumers use this assigner, all wait.
+   * Keeps consuming until new members have taken over this consumer's partitions, for at most `timeoutMs`. The call is
+   * optional. Without it, a deploy moves more partitions.
+   *
+   * **Await it at the start of the shutdown that you already have.** Your handlers run until it has resolved. Then stop
+   * the consumer with `consumer.disconnect()`, and only then close anything that the handlers use, or exit. Do not add a
+   * second signal listener for it. docs/frameworks.md shows the right place in NestJS, terminus and Fastify.
+   *
+   * It resolves at once if the assignor has no `version`. A consumer without partitions, as during `run()`, leaves its
+   * group instead of waiting. `stop()` and `disconnect()` end the wait. A second call has the same result. If several
+   * consumers use this assignor, all of them wait.
    *
    * Rejects only if an option is unknown or invalid, with a StickyAssignorError of code STICKY_ERR_INVALID_OPTION.
    */
