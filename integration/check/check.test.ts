@@ -34,7 +34,7 @@ test('finds that everything works on Kafka, with two small Fetches, and leaves n
   expect(await sharedAdmin.fetchTopicOffsets(topic)).toEqual(offsets)
 })
 
-test('a trial with too few partitions is untested, and --config takes an ES module', async () => {
+test('a feature check with too few partitions is untested, and --config takes an ES module', async () => {
   const config = join(temporaryDirectory('config'), 'kafka.mjs')
   writeFileSync(
     config,

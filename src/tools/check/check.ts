@@ -5,20 +5,20 @@ import { GroupConnection } from '../cluster/connection'
 import { clusterError } from '../cluster/failure'
 import { CommandError, UsageError } from '../command'
 import type { ConnectionSettings } from '../connection-flags'
+import { type FeatureCheck, handOver, removeCrashed, restartStatic } from './feature-checks'
 import { type Feature, type Finding, fails, lineOf, twoOwners, untested } from './findings'
 import { CheckGroup } from './group'
 import { deleteGroup, hasOffsets, useOf } from './own-group'
 import { mayRead } from './read-permission'
 import { scaleOutAndIn } from './scaling'
 import { Aborted, TimedOut, TimeLimit } from './time-limit'
-import { handOver, removeCrashed, restartStatic, type Trial } from './trials'
 import { findEpochEnd } from './truncation'
 
 /**
  * The time limit for one feature check, or for one step of `scaleOutAndIn`. It is shorter than the members' session
  * timeout of 30 s, so that a check cannot succeed merely because a session has expired.
  */
-const trialMs = 20_000
+const featureCheckMs = 20_000
 /**
  * The time limit for the clean-up. Of that time, up to `leaveMs` is spent waiting for the members to leave the group.
  */
@@ -128,9 +128,11 @@ export class Check {
     const report = (feature: Feature, finding: Finding) => print(lineOf(feature, finding))
     // The truncation check needs no group, so it runs in parallel with the other checks, however long those take.
     const epochEnd = findEpochEnd(connection, topic, error => this.explain(error))
-    const truncation = new TimeLimit(trialMs, signal).wait(epochEnd, noAnswer).catch(error => this.findingOf(error))
+    const truncation = new TimeLimit(featureCheckMs, signal)
+      .wait(epochEnd, noAnswer)
+      .catch(error => this.findingOf(error))
 
-    const newLimit = () => new TimeLimit(trialMs, signal)
+    const newLimit = () => new TimeLimit(featureCheckMs, signal)
     const { sticky, cooperative } = await scaleOutAndIn(group, newLimit, error => this.findingOf(error))
     if (sticky.verdict === 'fails' || cooperative.verdict === 'fails') void group.stop()
     const warnings = group.takeWarnings()
@@ -150,14 +152,14 @@ export class Check {
    * Runs a feature check. Waits for the group to settle first, so that the check does not fail because of a rebalance
    * that an earlier check has caused.
    */
-  private async attempt(group: CheckGroup, trial: Trial): Promise<Finding> {
+  private async attempt(group: CheckGroup, check: FeatureCheck): Promise<Finding> {
     const { signal } = this.request
     const notReady = () => untested(signal.aborted ? String(signal.reason) : 'it needs a working group')
     if (group.running.length === 0) return notReady()
     const { overlaps } = group.owners
     const finding = await group
-      .settled(new TimeLimit(trialMs, signal))
-      .then(() => trial(group, new TimeLimit(trialMs, signal)).catch(error => this.findingOf(error)), notReady)
+      .settled(new TimeLimit(featureCheckMs, signal))
+      .then(() => check(group, new TimeLimit(featureCheckMs, signal)).catch(error => this.findingOf(error)), notReady)
     return { ...(group.owners.overlaps > overlaps ? twoOwners : finding), warnings: group.takeWarnings() }
   }
 

@@ -9,7 +9,7 @@ import { fullSize } from './findings'
 /**
  * The feature checks are aborted this long after the command's start. With the clean-up, it then takes under a minute.
  */
-const trialsEndMs = 44_000
+const checksEndMs = 44_000
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 const help = `Usage: kafkajs-sticky-assignor check --brokers host:port,… --topic NAME [--group ID] [options]
@@ -36,7 +36,7 @@ export const checkCommand: Command = {
     // Writes are not awaited, so that a closed pipe cannot prevent the clean-up from deleting the group.
     const print = (line: string) => void io.stdout.write(`${printable(line)}\n`)
     const ending = new AbortController()
-    const timer = setTimeout(() => ending.abort('the time for the check is up'), trialsEndMs)
+    const timer = setTimeout(() => ending.abort('the time for the check is up'), checksEndMs)
     const interrupt = () => ending.abort('interrupted')
     try {
       const settings = await connectionSettings({ ...values, group })

@@ -29,9 +29,9 @@ export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, 
     }
   })
   yield* forEach(cellsOf, (_, r) => {
-    const turns = takeTurns(grid, shares, lacking, r, load)
-    for (let i = start[r]!, next = 0; next < turns.length; i++)
-      if (plan[partitions[i]!] === nobody) plan[partitions[i]!] = turns[next++]! % load.length
+    const sortKeys = sortKeysOfTakers(grid, shares, lacking, r, load)
+    for (let i = start[r]!, next = 0; next < sortKeys.length; i++)
+      if (plan[partitions[i]!] === nobody) plan[partitions[i]!] = sortKeys[next++]! % load.length
   })
   return plan
 }
@@ -41,9 +41,9 @@ export function* pickPartitions(grid: Grid, shares: Shares, counts: Int32Array, 
  * key is `load * memberCount + memberIndex`, where `load` is how many partitions the member has at that point. So a
  * numeric sort puts the member with the fewest partitions first, and `key % memberCount` gives the member.
  */
-function takeTurns(grid: Grid, { firstShare }: Shares, lacking: Int32Array, r: number, load: Int32Array) {
+function sortKeysOfTakers(grid: Grid, { firstShare }: Shares, lacking: Int32Array, r: number, load: Int32Array) {
   const { cellsOf, class: classOf, first, members } = grid
-  const turns: number[] = []
+  const sortKeys: number[] = []
   const cells = cellsOf[r]!
   let last = 0
   let isInOrder = true
@@ -55,14 +55,14 @@ function takeTurns(grid: Grid, { firstShare }: Shares, lacking: Int32Array, r: n
     for (let k = 0; k < classMembers.length; k++) {
       const m = classMembers[k]!
       for (let lacks = lacking[firstShare[m]! + place]!; lacks > 0; lacks--) {
-        const turn = load[m]!++ * load.length + m
-        if (turn < last) isInOrder = false
-        last = turn
-        turns.push(turn)
+        const key = load[m]!++ * load.length + m
+        if (key < last) isInOrder = false
+        last = key
+        sortKeys.push(key)
       }
     }
   }
-  return isInOrder ? turns : new Float64Array(turns).sort()
+  return isInOrder ? sortKeys : new Float64Array(sortKeys).sort()
 }
 
 /**

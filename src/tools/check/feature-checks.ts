@@ -7,7 +7,7 @@ import type { CheckGroup } from './group'
 import type { CheckMember } from './member'
 import type { TimeLimit } from './time-limit'
 
-export type Trial = (group: CheckGroup, limit: TimeLimit) => Promise<Finding>
+export type FeatureCheck = (group: CheckGroup, limit: TimeLimit) => Promise<Finding>
 
 /**
  * How long a group must go without a rebalance to count as undisturbed. A member learns of a rebalance within a second.
