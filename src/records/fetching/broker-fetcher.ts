@@ -207,7 +207,7 @@ export class BrokerFetcher {
   private async fetch(via: FetchConnection, states: PartitionState[], size: Demand['size'], maxWaitTime: number) {
     const { service, cluster } = this.run
     const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
-    // A seek, a lookup or the other connection's Fetch may overtake this request for some of its partitions.
+    // A seek, a lookup or the other connection's Fetch may supersede this request for some of its partitions.
     const isCurrent = (state: PartitionState) =>
       state.cursor.takesFetchAt(offsets.get(state)!) && state.partition.phase !== 'gone'
     const current = () => (this.isClosed ? [] : states.filter(isCurrent))

@@ -3,7 +3,7 @@ import { fakeRun, type LaterLookup, needLookup, records } from '../testing/fake-
 import type { Cursor } from './cursor'
 
 test.each<LaterLookup>(['earliest', 'latest', 'zero', 'bounds', 'range', 'rewind'])(
-  'a seek overtakes the lookup %p, and discards the buffer',
+  'a seek supersedes the lookup %p, and discards the buffer',
   lookup => {
     const { a } = fakeRun()
     const { cursor } = a
@@ -11,7 +11,7 @@ test.each<LaterLookup>(['earliest', 'latest', 'zero', 'bounds', 'range', 'rewind
     needLookup(a, lookup)
     const sent = cursor.lookupSent(1)
     cursor.sought(3n)
-    expect([cursor.lookupEnded(sent), cursor.lookup, cursor.position]).toEqual(['overtaken', null, 3n])
+    expect([cursor.lookupEnded(sent), cursor.lookup, cursor.position]).toEqual(['superseded', null, 3n])
     expect([cursor.buffer.isEmpty, cursor.takesFetchAt(5n), cursor.takesFetchAt(3n)]).toEqual([true, false, true])
   },
 )
@@ -21,7 +21,7 @@ test('a second seek to the end of the log gets a lookup of its own, once the fir
   cursor.sought('latest')
   const first = cursor.lookupSent(1)
   cursor.sought('latest')
-  expect([cursor.isAsking(1), cursor.lookupEnded(first), cursor.isAsking(1)]).toEqual([true, 'overtaken', false])
+  expect([cursor.isAsking(1), cursor.lookupEnded(first), cursor.isAsking(1)]).toEqual([true, 'superseded', false])
   expect(cursor.lookupEnded(cursor.lookupSent(1))).toBe('current')
 })
 
@@ -29,11 +29,11 @@ test('when the leader changes and then changes back, only the response to the la
   const { cursor } = fakeRun().a
   cursor.sought('latest')
   const [first, second, third] = [cursor.lookupSent(1), cursor.lookupSent(2), cursor.lookupSent(1)]
-  expect([cursor.lookupEnded(first), cursor.lookupEnded(second)]).toEqual(['overtaken', 'overtaken'])
+  expect([cursor.lookupEnded(first), cursor.lookupEnded(second)]).toEqual(['superseded', 'superseded'])
   expect([cursor.isAsking(1), cursor.lookupEnded(third)]).toEqual([true, 'current'])
 })
 
-test('a record that is resolved during a validation moves the position, and does not overtake the lookup', () => {
+test('a record that is resolved during a validation moves the position, and does not supersede the lookup', () => {
   const { cursor } = fakeRun().a
   cursor.logMayHaveChanged()
   const sent = cursor.lookupSent(1)

@@ -42,7 +42,7 @@ export interface SentLookup {
  * present state, the method throws. "One record" in docs/design.md has a diagram of the states.
  *
  * **A response counts only for the state that has asked for it.** Each transition makes a new state object, so a lookup
- * that it overtakes is ignored when it returns. A Fetch is ignored likewise, unless the buffer still ends at its offset.
+ * that it supersedes is ignored when it returns. A Fetch is ignored likewise, unless the buffer still ends at its offset.
  */
 export class Cursor {
   private state: FetchState = { name: 'initializing', lookup: 'committed' }
@@ -122,7 +122,7 @@ export class Cursor {
 
   // ---- Lookups
 
-  /** Whether `target` has yet to answer a lookup, even an overtaken one. It gets no other until then. */
+  /** Whether `target` has yet to answer a lookup, even a superseded one. It gets no other until then. */
   isAsking(target: LookupTarget): boolean {
     return this.inFlight?.target === target
   }
@@ -134,10 +134,10 @@ export class Cursor {
   }
 
   /** A lookup has been answered or has failed. Only the outcome of a `current` one may be used. */
-  lookupEnded(sent: SentLookup): 'current' | 'overtaken' {
-    if (sent !== this.inFlight) return 'overtaken'
+  lookupEnded(sent: SentLookup): 'current' | 'superseded' {
+    if (sent !== this.inFlight) return 'superseded'
     this.inFlight = null
-    return sent.state === this.state ? 'current' : 'overtaken'
+    return sent.state === this.state ? 'current' : 'superseded'
   }
 
   // ---- Initializing and reset. `Starts` chooses the offsets.
@@ -191,7 +191,7 @@ export class Cursor {
 
   // ---- Handling
 
-  /** The service has handled the records before `position`. This is no transition, and overtakes no lookup. */
+  /** The service has handled the records before `position`. This is no transition, and supersedes no lookup. */
   resolved(position: bigint): void {
     this.positioned.position = position
   }
