@@ -31,12 +31,11 @@ async function verify(isFull: boolean) {
   // The simulation runs at low CPU priority, and so takes the time in which the other steps wait or use only one core.
   // Being slowed down cannot change its results, because it runs on a virtual clock.
   const background = { buffered: true, whenIdle: true }
-  const suite = [tsx, 'test/simulation/simulate.ts', '--suite', '--jobs=1']
-  // Counting for the coverage costs a fifth more CPU time, so the random runs do without it.
-  const simulated = Promise.all([
-    step('fixed simulations', [...suite, '--part=fixed'], { ...background, env: counting }),
+  const suite = [tsx, 'test/simulation/simulate.ts', '--suite']
+  // Each part uses all cores. Counting for the coverage costs a fifth more CPU time, so the random part does without.
+  const simulated = step('fixed simulations', [...suite, '--part=fixed'], { ...background, env: counting }).then(() =>
     step('random simulations', [...suite, '--part=random'], background),
-  ])
+  )
   await step('lint', ['node_modules/@biomejs/biome/bin/biome', 'check'])
   await step('types', [tsc])
   await step('types of the page', [tsc, '-p', 'lab'])

@@ -18,13 +18,13 @@ jobs:
       matrix:
         include:
           - name: random scenarios
-            run: npm run simulate -- --all --seed "$SEED" --runs 20000 --jobs 4
+            run: npm run simulate -- --all --seed "$SEED" --runs 20000
           - name: random services
-            run: npm run simulate -- --differential --seed "$SEED" --runs 6000 --jobs 4
+            run: npm run simulate -- --differential --seed "$SEED" --runs 6000
           - name: random orders of calls
-            run: npm run simulate -- --calls --seed "$SEED" --runs 2000 --jobs 4
+            run: npm run simulate -- --calls --seed "$SEED" --runs 2000
           - name: planted bugs
-            run: npm run simulate -- --planted --all --runs 200 --jobs 4
+            run: npm run simulate -- --planted --all --runs 200
           - name: new mutants
             run: npm run mutate -- --seed "$SEED" --jobs 4 --at-least 0.8
           - name: large deploy
