@@ -43,7 +43,10 @@ async function besideOtherClients(argv: string[], { only, runs, sides: names }: 
   const lines: Cell[][] = []
   const broker = await warmBroker(chosen[0]![1])
   for (const [name, row] of chosen) {
-    const measureSide = (side: string) => measure(broker, row, sides[side]!.client, node)
+    const measureSide = (side: string) => {
+      const { client, run } = sides[side]!
+      return measure(broker, { ...row, run: { ...row.run, ...run } }, client, node)
+    }
     const results = Object.values(await inTurns(name, Object.keys(sides), Number(runs), measureSide))
     for (const metric of row.shows) {
       const values = results.map(side => side.map(run => run[metric]!))

@@ -5,6 +5,7 @@ import type { Backlog } from '../live/broker'
 export const units = {
   ms: 'ms from `run()` to the last record',
   cpuPerRecord: 'CPU µs a record',
+  coreShare: 'CPU, % of one core',
   recordsPerSecond: 'records a second',
   p99Wait: 'p99 wait, ms',
   peakMemory: 'peak memory, MB',
@@ -99,10 +100,10 @@ export const rows: Record<string, Row> = {
 }
 
 /** Ten seconds include two commits of a client that commits every 5 s. */
-const trickle = (traffic?: Row['traffic']): Row => ({
+const lowTraffic = (traffic?: Row['traffic']): Row => ({
   load: 'steady',
   traffic: { perSecond: 50, seconds: 10, ...traffic },
-  shows: ['cpuPerRecord', 'p99Wait'],
+  shows: ['coreShare', 'p99Wait'],
 })
 
 /** The warm-up has a topic of its own, or else a client could decode the measured records before its clock starts. */
@@ -119,7 +120,7 @@ export const rowsOfAllClients: Record<string, Row> = {
   'json-unbatched': backlog({ ...json, topic: 'json-unbatched', records: 180_000, recordsPerBatch: 1 }),
   'json-gzip': backlog(gzip),
   batches: { ...backlog(deep), eachBatch: true, shows: ['recordsPerSecond'] },
-  trickle: trickle(),
+  'low-traffic': lowTraffic(),
   // Most of the work of these fetches is done for each partition, and that code is optimized after fewer fetches.
-  'trickle-300': trickle({ partitions: 300, warmUpRecords: 3000 }),
+  'low-traffic-300': lowTraffic({ partitions: 300, warmUpRecords: 3000 }),
 }

@@ -45,6 +45,7 @@ function handlerFor({ delay, load, traffic }: Row) {
       ms: now() - start.ms,
       recordsPerSecond: (handled * 1000) / (now() - start.ms),
       cpuPerRecord: ((cpuSeconds() - start.cpu) * 1e6) / handled,
+      coreShare: (100 * (cpuSeconds() - start.cpu)) / ((now() - start.ms) / 1000),
       p99Wait: percentile(waits, 0.99),
       peakMemory: peakMegabytes(),
     })

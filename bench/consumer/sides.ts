@@ -1,4 +1,5 @@
 /** What `npm run bench:consumer -- --other-clients` compares. docs/benchmarks.md gives the reasons for the settings. */
+import type { ConsumerRunConfig } from 'kafkajs'
 import { installConfluent, installPlatformatic } from '../../test/support/other-clients'
 import type { Contender } from '../live/measured'
 
@@ -11,13 +12,22 @@ export interface OtherClient {
 
 export type Client = Contender | OtherClient
 
+interface Side {
+  title: string
+  client: Client
+  /** Options of `consumer.run()` that this side adds to each row. */
+  run?: ConsumerRunConfig
+}
+
 /** Installs the other clients, and returns a side for each column of the table. */
-export async function allSides(): Promise<Record<string, { title: string; client: Client }>> {
+export async function allSides(): Promise<Record<string, Side>> {
   const confluent: OtherClient = { name: 'confluent', folder: await installConfluent() }
   const platformatic: OtherClient = { name: 'platformatic', folder: await installPlatformatic() }
   return {
-    stock: { title: 'stock kafkajs', client: 'stock' },
+    stock: { title: 'kafkajs', client: 'stock' },
     ours: { title: 'this package', client: 'ours' },
+    // Shows what the commit after each batch costs. The other clients, when tuned, commit only every 5 s.
+    'ours-no-commits': { title: 'this package, no commits', client: 'ours', run: { autoCommit: false } },
     confluent: { title: 'Confluent', client: confluent },
     'confluent-tuned': { title: 'Confluent, tuned', client: { ...confluent, settings: tuned.confluent } },
     platformatic: { title: 'Platformatic', client: platformatic },

@@ -26,6 +26,8 @@ interface Scenario extends Rollout {
   runs?: number
   /** The pods have no `onWarmUp`, as in the README's example. */
   withoutWarmUp?: boolean
+  /** The pods do not call `handOver()` before they disconnect. */
+  withoutHandOver?: boolean
   /** The number of partitions of a topic that only the new pods subscribe to. */
   addedPartitions?: number
   /** By default the change is a rolling deploy. */
@@ -36,6 +38,7 @@ const scenarios: Record<string, Scenario> = {
   defaults: { title: 'deploy, default strategy', withoutProbe: true },
   'no-warm-up': { title: 'the same without `onWarmUp`', withoutProbe: true, withoutWarmUp: true },
   probe: { title: 'deploy with a readiness probe' },
+  'no-hand-over': { title: 'the same without `onWarmUp` and `handOver()`', withoutWarmUp: true, withoutHandOver: true },
   surge: { title: 'deploy, `maxUnavailable: 0`', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }, runs: 1 },
   'no-surge': { title: 'deploy, `maxSurge: 0`', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 }, runs: 1 },
   'pre-stop': { title: 'deploy with a `preStop` hook of 10 s', preStopMs: 10_000, runs: 1 },
@@ -83,11 +86,12 @@ async function main(argv: string[]): Promise<number> {
   const results: Result[] = []
   for (const loadMs of values['state-seconds'].split(',').map(state => Number(state) * 1000))
     for (const [name, scenario] of chosen) {
-      const { title, withoutWarmUp = false } = scenario
+      const { title, withoutWarmUp = false, withoutHandOver = false } = scenario
       const runs = Number(values.runs ?? scenario.runs ?? 3)
       const bySide: Figures[][] = []
       for (const [side, { command, config }] of sides) {
-        const group = await startGroup(kafka, `${name}-${loadMs}-${side}`, { loadMs, withoutWarmUp, ...config })
+        const pod = { loadMs, withoutWarmUp, handOver: !withoutHandOver, ...config }
+        const group = await startGroup(kafka, `${name}-${loadMs}-${side}`, pod)
         bySide.push(await measure(new Deployment(api, group, scenario, command), scenario, runs))
       }
       results.push({ title, runs, loadMs, bySide })
@@ -159,7 +163,6 @@ const startGroup = (kafka: KafkaAddress, name: string, pod: Side['config'] & { l
     defaultTimeouts: true,
     // A partition that waits for its state must not hold up the others.
     run: { partitionsConsumedConcurrently: partitions },
-    handOver: true,
     ...pod,
   })
 

@@ -7,14 +7,18 @@ export interface Side {
   title: string
   /** The command line of a pod. */
   command: string[]
-  config: Partial<Pick<MemberConfig, 'assigner' | 'withoutWarmUp' | 'pausesToLoad' | 'properties'>>
+  config: Partial<Pick<MemberConfig, 'assigner' | 'withoutWarmUp' | 'handOver' | 'pausesToLoad' | 'properties'>>
 }
 
 export function kafkajsSides(node = process.execPath): Record<'stock' | 'ours', Side> {
   const command = [node, kafkajsMember()]
   return {
-    stock: { title: 'stock kafkajs', command, config: { assigner: 'stock' } },
-    ours: { title: 'this package with `onWarmUp`', command, config: { assigner: 'cooperative-sticky' } },
+    stock: { title: 'kafkajs', command, config: { assigner: 'stock' } },
+    ours: {
+      title: 'this package with `handOver()` and `onWarmUp`',
+      command,
+      config: { assigner: 'cooperative-sticky' },
+    },
   }
 }
 
@@ -37,7 +41,12 @@ export async function allSides(): Promise<Record<string, Side>> {
   const command = await confluentMember()
   return {
     stock,
-    'ours-plain': { ...ours, title: 'this package', config: { ...ours.config, withoutWarmUp: true } },
+    'ours-plain': { ...ours, title: 'this package', config: { ...ours.config, withoutWarmUp: true, handOver: false } },
+    'ours-hand-over': {
+      ...ours,
+      title: 'this package with `handOver()`',
+      config: { ...ours.config, withoutWarmUp: true },
+    },
     ours,
     confluent: { title: 'Confluent', command, config: {} },
     'confluent-tuned': { title: 'Confluent, tuned', command, config: tuned({ 'heartbeat.interval.ms': heartbeatMs }) },

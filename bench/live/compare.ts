@@ -38,4 +38,4 @@ export async function compare<Result>(name: string, runs: number, measure: (cont
 }
 
 export const comparisonTable = (runs: string, lines: Cell[][]): string =>
-  table([`median of ${runs}`, 'stock kafkajs', 'this package', 'ratio'], lines)
+  table([`median of ${runs}`, 'kafkajs', 'this package', 'ratio'], lines)
