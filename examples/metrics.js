@@ -1,5 +1,5 @@
 'use strict'
-// Serves the package's metrics for Prometheus. Run it with: BROKERS=host:port PORT=9400 node examples/metrics.js
+// Serves the package's metrics for Prometheus. Run it with: BROKERS=host:port node examples/metrics.js
 const { createServer } = require('node:http')
 const { hostname } = require('node:os')
 const { Kafka } = require('kafkajs')
@@ -11,7 +11,7 @@ const assignor = cooperativeStickyAssignor({ metrics: prometheusMetrics({ client
 const server = createServer(async (_, response) => {
   response.setHeader('content-type', client.register.contentType).end(await client.register.metrics())
 })
-server.listen(Number(process.env.PORT ?? 9400)).unref()
+server.listen(Number(process.env.METRICS_PORT ?? 9400)).unref()
 
 const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
 const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })

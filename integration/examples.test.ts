@@ -120,7 +120,7 @@ test.each([
     expect(all.filter(row => !written.has(row))).toEqual([])
   }
 
-  await until('a backlog that fills the buffer', async () => (await ends()).every(({ high }) => Number(high) >= 2))
+  await until('a backlog that fills the buffer', async () => (await ends()).every(({ high }) => Number(high) >= 5))
   const first = member()
   await prints(first, /^wrote 20 records/)
   const second = member()
@@ -143,7 +143,7 @@ test.each([
 
 test('metrics.js: serves the metrics, and ends on SIGTERM', async () => {
   const PORT = String(await freePort())
-  const program = start('metrics.js', { PORT })
+  const program = start('metrics.js', { METRICS_PORT: PORT })
   const scrape = () => fetch(`http://127.0.0.1:${PORT}/metrics`).then(response => response.text())
   const hasPartitions = async () => /^kafka_\w+\{group_id="with-metrics".*\} 12$/m.test(await scrape())
   await until('a metric with the 12 partitions', hasPartitions, { explain })

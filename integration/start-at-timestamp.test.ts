@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals'
 import type { Consumer } from 'kafkajs'
 import { cooperativeStickyAssignor, type PartitionsEvent } from '../src'
 import { clientOf, stableMembers } from '../test/support/broker-view'
-import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
+import { sharedAdmin as admin, sharedKafka } from '../test/support/shared-kafka'
 import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 
@@ -26,14 +26,14 @@ async function send(...times: number[]) {
 
 /** The offsets at `timestamp` of those of the partitions for which the group has no offset. */
 async function startsOf(assigned: readonly number[]) {
-  const [committed] = await sharedAdmin.fetchOffsets({ groupId, topics: [topic] })
+  const [committed] = await admin.fetchOffsets({ groupId, topics: [topic] })
   const isNew = (id: number) => committed!.partitions.some(each => each.partition === id && each.offset === '-1')
-  const starts = await sharedAdmin.fetchTopicOffsetsByTimestamp(topic, timestamp)
+  const starts = await admin.fetchTopicOffsetsByTimestamp(topic, timestamp)
   return starts.filter(({ partition }) => assigned.includes(partition) && isNew(partition))
 }
 
 test('a new group of two pods starts at a timestamp, and skips nothing after it', async () => {
-  await createTopics(sharedAdmin, { [topic]: partitions.length })
+  await createTopics(admin, { [topic]: partitions.length })
   await send(-2, -1)
   const wanted = await send(0, 1, 2)
   const handled: string[] = []
@@ -61,7 +61,7 @@ test('a new group of two pods starts at a timestamp, and skips nothing after it'
     await until('that the first pod has looked up its start', () => calls.has('first'))
     await startPod('second')
     await until('that each pod has two partitions', async () => {
-      const members = await stableMembers(sharedAdmin, groupId, 2)
+      const members = await stableMembers(admin, groupId, 2)
       return members.every(({ assignment }) => assignment[topic]?.length === 2)
     })
     // These records are read wherever a partition has started, so the wait ends even if the earlier ones are skipped.

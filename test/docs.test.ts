@@ -192,6 +192,14 @@ test('every code block that names its source is an excerpt of that file', () => 
   expect(differing).toEqual([])
 })
 
+test("every block of JavaScript or TypeScript on the users' pages names its source", () => {
+  const withoutSource = codeBlocks.filter(
+    ({ page, path, language = '' }) =>
+      /^docs\/(?!maintainers\/)/.test(page) && /^([cm]?[jt]s|javascript|typescript)$/.test(language) && !path,
+  )
+  expect(withoutSource).toEqual([])
+})
+
 test('every line that names a source stands directly above a code block', () => {
   const named = pages.flatMap(page => found(read(page), /^ *<!-- source: (.*)/gm).map(() => page))
   expect(codeBlocks.flatMap(({ page, path }) => (path ? page : []))).toEqual(named)

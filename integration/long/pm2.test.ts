@@ -116,7 +116,7 @@ async function expectOneWorkerPerPort(owners: string[]) {
   expect(scraped.sort()).toEqual([...new Set(owners)].sort().map(pid => [pid]))
 }
 
-test('a reload with slow starts moves each partition once, loses nothing, and keeps a metrics port per worker', async () => {
+test('a reload with slow starts moves each partition once, loses nothing, and keeps metrics apart', async () => {
   await pm2('ping')
   daemonPid = Number(readFileSync(join(home, 'pm2.pid'), 'utf8'))
   removeOnExit('pid', String(daemonPid))

@@ -176,7 +176,7 @@ const faults = { fails: () => fail('the database is away'), 'takes 40 s': () => 
 
 const MAX_RECORDS = 20
 
-/** What happens to the first of two members of buffer.js. It gets a function that sets what each of its writes awaits. */
+/** What happens to the first of two members of buffer.js. `setWrite` sets what each of its writes awaits. */
 type Trouble = (sim: Testbed, setWrite: (write: () => unknown) => void) => Promise<unknown>
 
 /** Runs buffer.js through `trouble`. No commit may cover an unwritten record, and the buffer must keep to its size. */

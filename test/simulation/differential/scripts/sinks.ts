@@ -111,7 +111,7 @@ function writesAtRebalancing(assigner: 'cooperative' | 'sticky') {
 }
 
 /**
- * Builds a test of a buffering service that discards lost records, whose member the coordinator removes during a handler
+ * Builds a test of a service that discards its buffer, whose member the coordinator removes during a handler
  * call. If that call takes `slowCallMs`, it awaits `heartbeat()` before it adds its record, as the docs advise.
  */
 function lostDuringACall(slowCallMs = 0): Script {
