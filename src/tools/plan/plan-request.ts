@@ -30,7 +30,7 @@ export function responseTo(request: DryRunRequest) {
     ...figures,
     /** The fewest moves that reach the best balance. A strategy that balances less, such as `range`, may move fewer. */
     minimumMoves: fewestMoves(request, plan),
-    /** The partitions that each member gets only in the next rebalance, after other members have revoked them. */
+    /** The partitions that are planned for each member, but that other members have to revoke first. */
     withheld: nonEmpty(shares(id => plan.withheld(id))),
     revoked: nonEmpty(shares(id => plan.revoked(id))),
     ...(handOver && { handOver: { ...handOver, incoming: nonEmpty(shares(id => plan.incoming(id))) } }),
