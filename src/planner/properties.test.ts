@@ -153,33 +153,76 @@ test('a random group whose topics each have a co-partitioned copy gets the plan 
 })
 
 /**
- * A naive sticky planner for one topic, to check the real planner's tie-breaking. It sets each member's target count,
- * takes what a member owns beyond it, and gives each free partition to the least loaded member with room.
+ * The four steps of "The rule for one topic" in docs/assignment.md, written out plainly. Change the page with them.
+ * Returns each partition's new member, and the free partitions, which the page counts as moved.
  */
-function referencePlan({ members, partitions }: OracleGroup): OracleMember[] {
-  const states = members
-    .filter(({ topics }) => topics.size > 0)
-    .sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
-    .map(member => ({ member, target: 0, owned: partitions.filter(({ owner }) => owner === member) }))
-  for (const [i, state] of states.toSorted((a, b) => b.owned.length - a.owned.length).entries()) {
-    state.target = Math.floor(partitions.length / states.length) + (i < partitions.length % states.length ? 1 : 0)
-    state.owned = state.owned.slice(0, state.target)
+function followTheSteps({ members, partitions }: OracleGroup) {
+  const byId = members.filter(({ topics }) => topics.size > 0).sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
+  // 1. Give each member a target.
+  const target = Math.floor(partitions.length / byId.length)
+  const states = byId.map(member => ({ member, target, has: partitions.filter(({ owner }) => owner === member) }))
+  // 2. Raise some targets by one. Sorting is stable, so a tie goes to the smaller member id.
+  const leftOver = partitions.length % byId.length
+  for (const state of states.toSorted((a, b) => b.has.length - a.has.length).slice(0, leftOver)) state.target++
+  // 3. Keep partitions up to the target.
+  for (const state of states) state.has = state.has.slice(0, state.target)
+  // 4. Give out the free partitions.
+  const free = partitions.filter(partition => !states.some(({ has }) => has.includes(partition)))
+  for (const partition of free) {
+    const belowTarget = states.filter(({ has, target }) => has.length < target)
+    belowTarget.sort((a, b) => a.has.length - b.has.length)[0]!.has.push(partition)
   }
-  return partitions.map(partition => {
-    const kept = states.find(({ owned }) => owned.includes(partition))
-    if (kept) return kept.member
-    const belowTarget = states.filter(({ owned, target }) => owned.length < target)
-    const leastLoaded = belowTarget.sort((a, b) => a.owned.length - b.owned.length)[0]!
-    leastLoaded.owned.push(partition)
-    return leastLoaded.member
-  })
+  return { owners: partitions.map(partition => states.find(({ has }) => has.includes(partition))!.member), free }
 }
 
-test('on one topic without racks or released claims, the plan equals the reference plan', () => {
+const withoutRacksOrReleased = (request: PlanRequest): PlanRequest => ({
+  ...request,
+  members: request.members.map(({ released, rackId, ...member }) => member),
+})
+
+test('on one topic, the steps in docs/assignment.md give the assignment and the moves of the planner', () => {
   const check = (random: PlanRequest) => {
-    const request = { ...random, members: random.members.map(({ released, rackId, ...member }) => member) }
+    const request = withoutRacksOrReleased(random)
     const group = readOracleGroup(request)
-    expect(idsOf(expectValid(group, plan(request)))).toEqual(idsOf(referencePlan(group)))
+    const { owners, free } = followTheSteps(group)
+    const result = plan(request)
+    expect(idsOf(expectValid(group, result))).toEqual(idsOf(owners))
+    expect(result.report.moved).toBe(free.length)
+  }
+  forAllRequests(2 * runs, check, [1, 8, 20])
+})
+
+test('on one topic, the steps in docs/assignment.md give an eager rebalance, and both cooperative ones', () => {
+  /** The partition ids that the steps give each member. A cooperative member gets none that another member owns. */
+  const expected = (request: PlanRequest) => {
+    const group = readOracleGroup(request)
+    const { owners } = followTheSteps(group)
+    const isAssignedTo = (member: OracleMember, i: number) =>
+      owners[i] === member && (request.strategy === 'sticky' || (group.partitions[i]!.owner ?? member) === member)
+    const entries = group.members.map(member => [
+      member.memberId,
+      [...owners.keys()].filter(i => isAssignedTo(member, i)),
+    ])
+    return Object.fromEntries(entries)
+  }
+  const planned = (request: PlanRequest) => {
+    const result = plan(request)
+    return Object.fromEntries(result.memberIds.map(id => [id, result.assignment(id)[0]?.partitions ?? []]))
+  }
+  const check = (random: PlanRequest) => {
+    // In a running group, each member reports just the partitions that it owns.
+    const { partitions } = readOracleGroup(withoutRacksOrReleased(random))
+    const reporting = (field: 'owned' | 'released') =>
+      random.members.map(({ memberId, topics }) => {
+        const ids = [...partitions.keys()].filter(id => partitions[id]!.owner?.memberId === memberId)
+        return { memberId, topics, generation: 5, [field]: { t0: ids } }
+      })
+    const eager = { ...random, members: reporting('released') }
+    const first = cooperative({ ...random, members: reporting('owned') })
+    const second = nextRequest(first, plan(first))
+    for (const request of [eager, first, second]) expect(planned(request)).toEqual(expected(request))
+    expect(plan(first).report.moved + plan(second).report.moved).toBe(plan(eager).report.moved)
+    expect(plan(second).report).toMatchObject({ withheld: 0, balance: plan(eager).report.balance })
   }
   forAllRequests(2 * runs, check, [1, 8, 20])
 })
