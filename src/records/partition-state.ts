@@ -10,13 +10,14 @@ import type { Service } from './service'
 let statesCreated = 0
 
 /**
- * What the consume loop keeps of one partition. Its offsets belong to `cursor` and `committed`; normally
- * `committed.offset` ≤ `cursor.position` ≤ `buffer.fetchOffset`. The other fields say when and from where it is served.
+ * The consume loop's state of one partition. The offsets are kept in `cursor` and `committed`; normally
+ * `committed.offset` ≤ `cursor.position` ≤ `buffer.fetchOffset`. The other fields control when the partition is fetched
+ * and handled, and from which broker it is fetched.
  */
 export class PartitionState {
   readonly topic: string
   readonly name: string
-  /** Orders the partitions as they were assigned. */
+  /** A sequence number that sorts partitions in the order of their assignment. */
   readonly index = statesCreated++
   readonly assignedAt = now()
   readonly cursor: Cursor
@@ -25,17 +26,20 @@ export class PartitionState {
   readonly backoff = new RequestBackoff()
   /** The replica that the partition's leader told this consumer to fetch from (KIP-392), and until when. */
   readReplica: { readonly nodeId: number; readonly until: number } | null = null
-  /** True while no handler may start, because REBALANCING and GROUP_JOIN are due or their listeners are at work. */
+  /**
+   * True while no handler may start, because REBALANCING or GROUP_JOIN is due, or their listeners may still be running.
+   */
   awaitsEvents = true
   /**
-   * True while the partition's next batch is held back for the auto commit of its previous batch. Without that wait,
-   * several batches could be uncommitted when the process crashes, and all of them would be handled again. Without
-   * `autoCommit`, it is held back for the commit that replaces a lost offset.
+   * True while the partition's next batch has to wait for a commit:
+   * - With `autoCommit`, for the commit of the previous batch. Otherwise several batches could be uncommitted when the
+   *   process crashes, and all of them would be handled again.
+   * - Without `autoCommit`, for the commit that replaces an offset lost to log truncation (`Commits.withdrawIf`).
    */
   awaitsCommit = false
   /**
    * True if the partition is neither fetched, handled nor committed, because it was assigned at a time when a kafkajs
-   * consumer would have stopped already. `Seeks` sets this flag, and says why.
+   * consumer would have stopped already. `Seeks.shouldHoldBack` explains why.
    */
   isHeldBack = false
   /**
@@ -43,7 +47,9 @@ export class PartitionState {
    * buffer. The handler will probably do the same next time, so the partition is not prefetched meanwhile.
    */
   resolvesInPart = false
-  /** The sequence number of the latest `Turn`; 0 if none. A free worker takes the partition with the lowest. */
+  /**
+   * The sequence number of the partition's latest `Turn`; 0 if none. A free worker takes the partition with the lowest.
+   */
   lastTurn = 0
   /** Counts END_BATCH_PROCESS events, so `FetchEvents` can tell if a batch has ended since the last FETCH_START. */
   batchesEnded = 0

@@ -1,6 +1,6 @@
 import { Backoff } from '../cluster/failures'
 
-/** Counts one partition's consecutive failed offset lookups and fetches, and holds the next one back. */
+/** Counts one partition's consecutive failed offset lookups and Fetch requests, and delays its next request. */
 export class RequestBackoff extends Backoff {
   #retryAt = 0
 
@@ -9,12 +9,12 @@ export class RequestBackoff extends Backoff {
     return this.#retryAt
   }
 
-  /** `Retries` chooses the time, so that partitions are retried together. */
+  /** Delays the next request until `time`. `Retries` gives partitions the same time, so that they share one request. */
   waitUntil(time: number): void {
     this.#retryAt = time
   }
 
-  /** Lets the next request go at once: a Fetch has succeeded, or there is a new leader or a new position to try. */
+  /** Ends the delay, because a Fetch has succeeded, or because there is a new leader or a new position to try. */
   end(): void {
     this.#retryAt = 0
   }

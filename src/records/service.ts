@@ -24,14 +24,14 @@ export interface Service {
   takeTransactionOffset(partition: Partition): bigint | undefined
   /**
    * Calls `attempt` until it resolves, with the delays of the consumer's `retry` option. If the retries are used up or
-   * the error is not retriable, rejects with the error that stock kafkajs would report in its CRASH event.
+   * the error is not retriable, rejects with the error that kafkajs would report in its CRASH event.
    */
   retry(attempt: Attempt): Promise<void>
   /** Decodes fetched records, and decompresses them with the compression codecs that are registered in kafkajs. */
   decode(topic: string, fetchOffset: bigint, fetched: FetchedPartition): Promise<Batch>
   /** Concatenates consecutive batches of one partition. */
   join(batches: readonly Batch[]): Batch
-  /** The error that stock kafkajs' `heartbeat()` and commits reject with in a rebalance. */
+  /** The error that kafkajs' `heartbeat()` and commits reject with in a rebalance. */
   rebalanceError(): Error
 }
 
@@ -52,7 +52,10 @@ export interface Batch {
   highWatermark: string
   /** The records for the handler. Control records (transaction markers) and aborted records are left out. */
   messages: { offset: string }[]
-  /** Null if log compaction emptied the batch. Unlike `messages`, both offsets count control and aborted records. */
+  /**
+   * Null if log compaction has emptied the batch. Unlike `messages`, `firstOffset()` and `lastOffset()` include control
+   * records and aborted records.
+   */
   firstOffset(): string | null
   lastOffset(): string
 }

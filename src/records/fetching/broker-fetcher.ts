@@ -27,7 +27,7 @@ export const lingerMs = 100
 export const shortWait = { minMs: 10, maxMs: 200 }
 /** While a Fetch response is overdue, the metadata are refreshed at this interval, in case the leader has changed. */
 export const fetchOverdueMs = 500
-/** A broker's timer may end a Fetch's wait this much too soon. */
+/** A broker's timer is inexact, so an empty Fetch response may come this much before `maxWaitTime` is over. */
 export const timerErrorMs = 2
 
 /** A connection for Fetch requests. `inFlight` has the partitions and fetch offsets of its pending request, if any. */
@@ -39,7 +39,10 @@ interface FetchConnection {
 const isInFlight = ({ inFlight }: FetchConnection, state: PartitionState) =>
   inFlight?.get(state) === state.buffer.fetchOffset
 
-/** Whether a response lets the fetch offset advance. A batch that ends before `offset` does so only within the log. */
+/**
+ * Whether a response lets the fetch offset advance from `offset`. In a compacted log, the returned batch may end before
+ * `offset`. The fetch offset then advances only if it is below the high watermark.
+ */
 const advances = (fetched: FetchedPartition | undefined, offset: bigint) =>
   fetched !== undefined && fetched.records.length > 0 && (fetched.nextOffset > offset || offset < fetched.highWatermark)
 
@@ -75,7 +78,10 @@ export class BrokerFetcher {
   private leftOutAt: number | null = null
   /** When this broker may be fetched from again after a whole Fetch request has failed; 0 if the last one succeeded. */
   private retryAt = 0
-  /** How many responses in a row have come early and empty, and until when no Fetch is sent for that reason. */
+  /**
+   * How many Fetch responses in a row were empty and came before their wait was over, and until when `pace()` delays
+   * the next Fetch because of that.
+   */
   private early = { count: 0, pausedUntil: 0 }
   private isClosed = false
 
@@ -108,7 +114,7 @@ export class BrokerFetcher {
     return this.run.isDueOrWake(Math.max(this.retryAt, this.early.pausedUntil))
   }
 
-  /** Whether the partition has no records, and no Fetch asks for any although one could be sent. */
+  /** Whether the partition's buffer is empty and no Fetch is in flight for it, although a Fetch could be sent now. */
   isStarvedOrWake(state: PartitionState): boolean {
     const { buffer, cursor, backoff } = state
     if (!buffer.isEmpty || isInFlight(this.main, state) || isInFlight(this.second, state)) return false
@@ -131,9 +137,9 @@ export class BrokerFetcher {
     // being looked up would miss this Fetch, and have to reach `minBytes` alone in a later one. So await the lookup.
     if (minBytes > 1 && starting.some(({ cursor }) => cursor.lookup === 'earliest')) return null
     const isStarting = starting.length > 0
-    // Lower `minBytes` to 1 while any partition has a backlog, or may have one once its start offset is known. Stock
-    // kafkajs fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch
-    // may leave out the partition with the backlog, and the others would then wait longer than with stock kafkajs.
+    // Lower `minBytes` to 1 while any partition has a backlog, or may have one once its start offset is known. kafkajs
+    // fetches all partitions of a broker together, so one backlog makes the broker respond at once. Our Fetch may leave
+    // out the partition with the backlog, and the other partitions would then wait longer than with kafkajs.
     const hasBacklog = isStarting || wanted.some(({ buffer }) => buffer.hasBacklog)
     const size = { maxBytes, minBytes: hasBacklog ? Math.min(1, minBytes) : minBytes }
     return { wanted, fetchable, isFull, isStarting, size }
@@ -149,8 +155,8 @@ export class BrokerFetcher {
     if (!this.isNeededOrWake(due)) return
     let waitMs = Math.max(0, maxWaitTime - (now() - (this.leftOutAt ?? now())))
     this.leftOutAt = null
-    // Shorten the wait if other partitions may need this connection soon. Either this Fetch leaves partitions out, and
-    // the second connection is busy too, or more partitions can be fetched as soon as their start offsets are known.
+    // Shorten the wait if other partitions may need this connection soon. That is so if this Fetch leaves partitions
+    // out while the second connection is busy too, or if the start offsets of further partitions are being looked up.
     if (second.inFlight && due.length < wanted.length && minBytes <= 1) waitMs = Math.min(waitMs, shortWait.minMs)
     else if (isStarting) waitMs = Math.min(waitMs, this.shortWaitMs)
     else this.shortWaitMs = shortWait.minMs
@@ -165,20 +171,25 @@ export class BrokerFetcher {
     // in that case partitions without a backlog are skipped here, and wait for the next Fetch on the main connection.
     const due = lacking.filter(({ buffer }) => minBytes <= 1 || buffer.mayHaveBacklog)
     if (due.length < lacking.length) this.leftOutAt ??= now()
-    // A Fetch of partitions without a backlog may block this connection for all of `maxWaitTime`. A partition with a
-    // backlog that gets buffer room meanwhile would wait. So delay such a Fetch briefly, to let that one join.
+    // If no partition in this Fetch has a backlog, the Fetch may block this connection for its whole wait. A partition
+    // with a backlog whose buffer gets room meanwhile could not be fetched. So delay the Fetch briefly, to give that
+    // partition a chance to be included.
     const wouldDelayBacklog =
       !due.some(({ buffer }) => buffer.mayHaveBacklog) &&
       wanted.some(({ buffer, resolvesInPart }) => buffer.hasBacklog || resolvesInPart)
     if (wouldDelayBacklog && !this.run.isDueOrWake(this.respondedAt + shortWait.minMs)) return
-    // The handler of a backlog that cannot be prefetched would be idle until this Fetch returns.
+    // Use the shortest wait if a partition with a backlog cannot be prefetched. Once its buffer is empty, its handler
+    // has to wait until this connection is free again.
     const isUrgent = wanted.some(({ buffer, resolvesInPart }) => resolvesInPart || (isFull && buffer.hasBacklog))
     const waitMs = isUrgent ? shortWait.minMs : this.shortWaitMs
     if (this.isNeededOrWake(due))
       this.run.inBackground(() => this.fetch(this.second, due, size, Math.min(waitMs, maxWaitTime)))
   }
 
-  /** Whether a Fetch is due: a partition may have a backlog or its buffer is empty. `lingerMs` can delay the latter. */
+  /**
+   * Whether a Fetch is due. It is due at once if a partition may have a backlog. It is also due if a partition's buffer
+   * is empty, but while all workers are busy only after `lingerMs`.
+   */
   private isNeededOrWake(states: readonly PartitionState[]): boolean {
     if (states.some(({ buffer }) => buffer.mayHaveBacklog)) return true
     if (!states.some(({ buffer }) => buffer.isEmpty)) return false
@@ -195,7 +206,9 @@ export class BrokerFetcher {
     return asked.filter(({ buffer }) => buffer.hasBacklog).length * this.run.service.maxBytesPerPartition
   }
 
-  /** Frees memory for others: discards the buffers of paused or backing-off partitions, to refetch them later. */
+  /**
+   * Frees memory by discarding the buffers of paused or backing-off partitions. Their records are fetched again later.
+   */
   private makeRoom(states: readonly PartitionState[]): void {
     for (const state of states) {
       if (this.mayReadOrWake(state) || state.buffer.isEmpty || this.run.turns.has(state.name)) continue
@@ -207,7 +220,8 @@ export class BrokerFetcher {
   private async fetch(via: FetchConnection, states: PartitionState[], size: Demand['size'], maxWaitTime: number) {
     const { service, cluster } = this.run
     const offsets = new Map(states.map(state => [state, state.buffer.fetchOffset]))
-    // A seek, a lookup or the other connection's Fetch may supersede this request for some of its partitions.
+    // While this request is in flight, a seek, an offset lookup or a response on the other connection may make it
+    // outdated for some of its partitions.
     const isCurrent = (state: PartitionState) =>
       state.cursor.takesFetchAt(offsets.get(state)!) && state.partition.phase !== 'gone'
     const current = () => (this.isClosed ? [] : states.filter(isCurrent))
@@ -219,7 +233,7 @@ export class BrokerFetcher {
     const sentAt = now()
     via.inFlight = offsets
     try {
-      // If the Fetch may not wait at the broker, `pace()` does the waiting.
+      // `mayWait` is false on a shared socket, which a long poll would block. `pace()` then spaces the requests out.
       const response = via.connection.send(
         (broker, mayWait) =>
           broker.fetch({ ...service.fetch, ...size, maxWaitTime: mayWait ? maxWaitTime : 0, topics }),
@@ -236,7 +250,8 @@ export class BrokerFetcher {
         const result = results.get(state.name)
         if (result?.error) this.failed(state, result.error)
         else if (result) this.received(state, result, hasRecords)
-        // A broker over its quota leaves partitions out. That is no failure, but `status()` has to show it if it lasts.
+        // A broker leaves partitions out if the client exceeds its quota. That needs no back-off, but the error is
+        // saved so that `status()` can show it if it lasts.
         else state.backoff.error = errorOf(result)
       }
     } catch (error) {
@@ -252,8 +267,9 @@ export class BrokerFetcher {
   }
 
   /**
-   * Backs off from a broker that keeps responding without records, `earlyByMs` before the request's wait is over. Once
-   * is normal, for example to name a read replica.
+   * Delays the next Fetch if the broker keeps sending empty responses before the request's wait is over, to avoid a
+   * busy loop. `earlyByMs` is how early this response came. A single early response causes no delay: it is normal, for
+   * example when the broker names a read replica.
    */
   private pace(earlyByMs: number): void {
     const count = earlyByMs > timerErrorMs ? this.early.count + 1 : 0
@@ -265,7 +281,8 @@ export class BrokerFetcher {
     const { cursor, buffer, backoff } = state
     const { preferredReadReplica, lastStableOffset, highWatermark } = fetched
     const hasRecords = advances(fetched, buffer.fetchOffset)
-    // Apache Kafka names a replica only instead of sending records, and never itself. Other brokers do both.
+    // Apache Kafka names a preferred read replica only in a response without records, and never names itself. Other
+    // broker implementations break both rules, and the replica is then ignored.
     if (preferredReadReplica >= 0 && preferredReadReplica !== this.address.nodeId && !hasRecords) {
       this.redirected(state, preferredReadReplica)
       return
@@ -284,7 +301,10 @@ export class BrokerFetcher {
       backoff.error = retriableError(`No records come from offset ${buffer.fetchOffset}, but the log ends at ${end}`)
   }
 
-  /** Follows the leader to a read replica (KIP-392). A replica that sends the consumer on again counts as failing. */
+  /**
+   * Switches to the read replica that the broker has named (KIP-392). If a replica redirects the consumer again, or the
+   * named broker is unknown, the partition backs off as after a failed request.
+   */
   private redirected(state: PartitionState, nodeId: number): void {
     const { service, cluster } = this.run
     const isFromReplica = state.readReplica?.nodeId === this.address.nodeId

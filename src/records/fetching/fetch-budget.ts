@@ -9,7 +9,7 @@ interface Buffered {
   readonly resolvesInPart: boolean
 }
 
-/** What a consumer holds and awaits of one broker's records. */
+/** The partitions of one broker, and the figures that decide how much more may be fetched from that broker. */
 interface Load<State> {
   /** All partitions that are fetched from the broker. */
   readonly states: readonly State[]
@@ -47,7 +47,8 @@ export function fetchBudget<State extends Buffered>(
   if (unfedWorkers > 0) return { fetchable: empty, maxBytes, isFull: true }
 
   // Case 3: the buffers are full, and no worker lacks records. With `eachMessage`, still fetch partitions without a
-  // backlog. A worker can interrupt a long batch to handle their records, so other backlogs do not delay them.
+  // backlog. A worker can interrupt a long batch to handle their new records, so those records need not wait for the
+  // backlogs of other partitions.
   const mayOvertake = eachMessage && buffered < 2 * fetch.maxBytes
   const fetchable = mayOvertake ? empty.filter(({ buffer }) => !buffer.mayHaveBacklog) : []
   return { fetchable, maxBytes, isFull: true }

@@ -4,10 +4,10 @@ import type { RunState } from '../state'
 
 /**
  * Decides when kafkajs' events FETCH_START and FETCH are emitted for one broker. They are not simply emitted around
- * each Fetch request, because services rely on two habits of stock kafkajs:
- * - Stock fetches only after all fetched batches are handled. So services take two FETCH_START events without an
+ * each Fetch request, because services rely on two habits of kafkajs:
+ * - kafkajs fetches only after all fetched batches are handled. So services take two FETCH_START events without an
  *   END_BATCH_PROCESS between them to mean that everything is read. A prefetch must not give that impression.
- * - Stock emits both events every `maxWaitTimeInMs`, even with nothing to fetch. Liveness probes listen to them.
+ * - kafkajs emits both events every `maxWaitTimeInMs`, even with nothing to fetch. Liveness probes listen to them.
  */
 export class FetchEvents {
   /** When the last FETCH_START event was emitted; null once the matching FETCH event has been emitted. */

@@ -6,16 +6,19 @@ import type { RunState } from '../state'
 import { BrokerFetcher } from './broker-fetcher'
 
 /**
- * `Fetcher.update()` looks at all partitions, so it follows every turn only if there are at most `free`. Otherwise it
- * waits until the turns have paid for it: each change of a partition pays for looking at `perChange` partitions, and
- * its batch for one more with each `bytesPerPartition`, which take about as long to decode.
+ * Limits the CPU time of `Fetcher.update()`, which looks at all partitions. An update is due when the credit has
+ * reached the number of partitions:
+ * - After each update, the credit starts at `free`. So a member with few partitions updates after every change.
+ * - Each change of a partition, such as a handled batch, adds `perChange`.
+ * - Each `bytesPerPartition` bytes of the partition's current batch add one more, because decoding that many bytes
+ *   takes about as long as looking at one partition.
  */
 const credit = { free: 16, perChange: 2, bytesPerPartition: 100 }
 
 /** Fetches records into the partitions' buffers while the handlers run. Keeps one `BrokerFetcher` for each broker. */
 export class Fetcher {
   private readonly brokers = new Map<number, BrokerFetcher>()
-  /** For how many partitions the changes since the last `update()` have paid. */
+  /** The credit that has built up since the last `update()`; see the constant `credit`. */
   private credit = 0
   private hasStarvedPartition = false
 
@@ -24,7 +27,7 @@ export class Fetcher {
     private readonly retries: Retries,
   ) {}
 
-  /** Whether changes of single partitions call for an `update()`: they have paid for it, or a worker lacks records. */
+  /** Whether `update()` is due: enough credit has built up, or a worker is idle while a partition needs a Fetch. */
   get isUpdateDue(): boolean {
     return this.credit >= this.run.partitions.size || (this.hasStarvedPartition && this.run.idleWorkers > 0)
   }

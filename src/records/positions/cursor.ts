@@ -4,25 +4,28 @@ import { type BufferedRecords, FetchBuffer } from '../fetching/fetch-buffer'
 import type { Service } from '../service'
 
 /**
- * Which offset of the log an offset reset asks the partition's leader for:
- * - `earliest`, `latest`: its start or its end;
- * - `zero`: offset 0 if the log still has it, else its end. Imitates stock kafkajs' seek to -1 without `autoCommit`.
+ * Which offset an offset reset asks the partition's leader for:
+ * - `earliest`, `latest`: the start or the end of the log;
+ * - `zero`: offset 0 if the log still has it, else the end. Imitates kafkajs' seek to -1 without `autoCommit`.
  */
 export type Reset = 'earliest' | 'latest' | 'zero'
 
 /**
- * The fetch states of Java's consumer, and `awaiting-rewind`. Records are fetched and handled only in `fetching`. Every
- * other state waits for a `lookup`, a request for offsets that `OffsetLookups` sends.
+ * The fetch states of Java's consumer, plus `awaiting-rewind`. Records are fetched and handled only in `fetching`.
+ * Every other state waits for a *lookup*: a request for offsets (OffsetFetch or ListOffsets), which `OffsetLookups`
+ * sends.
  */
 type FetchState =
-  /** Needs the group's `committed` offset. During `onPartitionsAssigned`, it may ask for the log's `end` in between. */
+  /**
+   * Needs the group's `committed` offset. If there is none during `onPartitionsAssigned`, it may need the log's `end`.
+   */
   | { readonly name: 'initializing'; readonly lookup: 'committed' | 'end' }
   /** Needs one end of the log, because the group has no offset, or the service has sought to -1 or -2. */
   | { readonly name: 'awaiting-reset'; readonly lookup: Reset }
   | { readonly name: 'fetching'; readonly lookup: null; position: bigint }
   /** Needs the `LogBounds`, because the log may have changed (`bounds`), or after OFFSET_OUT_OF_RANGE (`range`). */
   | { readonly name: 'awaiting-validation'; readonly lookup: 'bounds' | 'range'; position: bigint }
-  /** Needs the group's committed offset, to deliver the uncommitted records again. */
+  /** Needs the group's committed offset, to deliver the uncommitted records again (see `Rewinds`). */
   | { readonly name: 'awaiting-rewind'; readonly lookup: 'rewind'; position: bigint; readonly awaitsSeekUntil: number }
 
 export type Lookup = NonNullable<FetchState['lookup']>
@@ -37,17 +40,19 @@ export interface SentLookup {
 }
 
 /**
- * Where one partition is read: its position, the lookup that it waits for, and its fetched records. Workers take records
- * out of the buffer; every other change is a method below, named after what has happened. If that cannot happen in the
- * present state, the method throws. "One record" in docs/design.md has a diagram of the states.
+ * Holds one partition's position, the offset lookup that the partition waits for, and its fetched records. Workers take
+ * records out of the buffer. Every other change goes through a method below, which is named after the event that has
+ * happened, and throws if that event is impossible in the current state. docs/maintainers/architecture.md has a diagram
+ * of the states.
  *
- * **A response counts only for the state that has asked for it.** Each transition makes a new state object, so a lookup
- * that it supersedes is ignored when it returns. A Fetch is ignored likewise, unless the buffer still ends at its offset.
+ * **A response is used only if the state has not changed since the request was sent.** Each transition creates a new
+ * state object, so `lookupEnded()` recognizes an outdated lookup by comparing the objects. A Fetch response is used
+ * only in `fetching`, and only if the buffer still ends at the offset that was requested.
  */
 export class Cursor {
   private state: FetchState = { name: 'initializing', lookup: 'committed' }
   private records: FetchBuffer
-  /** The lookup that was sent last, until it has ended. */
+  /** The lookup that was sent last; null once it has been answered or has failed. */
   private inFlight: SentLookup | null = null
 
   constructor(
@@ -62,7 +67,7 @@ export class Cursor {
     return 'position' in this.state ? this.state.position : null
   }
 
-  /** The position, for callers whose state has one, such as those of a handler. Throws in any other. */
+  /** The position, for callers that know that there is one, such as during a handler call. Throws if there is none. */
   get knownPosition(): bigint {
     return this.positioned.position
   }
@@ -72,7 +77,7 @@ export class Cursor {
     return this.position !== null && this.position >= 0n
   }
 
-  /** What has to be looked up before the partition is fetched or handled; null if nothing. */
+  /** The offset lookup that has to succeed before the partition is fetched or handled; null if none is needed. */
   get lookup(): Lookup | null {
     return this.state.lookup
   }
@@ -89,7 +94,7 @@ export class Cursor {
     return this.state.name === 'awaiting-validation'
   }
 
-  /** Until when the lookup is put off because a seek is expected, by `now()`; 0 if none is. */
+  /** Until when, by `now()`, the lookup is delayed because the service is expected to call `seek()`; else 0. */
   get awaitsSeekUntil(): number {
     return this.state.name === 'awaiting-rewind' ? this.state.awaitsSeekUntil : 0
   }
@@ -103,18 +108,21 @@ export class Cursor {
   // ---- Seeks
 
   /**
-   * False while initializing, because the committed offset has to be read in any case. A `consumer.seek()` is pending
-   * until a pass of the consume loop finds this true, and no handler running. Until then, responses count as usual.
+   * Whether a seek can be applied. False while initializing, because the committed offset has to be read even if the
+   * service seeks. A `consumer.seek()` stays pending until this is true and the partition's handler is not running.
+   * While the seek is pending, responses to lookups and Fetch requests are still used.
    */
   get takesSeek(): boolean {
     return !this.isInitializing
   }
 
   /**
-   * A seek is carried out, to an offset or to one end of the log. It discards the buffer, and takes the place of any
-   * lookup: one in flight is not cancelled, but its response is ignored. A reset or a rewind is dropped for good, while
-   * a validation that `KnownLog` still needs follows, for the new position. Every state allows this, because a release
-   * with `autoCommit` carries a pending seek out even while initializing.
+   * Applies a seek, to an offset or to one end of the log, and discards the buffer. A lookup in flight is not
+   * cancelled, but its response will be ignored. A pending offset reset or rewind is dropped. If `KnownLog` still needs
+   * a validation, the new position is validated afterwards.
+   *
+   * This is allowed in every state: with `autoCommit`, a member that gives up a partition applies a pending seek even
+   * while initializing.
    */
   sought(target: bigint | Reset): void {
     this.goTo(target)
@@ -122,18 +130,23 @@ export class Cursor {
 
   // ---- Lookups
 
-  /** Whether `target` has yet to answer a lookup, even a superseded one. It gets no other until then. */
+  /**
+   * Whether `target` has yet to answer a lookup, even a superseded one. Until then, no further lookup is sent there.
+   */
   isAsking(target: LookupTarget): boolean {
     return this.inFlight?.target === target
   }
 
-  /** The lookup has been sent. One that is still in flight to another target, such as a former leader, is given up. */
+  /** Records that a lookup was sent. It supersedes a lookup in flight to another target, such as a former leader. */
   lookupSent(target: LookupTarget): SentLookup {
     this.inFlight = { target, state: this.state }
     return this.inFlight
   }
 
-  /** A lookup has been answered or has failed. Only the outcome of a `current` one may be used. */
+  /**
+   * Records that a lookup has been answered or has failed. Returns `superseded` if the state has changed or another
+   * lookup was sent meanwhile. The caller must then ignore the outcome.
+   */
   lookupEnded(sent: SentLookup): 'current' | 'superseded' {
     if (sent !== this.inFlight) return 'superseded'
     this.inFlight = null
@@ -142,7 +155,7 @@ export class Cursor {
 
   // ---- Initializing and reset. `Starts` chooses the offsets.
 
-  /** The group has no offset while `onPartitionsAssigned` runs, so the log's end has to be noted now. */
+  /** Asks for the end of the log, because the group has no committed offset while `onPartitionsAssigned` runs. */
   logEndNeeded(): void {
     this.expect('initializing')
     this.state = { name: 'initializing', lookup: 'end' }
@@ -153,7 +166,7 @@ export class Cursor {
     this.state = { name: 'initializing', lookup: 'committed' }
   }
 
-  /** A lookup has found where reading starts, or which end of the log to ask for. */
+  /** Sets the offset at which reading starts, or the end of the log that has to be looked up to find that offset. */
   startFound(start: bigint | Reset): void {
     this.expect('initializing', 'awaiting-reset')
     this.goTo(start)
@@ -162,8 +175,9 @@ export class Cursor {
   // ---- Fetching
 
   /**
-   * Whether the response to a Fetch at `offset` may be used. Not during a lookup, which may move the position back: a
-   * handler could commit the newer records, and so skip older ones.
+   * Whether the response to a Fetch at `offset` may be used. False while a lookup is needed, because its result may
+   * move the position back. If a handler got the fetched records first, it could commit them and so skip the older
+   * records.
    */
   takesFetchAt(offset: bigint): boolean {
     return this.state.name === 'fetching' && this.records.fetchOffset === offset
@@ -174,36 +188,47 @@ export class Cursor {
     this.records.add(fetched)
   }
 
-  /** The broker is known to have further records, or none. For a backlog, a Fetch does not wait for `minBytes`. */
+  /**
+   * Records whether the broker has further records (a backlog). With a backlog, a Fetch does not wait for `minBytes`.
+   */
   backlogSeen(hasBacklog: boolean): void {
     this.records.hasBacklog = hasBacklog
   }
 
-  /** Other partitions need the buffer's memory. Its records are fetched again later. */
+  /** Discards the buffer because other partitions need the memory. The records are fetched again later. */
   bufferEvicted(): void {
     this.enter({ ...this.positioned }, this.records.startOffset)
   }
 
-  /** The buffer does not begin at the position, or has records that a failed handler may have modified. */
+  /**
+   * Discards the buffer because it does not begin at the position, or because a failed handler may have modified its
+   * records. The next Fetch begins at the position.
+   */
   bufferOutdated(): void {
     this.enter({ ...this.state })
   }
 
   // ---- Handling
 
-  /** The service has handled the records before `position`. This is no transition, and supersedes no lookup. */
+  /**
+   * Sets the next offset to handle. Updates the current state object in place, so the response to a lookup that is in
+   * flight is still accepted.
+   */
   resolved(position: bigint): void {
     this.positioned.position = position
   }
 
-  /** An interrupted handler has taken back its work from `position` on. */
+  /** Moves back to `position` and discards the buffer, because an interrupted handler may have rolled back its work. */
   rolledBack(position: bigint): void {
     this.enter({ ...this.positioned, position })
   }
 
   // ---- Validation. The buffer is kept meanwhile: it may have the last copy of records that retention has deleted.
 
-  /** `KnownLog` has seen a sign of another log. It says so again after any lookup that comes first. */
+  /**
+   * Starts a validation because `KnownLog` suspects that the log has changed. Does nothing if the partition already
+   * waits for a lookup: `OffsetLookups` calls this method again after that lookup.
+   */
   logMayHaveChanged(): void {
     if (this.state.name !== 'fetching') return
     this.state = { name: 'awaiting-validation', lookup: 'bounds', position: this.knownPosition }
@@ -214,13 +239,16 @@ export class Cursor {
     this.state = { name: 'awaiting-validation', lookup: 'range', position: this.knownPosition }
   }
 
-  /** The leader's log has to be read from `position`, which may be the old one. The buffer may be from another log. */
+  /**
+   * Ends the validation, and fetches from `position`, which may be unchanged. The buffer is discarded, because its
+   * records may no longer be in the leader's log.
+   */
   validated(position: bigint): void {
     this.expect('awaiting-validation')
     this.goTo(position)
   }
 
-  /** Retention has deleted buffered records. They cannot be fetched again, so they are handled first. */
+  /** Ends the validation and keeps the buffer: retention has deleted its records, so they cannot be fetched again. */
   bufferIsLastCopy(): void {
     this.expect('awaiting-validation')
     this.resume()
@@ -228,12 +256,15 @@ export class Cursor {
 
   // ---- Rewind. `Rewinds` chooses the offset.
 
-  /** A rebalance listener may have discarded the uncommitted records. It may still seek until `awaitsSeekUntil`. */
+  /**
+   * Starts a rewind, because a REBALANCING or GROUP_JOIN listener may have discarded the uncommitted records. The
+   * lookup of the committed offset is delayed until `awaitsSeekUntil`, in case the listener still seeks.
+   */
   rewindNeeded(awaitsSeekUntil: number): void {
     this.enter({ name: 'awaiting-rewind', lookup: 'rewind', position: this.knownPosition, awaitsSeekUntil })
   }
 
-  /** The records from `offset` on are delivered again, or none if it is null. */
+  /** Ends the rewind. The records from `offset` on are delivered again; if `offset` is null, the position stays. */
   rewound(offset: bigint | null): void {
     this.expect('awaiting-rewind')
     if (offset === null) this.resume()
@@ -242,7 +273,9 @@ export class Cursor {
 
   // ---- The end
 
-  /** The partition is being released, or lost: drops the buffer and any lookup in flight. The position stays. */
+  /**
+   * Discards the buffer and any lookup in flight, as the partition is being given up or is lost. The position stays.
+   */
   abandoned(): void {
     this.enter({ ...this.state })
   }

@@ -9,13 +9,16 @@ export interface LogBounds {
   readonly highWatermark: bigint
   /** Where the records of `KnownLog.epoch` end in the leader's log (KIP-320). Negative if the leader does not say. */
   readonly epochEnd: bigint
-  /** True if the leader is known to have a later epoch than `KnownLog.epoch`, so that there has been an election. */
+  /**
+   * True if the leader is known to have a later epoch than `KnownLog.epoch`, which proves that there was an election.
+   */
   readonly hasLaterEpoch?: boolean
 }
 
 /**
- * What a member has seen of one partition's log, to notice when that may no longer be true. A replica that becomes the
- * leader in an unclean election may lack the last records, and then gives their offsets to new ones.
+ * Remembers the leader and the leader epochs of a partition's fetched records, to detect log truncation. A replica that
+ * becomes the leader in an unclean election may lack the last records, and then reuses their offsets for new records.
+ * `PositionValidation` makes the check that this class asks for.
  */
 export class KnownLog {
   #needsCheck = false
@@ -27,7 +30,7 @@ export class KnownLog {
   private wasFetched = false
   private epochErrors = 0
 
-  /** True from a sign that the log has changed until `checked()`. No fetched records may be used meanwhile. */
+  /** True if the log may have changed, until `checked()` is called. No fetched records may be used meanwhile. */
   get needsCheck(): boolean {
     return this.#needsCheck
   }
@@ -37,7 +40,10 @@ export class KnownLog {
     return this.#epoch
   }
 
-  /** Whether the leader that the metadata name, if any, replaces the one that was last noted. */
+  /**
+   * Whether `nodeId`, the leader in the current metadata, differs from the last known leader. False if either is
+   * unknown.
+   */
   isNewLeader(nodeId: number | undefined): boolean {
     return nodeId !== undefined && this.leader !== undefined && nodeId !== this.leader
   }
@@ -48,9 +54,11 @@ export class KnownLog {
   }
 
   /**
-   * Notes a Fetch response. It calls for a check:
-   * - if it begins with records of a new leader. The metadata may not tell for minutes, as any replica serves fetches;
-   * - if it is the first, and the log ends before the committed offset. After a seek, no error would show that.
+   * Records a Fetch response. Sets `needsCheck` in two cases:
+   * - The response begins with records of a new leader epoch. The metadata may name the old leader for minutes, because
+   *   that broker still serves Fetch requests as a follower, so no error causes a refresh.
+   * - It is the partition's first response, and the log ends before the committed offset. If the service has sought to
+   *   a valid offset, no OFFSET_OUT_OF_RANGE would reveal the invalid commit.
    */
   noteResponse({ firstEpoch, lastEpoch, nextOffset, highWatermark }: FetchedPartition, committed: bigint | null): void {
     const hasNewLeader = this.epoch >= 0 && firstEpoch > this.newestEpoch
@@ -84,7 +92,7 @@ export class KnownLog {
     return epochEnd >= 0n && epochEnd < offset && offset <= this.fetchedTo
   }
 
-  /** Where a reader at `position` has to go on. */
+  /** The offset at which a consumer at `position` has to continue. That is `position` itself if it is still valid. */
   resumeAt(position: bigint, log: LogBounds, fromBeginning: boolean): bigint {
     const { start, end, highWatermark, epochEnd, hasLaterEpoch } = log
     // If retention has deleted the offset, resume at the oldest record even with `fromBeginning: false`. A jump to the
@@ -99,7 +107,7 @@ export class KnownLog {
   }
 }
 
-/** Returns an offset that a leader has reported. Throws for -1, which it reports for one that it does not know yet. */
+/** Returns an offset that a leader has reported. Throws a retriable error for -1: the leader does not know it yet. */
 export function known(offset: bigint): bigint {
   if (offset < 0n) throw retriableError('The leader does not know the offset yet')
   return offset
