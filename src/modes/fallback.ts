@@ -5,20 +5,22 @@ import type { Reporter } from '../report/reporter'
 /** If this environment variable is 1, kafkajs runs its own consume loop, and this package only computes assignments. */
 const plansOnlyVariable = 'KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY'
 
-/** Why kafkajs runs its own consume loop. The last two reasons may show only when the consumer runs. */
+/**
+ * Why kafkajs runs its own consume loop. `custom-assigner` and `internals` may be detected only in `consumer.run()`.
+ */
 export type Fallback =
   | { readonly reason: 'option' }
   | { readonly reason: 'environment' }
   | { readonly reason: 'custom-assigner'; readonly assigner: string }
   | { readonly reason: 'internals'; readonly missing: string }
 
-/** The fallback that the service asks for, if any. */
+/** The fallback that the option `plansOnly` or the environment variable asks for, if any. */
 export function requestedFallback({ plansOnly }: AssignorOptions): Fallback | undefined {
   if (plansOnly) return { reason: 'option' }
   return /^(1|true)$/i.test(environment(plansOnlyVariable) ?? '') ? { reason: 'environment' } : undefined
 }
 
-/** Calls `useInternals`, and returns the fallback that is due if it throws. */
+/** Calls `useInternals`. If that throws, returns the fallback for missing kafkajs internals. */
 export function fallbackUnless(useInternals: () => void): Fallback | undefined {
   try {
     return void useInternals()
@@ -27,7 +29,7 @@ export function fallbackUnless(useInternals: () => void): Fallback | undefined {
   }
 }
 
-/** Warns once of a fallback, unless the service's own code has asked for it. */
+/** Warns once of a fallback, unless its reason is the option `plansOnly`. */
 export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'warnOnce'>): void {
   if (fallback.reason === 'option') return
   reporter.warnOnce(

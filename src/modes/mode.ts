@@ -3,12 +3,15 @@ import type { ModeSteps } from '../kafkajs/patches'
 import type { PartitionList } from '../protocol'
 import type { ConsumerStatus } from './status'
 
-/** Who runs a consumer: this package's loop (`own-loop.ts`) or kafkajs' (`plans-only.ts`). */
+/**
+ * What differs between the two ways to run a consumer: with this package's consume loop (`own-loop.ts`), or with
+ * kafkajs' consume loop (`plans-only.ts`).
+ */
 export interface Mode {
   status(): ConsumerStatus
   /** Implements `Assignor.handOver()`. Never rejects. */
   handOver(timeoutMs: number): Promise<HandOverResult>
   readonly assigned: readonly PartitionList[]
-  /** The mode's part in kafkajs' calls of its cluster object. */
+  /** The functions with which this mode intercepts kafkajs' calls to kafkajs' own `Cluster` object. */
   readonly steps: ModeSteps
 }

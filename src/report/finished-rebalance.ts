@@ -1,7 +1,7 @@
 import { list } from './log-lines'
 import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './rebalance-report'
 
-/** A round, with what the leader needs to time the rebalance. */
+/** One rebalance round, with the times that the leader needs to measure the rebalance. */
 export interface PlannedRound extends Pick<RebalanceReport, 'plan' | 'reason'> {
   /** The last time (`now()` in timing.ts) at which this member knew that no rebalance was in progress; 0 if never. */
   readonly stableAt: number
@@ -22,18 +22,22 @@ const noCauses: Causes = {
 }
 
 /**
- * A cooperative rebalance moves partitions some rounds after its cause. The leader remembers the causes here. It keeps
- * no counts: a round that moves partitions is reported at once, so that nothing is lost if the leader stops.
+ * Remembers the causes of a rebalance on the leader, because a cooperative rebalance moves partitions some rounds after
+ * its cause. Moves are not added up over the rounds: each round that moves partitions is reported at once, so that no
+ * move goes unreported if the leader stops.
  */
 export class RebalanceCauses {
   private causes = noCauses
   /**
-   * Set if the previous round assigned some `partitions` to nobody, for their owners to revoke them first. A slow owner
-   * can need further rounds, so the times are those of the first such round.
+   * Set if the previous round assigned some `partitions` to nobody, so that their owners revoke them first. If an owner
+   * is slow, that takes several rounds. `startedAt` and `endedAt` are the times of the first of those rounds.
    */
   private withheld: { partitions: number; startedAt: number; endedAt: number } | null = null
 
-  /** Takes note of a round. Returns its summary if this member led it, unless it only prepares the next one. */
+  /**
+   * Records a round, and returns its summary. Returns null if this member was not the leader, or if the round moved
+   * nothing and the rebalance needs another round.
+   */
   add(round: PlannedRound, now: number): FinishedRebalance | null {
     const { plan, stableAt } = round
     const { withheld, causes: earlier } = this
@@ -43,13 +47,15 @@ export class RebalanceCauses {
     if (!plan) return null
     const causes = withRound(earlier, plan, round.reason)
     const { ownerChanges: moved, firstAssigned, handOver } = plan
-    // The rounds in which members only announce that they leave or are ready belong to the move that they prepare.
+    // In some rounds of a hand-over, members only announce that they are leaving or are ready for partitions. Such a
+    // round is reported together with the later round that moves the partitions.
     const onlyAnnounces = handOver && (handOver.deferred > 0 || causes.joined.length + causes.left.length === 0)
     const isUnfinished = plan.withheld > 0 || (onlyAnnounces && moved + firstAssigned === 0)
     if (isUnfinished) this.causes = causes
     if (isUnfinished && moved === 0) return null
     const unreadSince = withheld?.endedAt ?? stableAt
-    // Nobody knows when a member that is gone stopped reading. If it was killed, that was a session ago or more.
+    // The pause cannot be measured if a previous owner is gone, because nobody knows when that member stopped reading.
+    // If it was killed, that was at least a session timeout ago.
     const isOwnerGone = causes.left.length > 0 || plan.unclaimed - firstAssigned > (withheld?.partitions ?? 0)
     const avoidable = plan.transferred + plan.unclaimed + plan.withheld - plan.minimumMoves
     return {

@@ -33,7 +33,7 @@ export function rebalanceLine(
   const causes = [joined && `${joined} joined`, left && `${left} left`, handedOver && `${handedOver} handed over`]
   const cause = causes.filter(Boolean).join(', ') || finished.reason
   const group = { event: 'rebalance', generation, strategy, members, partitions }
-  // Stock kafkajs members do not report their previous partitions, so moves cannot be counted and are left out.
+  // Members that run plain kafkajs do not report their previous partitions, so moves cannot be counted.
   if (strategy === stockName) {
     const message = `${cause}: all partitions were paused and reassigned, because a member runs plain kafkajs`
     return { ...group, ...unlessEmpty({ joined, left }), message }
@@ -62,7 +62,10 @@ export function rebalanceLine(
   }
 }
 
-/** Builds the log line `rebalance-round`. The leader writes it when partitions must first be revoked, or a member is ready. */
+/**
+ * Builds the log line `rebalance-round`. The leader writes it after a round that only prepares a move: partitions have
+ * to be revoked first, or a hand-over is being prepared.
+ */
 export function roundLine(generation: number, { withheld, handOver }: GroupPlanReport): LogLine {
   const { waiting = [], warming = [], leaving = [] } = handOver ?? {}
   const roles = unlessEmpty({ waiting: clients(waiting), warming: clients(warming), leaving: clients(leaving) })
@@ -73,20 +76,20 @@ export function roundLine(generation: number, { withheld, handOver }: GroupPlanR
   return { event: 'rebalance-round', generation, withheld, ...roles, message }
 }
 
-/** The way of a partition to this member. The times are values of `now()`. */
+/** Tracks a partition that the leader has announced will move to this member. The times are values of `now()`. */
 export interface Arrival {
-  /** The member id of its owner. */
+  /** The member id of the partition's previous owner. */
   from: string
-  /** When the leader first announced it, and when it told the owner to revoke it. */
+  /** When the leader first announced the move. `revokedAt` is when it told the owner to revoke the partition. */
   readonly announcedAt: number
   revokedAt: number | null
-  /** When this member became ready for it; null until then. */
+  /** When this member became ready for the partition; null until then. */
   readyAt: number | null
-  /** True if `onWarmUp` was called for it, and has not finished in time. */
+  /** True if `onWarmUp` was called for the partition, and has not finished in time. */
   isCold?: boolean
 }
 
-/** Builds the log line `hand-over`, which the member `memberId` writes when it gets partitions announced to it. */
+/** Builds the log line `hand-over`, which the member `memberId` writes when it gets partitions in a hand-over. */
 export function handOverLine(
   { memberId, generation }: { memberId: string; generation: number },
   arrived: readonly Arrival[],
@@ -128,8 +131,9 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
 }
 
 /**
- * Builds the log line `member-died`. This member has `removed` some dead members from the group, and has `claimed`
- * the partitions of `deadMember`, which it or another member has removed.
+ * Builds the log line `member-died`. `removed` has the crashed members that this member has removed from the group.
+ * `claimed` has the partitions of `deadMember` that this member asks to get back. `deadMember` is missing from
+ * `removed` if another member has removed it.
  */
 export function memberDiedLine(
   deadMember: string,
@@ -145,7 +149,10 @@ export function memberDiedLine(
   return { event: 'member-died', deadMember, removed: removed.length, partitions, message }
 }
 
-/** Builds the log line `crash-loop`, which takes the place of `member-died`. `deadMember` was the last of `crashes`. */
+/**
+ * Builds the log line `crash-loop`, which is written instead of `member-died`. `crashes` counts the consecutive crashes
+ * soon after a start, and `deadMember` is the member that crashed last.
+ */
 export function crashLoopLine(
   deadMember: string,
   removed: readonly string[],
@@ -165,7 +172,7 @@ export function leftLine(revoked: number, remains: boolean): LogLine {
   return { event: 'stopped-without-leaving', partitions: revoked, message }
 }
 
-/** Builds the log line of a consumer that has stopped, and that the coordinator may still take for a member. */
+/** Builds the log line of a consumer that has stopped, but may still be a member because its LeaveGroup has failed. */
 export function leaveFailedLine(partitions: number, error: string): LogLine {
   const message = `Stopped, but LeaveGroup has failed (${error}). The group may wait for this member and its ${counted(partitions, 'partition')} until its session times out`
   return { event: 'leave-failed', partitions, error, message }

@@ -5,12 +5,17 @@ import type { RebalanceReport } from './rebalance-report'
 /** The thresholds for the warning `rebalance-storm`: the group rebalances, or a partition moves, too often. */
 export interface StormLimits {
   /**
-   * The warning is logged if there are more rebalances than this within `windowMs`. Hand-overs do not count, and the
-   * default of 50 leaves room for a deploy of 20 members without them. Only the leader knows when a rebalance is
-   * complete, so only the leader counts them all. Any other member counts the times that it lost its membership.
+   * The warning is logged if there are more rebalances than this within `windowMs`. Default 50, which leaves room for a
+   * deploy of 20 members without hand-overs. Rebalances that belong to a hand-over do not count.
+   *
+   * Only the group's leader counts all rebalances, because only the leader knows when a rebalance is complete. Every
+   * other member counts only how often it has lost its membership.
    */
   readonly rebalances?: number | undefined
-  /** It also warns if this member gains or gives up one partition more often than this in `windowMs`. Default 10. */
+  /**
+   * The warning is also logged if this member gains or gives up the same partition more often than this within
+   * `windowMs`. Default 10.
+   */
   readonly moves?: number | undefined
   /** The length in ms of the sliding window in which rebalances and moves are counted. Default 600000 (ten minutes). */
   readonly windowMs?: number | undefined
@@ -19,11 +24,14 @@ export interface StormLimits {
 /** Detects a group that rebalances too often. */
 export class StormWatch {
   private seen: RoundSummary[] = []
-  /** Whether the previous plan had a leaving member. Its departure causes one more round, as part of the hand-over. */
+  /**
+   * Whether a member was handing over in the previous round. When that member leaves the group, it causes one more
+   * round, which belongs to the hand-over and is not counted.
+   */
   private expectsDeparture = false
   private silentUntil = Number.NEGATIVE_INFINITY
 
-  /** Takes note of a report. Returns the warning if a limit is exceeded, but at most once per `windowMs`. */
+  /** Records a report. Returns the warning if a limit is exceeded, but at most once per `windowMs`. */
   observe(report: RebalanceReport, now: number, limits: StormLimits = {}): LogLine | null {
     const { rebalances: maxRebalances = 50, moves: maxMoves = 10, windowMs = 600_000 } = limits
     this.seen = this.seen.filter(({ at }) => at > now - windowMs)
@@ -85,7 +93,10 @@ const summarize = (
   isHandOver: boolean,
 ) => ({
   at,
-  /** Whether the round counts as a rebalance: the member led it and it was the last, or its membership was lost. */
+  /**
+   * Whether the round counts towards the limit `rebalances`. It does if this member has lost its membership, or has led
+   * the last round of a rebalance that is not part of a hand-over.
+   */
   isCounted: (finished !== null && !plan?.withheld && !isHandOver) || lostMembership,
   changed: [gained, revoked].flatMap(namesOf),
   lostMembership,
