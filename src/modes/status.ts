@@ -7,7 +7,7 @@ export interface ConsumerStatus {
   readonly state: MemberState
   /** When the consumer entered `state`; null if it was never started. */
   readonly since: Date | null
-  /** The consumer's part in a hand-over, if it has one. It stays `ready` and `healthy` meanwhile. */
+  /** The consumer's part in a hand-over; null if it has none. A hand-over changes neither `ready` nor `healthy`. */
   readonly handOver: HandOverState | null
   /** The number of partitions assigned to the consumer. */
   readonly partitions: number
@@ -21,9 +21,11 @@ export interface ConsumerStatus {
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
   readonly ready: boolean
   /**
-   * For a liveness probe: false if the consumer crashed without a restart, is denied access, is stuck in a handler
-   * or in `onPartitionsAssigned`, or is assigned only a part of the partitions that `coPartitioned` keeps together.
-   * Under `plansOnly`, a stuck handler goes unnoticed.
+   * For a liveness probe. False if the consumer:
+   * - has crashed and is not restarted;
+   * - is denied access by the broker;
+   * - is stuck in a handler or in `onPartitionsAssigned` (under `plansOnly`, a stuck handler goes unnoticed);
+   * - is assigned only some of the partitions that `coPartitioned` keeps together.
    */
   readonly healthy: boolean
   /** A human-readable description of the consumer's problem. If there is no problem, it is the value of `state`. */
@@ -46,6 +48,6 @@ export const notStarted: ConsumerStatus = {
 export const needsAttention = (error: unknown, willRestart: boolean): boolean =>
   !willRestart || [error, (error as Error).cause].some(each => kindOf(each) === 'denied')
 
-/** The problem of a consumer in which the function `of` has made no progress for over `limitMs`; otherwise null. */
+/** Describes a hang if the function named `of` has made no progress for over `limitMs`; otherwise returns null. */
 export const describeHang = ({ of, ms }: { of: string; ms: number }, limitMs: number): string | null =>
   ms > limitMs ? `${of} has made no progress for ${Math.round(ms / 1000)} s` : null

@@ -47,8 +47,9 @@ const handOverWaits: readonly HandOverWait[] = ['predecessor', 'warm-up']
 const buckets = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120]
 
 /**
- * The label `process_start`, in Unix milliseconds. Without it a restarted container would continue the series of its
- * predecessor, and Prometheus could not see that a counter which is 1 again has counted another event.
+ * The label `process_start`, in Unix milliseconds. Without this label, a restarted container would continue the time
+ * series of the previous process. If a counter was 1 before the restart and is 1 again after it, Prometheus could not
+ * see that a second event was counted.
  */
 const processStart = String(Math.round(performance.timeOrigin))
 
@@ -60,7 +61,7 @@ const checks: Record<keyof PrometheusOptions, Check> = {
 
 /**
  * Registers rebalance metrics with prom-client. Pass the result as an assignor's `metrics` option. Several consumers
- * can share the result, and several calls can share a registry. docs/observability.md lists the metrics.
+ * can share the result, and several calls can share a registry. docs/monitoring.md lists the metrics.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown, wrong or missing.
  */
@@ -114,7 +115,10 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
   const ofProcess = (labels: Labels) => ({ ...labels, process_start: processStart })
   const add = (counter: Counter, labels: Labels, value = 1) => counter.inc(ofProcess(labels), value)
 
-  /** Sets this consumer's share of the gauge of assigned partitions. `set()` would overwrite others with its labels. */
+  /**
+   * Sets this consumer's share of the gauge of assigned partitions. It uses `inc()`, because `set()` would overwrite
+   * the shares of other consumers that have the same labels.
+   */
   function setAssigned(consumer: object, labels: Labels, assigned: PartitionsByTopic): void {
     const before = lastAssigned.get(consumer) ?? {}
     for (const [topic, { length }] of Object.entries(before)) metrics.assigned.inc({ ...labels, topic }, -length)

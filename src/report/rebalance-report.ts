@@ -1,7 +1,7 @@
 import type { PartitionsByTopic } from '../partition-lists'
 import type { PlanReport, RejectedClaims } from '../planner/types'
 
-/** This member's role in a round: the assignment came from it (`leader`), another member (`follower`) or the broker. */
+/** Who computed the assignment: this member (`leader`), another member (`follower`), or the broker. */
 export type Role =
   | 'leader'
   | 'follower'
@@ -9,20 +9,30 @@ export type Role =
   | 'broker-assigned'
 
 /**
- * A member's part in a hand-over: it is new and waits for a member of another version to stop, its `onWarmUp` is
- * running, or `handOver()` has been called.
+ * A consumer's part in a hand-over:
+ * - `waiting`: the consumer is new, and waits for a member with another version to stop;
+ * - `warming-up`: its `onWarmUp` is running;
+ * - `leaving`: your application has called `handOver()`.
  */
 export type HandOverState = 'waiting' | 'warming-up' | 'leaving'
 
-/** What the next owner of partitions was waiting for when its time ran out. */
+/**
+ * What a new member was waiting for when a hand-over timed out: for a member with another version to stop
+ * (`predecessor`), or for `onWarmUp` to finish (`warm-up`).
+ */
 export type HandOverWait = 'predecessor' | 'warm-up'
 
-/** One round of a rebalance as one member saw it. Log lines, metrics and `onRebalance` all use this value. */
+/**
+ * One rebalance as one member saw it. `onRebalance` receives this report, and log lines and metrics are made from it.
+ *
+ * A cooperative rebalance can take several *rounds*, each with one JoinGroup and one SyncGroup request: partitions are
+ * revoked after one round, and assigned to their new owner in the next. There is one report for each round.
+ */
 export interface RebalanceReport {
   readonly groupId: string
   readonly memberId: string
   readonly generation: number
-  /** The strategy that the broker chose for the group: `RoundRobinAssigner` while a stock kafkajs member is in it. */
+  /** The strategy that the broker chose for the group. It is `RoundRobinAssigner` while a member runs plain kafkajs. */
   readonly strategy: string
   readonly protocol: 'eager' | 'cooperative'
   readonly role: Role
@@ -33,9 +43,9 @@ export interface RebalanceReport {
   readonly phasesMs: {
     /** Milliseconds spent waiting for the JoinGroup response, which comes when all members have joined. */
     readonly join: number
-    /** Milliseconds spent computing the plan. It is 0 unless this member is the leader. */
+    /** Milliseconds spent computing the group's assignment. It is 0 unless this member is the leader. */
     readonly plan: number
-    /** Milliseconds spent waiting for the SyncGroup response, which comes when the leader has sent the plan. */
+    /** Milliseconds spent waiting for the SyncGroup response, which comes when the leader has sent the assignment. */
     readonly sync: number
     /** Milliseconds spent in the callbacks `onPartitionsRevoked` and `onPartitionsLost` since the previous report. */
     readonly revoke: number
@@ -51,79 +61,93 @@ export interface RebalanceReport {
   /** Whether the member dropped out of the group since the last round, losing partitions with no chance to commit. */
   readonly lostMembership: boolean
   /**
-   * This member's part of the group's moves: the partitions it has gained, and on the leader those of new members.
-   * Summed over all members and rounds, each move of the group occurs once.
+   * The number of partition moves that this member counts for the metrics: the partitions that it has gained from other
+   * members. A member that has just joined counts none, and the leader counts that member's moves instead. Add the
+   * values of all members and all reports to get the moves of the group.
    */
   readonly countedMoves: number
-  /** The report on the plan for the whole group. It is null unless this member is the leader. */
+  /** Details of the assignment of the whole group. Null unless this member is the leader. */
   readonly plan: GroupPlanReport | null
-  /** What has moved, and why. Null unless this member leads, and the round moves partitions or ends a rebalance. */
+  /**
+   * What has moved, and why. Set only on the leader, and only if this round has moved partitions or ended a rebalance.
+   * Otherwise null.
+   */
   readonly finished: FinishedRebalance | null
 }
 
-/** The moves of one round as the leader saw them, with the causes that it has seen since the rebalance began. */
+/** The partition moves of one round as the leader saw them, and their causes since the rebalance began. */
 export interface FinishedRebalance {
   /** How many rounds of the rebalance this member has led. */
   readonly rounds: number
   /** The cause as text, like `topics grew: orders`. Members that joined or left are in `joined` and `left` instead. */
   readonly reason: string
-  /** Ids of the members that joined, and of those that left. */
+  /** Ids of the members that joined. `left` has the ids of those that left. */
   readonly joined: readonly string[]
   readonly left: readonly string[]
-  /** Ids of the members that gave partitions to a successor, after they had called `handOver()`. */
+  /** Ids of the members that gave partitions to a successor after they had called `handOver()`. */
   readonly handedOver: readonly string[]
   /** The number of partitions that got a new owner in this round. A partition's first assignment does not count. */
   readonly moved: number
   readonly kept: number
-  /** The lowest `moved` with which any plan could have balanced the group equally well. */
+  /** The lowest `moved` with which any assignment could have balanced the group equally well. */
   readonly minimumMoves: number
-  /** The ms from this leader's JoinGroup for the round that revoked the partitions, or else for this one, until now. */
+  /**
+   * Milliseconds from the leader's JoinGroup request to the end of this round. If an earlier round revoked the moved
+   * partitions, the time counts from the JoinGroup request of that round.
+   */
   readonly durationMs: number
   /**
-   * The ms from the revocation of the moved partitions to their assignment. Their records also wait for the new owner's
-   * `onPartitionsAssigned`. Null if nothing moved, if the leader has just joined, or if a member has left: the leader
-   * cannot know when that one stopped reading.
+   * Milliseconds from the revocation of the moved partitions to their assignment. Their records also wait for the new
+   * owner's `onPartitionsAssigned`, which is not included.
+   *
+   * Null if nothing moved, or if the leader cannot know when the previous owner stopped reading. That is so if a member
+   * has left the group, or if the leader has just joined.
    */
   readonly pausedMs: number | null
-  /** The partitions that members reported as theirs, but that the leader did not accept as theirs, over all rounds. */
+  /**
+   * The partitions that members reported as their own, but that the leader did not accept as theirs, for example
+   * because two members reported the same partition. Covers all rounds of the rebalance.
+   */
   readonly rejectedClaims: readonly RejectedClaims[]
   readonly planFailed: boolean
 }
 
-/** How a plan changes the owners of partitions. */
+/** How an assignment changes the owners of partitions. */
 export interface OwnerChanges {
-  /** The partitions that are assigned to another member than the last time. */
+  /** The number of partitions whose owner differs from their previous owner. */
   readonly ownerChanges: number
-  /** The part of `ownerChanges` that goes to members in their first round. */
+  /** How many of the `ownerChanges` go to members that have just joined the group. */
   readonly ownerChangesToNewcomers: number
-  /** The partitions that are assigned for the first time since the group was empty. */
+  /** The number of partitions that are assigned for the first time since the group was empty. */
   readonly firstAssigned: number
 }
 
 /**
- * The planner's report, plus the changes that the leader saw since its previous plan. The planner's `moved` is left
- * out, because it includes partitions that never had an owner. `FinishedRebalance.moved` has the moves.
+ * The leader's report on the assignment of the whole group, and on what has changed since its previous assignment.
+ *
+ * For the number of moves, read `FinishedRebalance.moved`. `PlanReport.moved` is left out here, because it includes
+ * partitions that never had an owner.
  */
 export interface GroupPlanReport extends Omit<PlanReport, 'moved'>, OwnerChanges {
   /** Milliseconds from decoding subscriptions to encoding assignments, including the topic metadata request. */
   readonly planMs: number
-  /** True if planning failed and a plain round robin over the subscriptions was sent instead. */
+  /** True if the assignment could not be computed, so that the leader has assigned the partitions round robin. */
   readonly planFailed: boolean
   /** The members whose subscription bytes were malformed, wholly or in part. */
   readonly unreadableMembers: readonly UnreadableMember[]
   /**
-   * The members that joined since this leader's previous plan. `left` has those that left. In a leader's first plan,
-   * all lists of changed members and topics are empty, except that `left` may name the former leader.
+   * The members that joined since this leader's previous assignment. `left` has those that left. In a leader's first
+   * assignment, all lists of changed members and topics are empty, except that `left` may name the former leader.
    */
   readonly joined: readonly string[]
   readonly left: readonly string[]
-  /** Members whose subscription changed since the previous plan. */
+  /** Members whose subscription changed since the previous assignment. */
   readonly resubscribed: readonly string[]
-  /** Topics that this plan covers and the previous plan did not, because they are new or got their first subscriber. */
+  /** Topics that the previous assignment did not cover, because they are new or have got their first subscriber. */
   readonly topicsAppeared: readonly string[]
-  /** Topics that gained partitions since the previous plan. */
+  /** Topics that gained partitions since the previous assignment. */
   readonly topicsGrown: readonly string[]
-  /** Topics of the previous plan that were deleted or have no subscriber any more. */
+  /** Topics of the previous assignment that were deleted or have no subscriber any more. */
   readonly topicsVanished: readonly string[]
 }
 
@@ -131,7 +155,9 @@ export interface GroupPlanReport extends Omit<PlanReport, 'moved'>, OwnerChanges
 export interface UnreadableMember {
   readonly memberId: string
   readonly reason: string
-  /** True if the member's topic list could be decoded. It then gets partitions, but counts as having owned none. */
+  /**
+   * True if the member's topic list could be decoded. The member then gets partitions, but counts as having owned none.
+   */
   readonly topicsKnown: boolean
 }
 
@@ -154,9 +180,12 @@ export interface RebalanceMetrics {
   callbackFailed(labels: ConsumerLabels, callback: string): void
   /** Called when the consumer logs the warning `rebalance-storm`, which means that the group rebalances too often. */
   stormed(labels: ConsumerLabels): void
-  /** Called on one member for each move between running members, with the ms from revocation to assignment. */
+  /**
+   * Called when partitions have moved between running members, with the ms from their revocation to their assignment.
+   * Only one member of the group reports each such pause.
+   */
   paused?(labels: ConsumerLabels, ms: number): void
-  /** Called when this member has waited in vain for an old one to stop, or for `onWarmUp`. */
+  /** Called when a hand-over has timed out while this member waited for an old member to stop, or for `onWarmUp`. */
   handOverTimedOut?(labels: ConsumerLabels, waitingFor: HandOverWait): void
   /** Called when a starting consumer has removed `count` members from the group whose processes have died. */
   deadMembersRemoved?(labels: ConsumerLabels, count: number): void
