@@ -1,14 +1,16 @@
 /** Runs the programs of `examples/` against a real broker, and checks what they print. */
-import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals'
+
 import { stableOwners } from '../test/support/broker-view'
+import { run } from '../test/support/cache'
 import { compile } from '../test/support/compile'
 import { freePort } from '../test/support/kafka/ports'
 import { type Program, parseRecord, startExampleTraffic, startProgram } from '../test/support/program'
-import { root } from '../test/support/root'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
+import { expectCleanExit, expectHandOver, installExample, linesOf, storesOrders } from '../test/support/shutdown'
+import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
 
@@ -162,17 +164,40 @@ test('own-offsets.js: each record counts once while a second process takes parti
   expect(counts.filter(([, offset, count]) => Number(count) !== Number(offset) + 1)).toEqual([])
 })
 
-test('nestjs: at SIGTERM a microservice hands its partitions to the next one', async () => {
-  const folder = join(root, 'examples/nestjs')
-  if (!existsSync(join(folder, 'node_modules/@nestjs/core')))
-    execFileSync('npm', ['ci', '--no-audit', '--no-fund'], { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] })
-  const old = start('nestjs/main.js', { VERSION: '1' })
-  await prints(old, /order \d+ of partition \d+/)
-  const next = start('nestjs/main.js', { VERSION: '2' })
-  await settled('nestjs-server', 2)
-  const exited = old.end('SIGTERM')
-  await prints(next, RegExp(`-${next.child.pid}-server took over 12 partitions from \\S+-${old.child.pid}-server`))
-  await prints(next, /order \d+ of partition \d+/)
-  await exited
-  await settled('nestjs-server', 1)
+describe('nestjs', () => {
+  beforeAll(async () => {
+    const cwd = await installExample('nestjs')
+    await Promise.all([
+      run('npm', ['run', 'build'], { cwd }),
+      createTopics(sharedAdmin, { 'orders.status': 2, 'orders.status.reply': 1 }),
+    ])
+  })
+
+  test.each([
+    ['microservice', 'main.js'],
+    ['hybrid', 'main.hybrid.js'],
+  ])('%s: a deploy and a stop fail no request, and call no handler after the pool has closed', async (kind, main) => {
+    const GROUP_ID = `nestjs-${kind}`
+    const startApp = (env: Record<string, string>) => start(`nestjs/dist/${main}`, { GROUP_ID, PORT: '0', ...env })
+    // Without a version, handOver() returns at once. So this process still has its partitions when it stops.
+    const PORT = String(await freePort())
+    const first = startApp({ PORT })
+    await storesOrders(first)
+    const client = start('nestjs/dist/client.js', { GROUP_ID })
+    await prints(client, /Request 10 answered/)
+    if (kind === 'hybrid') expect((await fetch(`http://127.0.0.1:${PORT}/orders/1`)).status).toBe(200)
+    first.child.kill('SIGTERM')
+    await expectCleanExit(first)
+
+    await expectHandOver(`${GROUP_ID}-server`, startApp({ DEPLOY_ID: '1' }), () => startApp({ DEPLOY_ID: '2' }))
+
+    const requests = (what: string) => linesOf(client, RegExp(`^Request \\d+ ${what}`)).map(line => line.split(' ')[1])
+    const sent = requests('sent')
+    const unanswered = () => {
+      const replied = new Set(requests('(answered|failed)'))
+      return sent.filter(id => !replied.has(id))
+    }
+    await until('a reply to every request', () => unanswered().length === 0, { explain: () => `${unanswered()}` })
+    expect(requests('failed')).toEqual([])
+  })
 })

@@ -8,9 +8,17 @@ export type LogRecord = Record<string, unknown> & { msg?: string; time?: number;
 
 export type Program = ReturnType<typeof startProgram>
 
-/** Starts a Node program; `file` is absolute or relative to `examples/`. `onLog` gets each output line with JSON. */
-export function startProgram(file: string, env: Record<string, string>, onLog?: (record: LogRecord) => void) {
-  const program = spawnWatched(process.execPath, [resolve(root, 'examples', file)], { env })
+/**
+ * Starts a Node program. `command` is a file, absolute or relative to `examples/`, or a list of that file and its
+ * arguments. `onLog` gets each output line with JSON.
+ */
+export function startProgram(
+  command: string | string[],
+  env: Record<string, string>,
+  onLog?: (record: LogRecord) => void,
+) {
+  const [file, ...args] = [command].flat()
+  const program = spawnWatched(process.execPath, [resolve(root, 'examples', file!), ...args], { env })
   const output: string[] = []
   for (const input of [program.child.stdout!, program.child.stderr!])
     createInterface({ input }).on('line', line => {

@@ -1,0 +1,68 @@
+/** Runs the shutdown recipes of docs/frameworks.md with the real packages. ../examples.test.ts has that of NestJS. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from '@jest/globals'
+import { compile } from '../../test/support/compile'
+import { type Program, startExampleTraffic, startProgram } from '../../test/support/program'
+import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
+import { expectCleanExit, expectHandOver, installExample, linesOf, storedBy } from '../../test/support/shutdown'
+
+const env = { BROKERS: sharedKafka.brokers.join(','), TOPIC: 'shutdown-orders', PORT: '0' }
+const programs: Program[] = []
+
+beforeAll(async () => {
+  const NODE_OPTIONS = `--require "${compile('test/support/no-idle-polling.ts')}"`
+  programs.push(await startExampleTraffic({ ...env, NODE_OPTIONS, PER_SECOND: '12' }))
+})
+afterAll(() => Promise.all(programs.map(program => program.end('SIGKILL'))))
+
+/** Deploys a second version of `command` over a first one, and returns both processes. */
+async function deploy(groupId: string, command: string | string[], more: Record<string, string> = {}) {
+  const start = (DEPLOY_ID: string) => {
+    programs.push(startProgram(command, { ...env, ...more, DEPLOY_ID }))
+    return programs.at(-1)!
+  }
+  const old = start('1')
+  return { old, next: await expectHandOver(groupId, old, () => start('2')) }
+}
+
+/** Stops the last member of a group, whose handOver() waits for its whole timeout and keeps the partitions. */
+async function expectStopWithoutSuccessor(groupId: string, program: Program) {
+  program.child.kill('SIGINT')
+  await expectCleanExit(program)
+  expect(linesOf(program, /No successor has taken 12 partitions/)).toHaveLength(1)
+  expect((await sharedAdmin.describeGroups([groupId])).groups[0]!.members).toEqual([])
+}
+
+test.concurrent('terminus: a deploy and a scale-in call no handler after the pool has closed', async () => {
+  await installExample('terminus')
+  const { next } = await deploy('with-terminus', 'terminus/server.js')
+  await expectStopWithoutSuccessor('with-terminus', next)
+})
+
+test.concurrent('Fastify: fastify-cli lets the hand-over end, and the pool closes after the consumer', async () => {
+  const folder = await installExample('fastify')
+  const { scripts } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  const args = scripts.start.split(' ').slice(1, -1)
+  const command = [join(folder, 'node_modules/.bin/fastify'), ...args, join(folder, 'app.js')]
+  const { old, next } = await deploy('with-fastify', command)
+  await expectStopWithoutSuccessor('with-fastify', next)
+  expect([await old.exited, await next.exited]).toEqual([0, 0])
+})
+
+test.concurrent('tracing.js: the records that are handled during a shutdown have their spans exported', async () => {
+  const { old, next } = await deploy('with-tracing', 'tracing.js')
+  await expectStopWithoutSuccessor('with-tracing', next)
+  for (const program of [old, next])
+    expect(linesOf(program, /name: 'process shutdown-orders'/)).toHaveLength(storedBy(program))
+})
+
+test.concurrent('signal-listeners.js: a signal hands the partitions over, and an uncaught error does not', async () => {
+  const bug = "process.on('SIGUSR2', () => { throw new Error('a bug') })"
+  const NODE_OPTIONS = `--import="data:text/javascript,${encodeURIComponent(bug)}"`
+  const { old, next } = await deploy('with-listeners', 'signal-listeners.js', { NODE_OPTIONS })
+  expect(old.child.signalCode).toBe('SIGTERM')
+  expect(await next.end('SIGUSR2')).toBe(1)
+  await expectCleanExit(next)
+  expect(linesOf(next, /Waiting for a successor/)).toEqual([])
+})

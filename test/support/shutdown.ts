@@ -1,0 +1,62 @@
+/** Checks the shutdown of the examples that have a pool: those of docs/frameworks.md. */
+import { join } from 'node:path'
+import { expect } from '@jest/globals'
+import { run } from './cache'
+import type { Program } from './program'
+import { root } from './root'
+import { sharedAdmin } from './shared-kafka'
+import { until } from './wait'
+
+/** Installs the packages of an example that has a lock file of its own, and returns the example's folder. */
+export async function installExample(name: string): Promise<string> {
+  const cwd = join(root, 'examples', name)
+  await run(process.execPath, [join(root, 'scripts/install.mjs')], { cwd })
+  return cwd
+}
+
+export const linesOf = ({ output }: Program, pattern: RegExp) => output.filter(line => pattern.test(line))
+
+export const storedBy = (program: Program) => linesOf(program, /Stored order \d+/).length
+
+const explain = (program: Program) => () => program.output.slice(-40).join('\n')
+
+/** Waits until `program` has stored `count` more orders. A program that exits ends the wait too. */
+export async function storesOrders(program: Program, count = 1): Promise<void> {
+  const wanted = storedBy(program) + count
+  const isOver = () => storedBy(program) >= wanted || program.child.stdout!.readableEnded
+  await until(`that ${count} more orders are stored`, isOver, { explain: explain(program) })
+}
+
+/** Waits until `program` has exited. It must have closed its pool, and must not have called a handler after that. */
+export async function expectCleanExit(program: Program): Promise<void> {
+  await until('that the process exits', () => program.child.stdout!.readableEnded, { explain: explain(program) })
+  await program.exited
+  expect(linesOf(program, /Cannot use the pool/)).toEqual([])
+  expect(linesOf(program, /The pool has closed/)).toHaveLength(1)
+}
+
+/**
+ * Replaces `old`, the only member of its group, with the process that `startNext` starts, and returns that process.
+ * `old` must go on handling records while it waits for its successor, hand its partitions over, and exit cleanly.
+ */
+export async function expectHandOver(groupId: string, old: Program, startNext: () => Program): Promise<Program> {
+  await storesOrders(old)
+  const next = startNext()
+  const waits = () => linesOf(next, /Waiting for a member of another version/).length > 0
+  await until('that the new process waits for the old one', waits, { explain: explain(next) })
+  // A hand-over to a waiting process is so fast that a wrong shutdown could go unnoticed. So the successor is frozen
+  // while the old process handles some records. Starting it late instead would race with the timeout of handOver().
+  next.child.kill('SIGSTOP')
+  old.child.kill('SIGTERM')
+  await storesOrders(old, 12)
+  next.child.kill('SIGCONT')
+  await expectCleanExit(old)
+  expect(linesOf(old, /hand-over-timeout/)).toEqual([])
+  const tookOver = RegExp(`took over \\d+ partitions from \\S+-${old.child.pid}\\b`)
+  await until('a hand-over', () => linesOf(next, tookOver).length > 0, { explain: explain(next) })
+  // The old process has left the group. A process that had only exited would remain a member until its session ends.
+  const { members } = (await sharedAdmin.describeGroups([groupId])).groups[0]!
+  expect(members.map(({ clientId }) => clientId)).toEqual([expect.stringContaining(`-${next.child.pid}`)])
+  await storesOrders(next)
+  return next
+}
