@@ -22,7 +22,7 @@ async function consume() {
   })
 }
 
-module.exports = async app => {
+module.exports = async (app, _options) => {
   app.get('/orders/:order', async request => {
     await pool.query()
     return { order: Number(request.params.order), status: 'accepted' }
