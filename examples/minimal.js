@@ -19,7 +19,7 @@ async function main() {
 }
 
 // In a Kubernetes Deployment, or with the option `version`, handOver() keeps consuming until a new process has taken
-// the partitions. Otherwise it returns at once.
+// the partitions. Otherwise it returns at once. Close whatever the handler uses only after disconnect().
 async function stop() {
   await assignor.handOver()
   await consumer.disconnect()

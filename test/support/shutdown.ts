@@ -5,7 +5,7 @@ import { run } from './cache'
 import type { Program } from './program'
 import { root } from './root'
 import { sharedAdmin } from './shared-kafka'
-import { until } from './wait'
+import { Unrecoverable, until } from './wait'
 
 /** Installs the packages of an example that has a lock file of its own, and returns the example's folder. */
 export async function installExample(name: string): Promise<string> {
@@ -20,11 +20,22 @@ export const storedBy = (program: Program) => linesOf(program, /Stored order \d+
 
 const explain = (program: Program) => () => program.output.slice(-40).join('\n')
 
-/** Waits until `program` has stored `count` more orders. A program that exits ends the wait too. */
+/** Waits for a condition that the output of `program` decides. Fails at once if the program has exited before. */
+function untilOutput(program: Program, what: string, condition: () => boolean) {
+  const probe = () => {
+    if (!condition() && program.child.stdout!.readableEnded) throw new Unrecoverable('The process has exited.')
+    return condition()
+  }
+  return until(what, probe, { explain: explain(program) })
+}
+
+const prints = (program: Program, pattern: RegExp) =>
+  untilOutput(program, `a line that matches ${pattern}`, () => linesOf(program, pattern).length > 0)
+
+/** Waits until `program` has stored `count` more orders. */
 export async function storesOrders(program: Program, count = 1): Promise<void> {
   const wanted = storedBy(program) + count
-  const isOver = () => storedBy(program) >= wanted || program.child.stdout!.readableEnded
-  await until(`that ${count} more orders are stored`, isOver, { explain: explain(program) })
+  await untilOutput(program, `that ${count} more orders are stored`, () => storedBy(program) >= wanted)
 }
 
 /** Waits until `program` has exited. It must have closed its pool, and must not have called a handler after that. */
@@ -42,8 +53,7 @@ export async function expectCleanExit(program: Program): Promise<void> {
 export async function expectHandOver(groupId: string, old: Program, startNext: () => Program): Promise<Program> {
   await storesOrders(old)
   const next = startNext()
-  const waits = () => linesOf(next, /Waiting for a member of another version/).length > 0
-  await until('that the new process waits for the old one', waits, { explain: explain(next) })
+  await prints(next, /Waiting for a member of another version/)
   // A hand-over to a waiting process is so fast that a wrong shutdown could go unnoticed. So the successor is frozen
   // while the old process handles some records. Starting it late instead would race with the timeout of handOver().
   next.child.kill('SIGSTOP')
@@ -52,8 +62,7 @@ export async function expectHandOver(groupId: string, old: Program, startNext: (
   next.child.kill('SIGCONT')
   await expectCleanExit(old)
   expect(linesOf(old, /hand-over-timeout/)).toEqual([])
-  const tookOver = RegExp(`took over \\d+ partitions from \\S+-${old.child.pid}\\b`)
-  await until('a hand-over', () => linesOf(next, tookOver).length > 0, { explain: explain(next) })
+  await prints(next, RegExp(`took over \\d+ partitions from \\S+-${old.child.pid}\\b`))
   // The old process has left the group. A process that had only exited would remain a member until its session ends.
   const { members } = (await sharedAdmin.describeGroups([groupId])).groups[0]!
   expect(members.map(({ clientId }) => clientId)).toEqual([expect.stringContaining(`-${next.child.pid}`)])
