@@ -14,8 +14,9 @@ export interface ConsumerStatus {
   /** When a handler last finished a record; null if no record has been finished since `run()` was called. */
   readonly lastHandledAt: Date | null
   /**
-   * How long, in ms, a partition has been stalled so far, for example by a hanging handler or a missing leader. If
-   * several are stalled, this is the longest of their times; if none is, 0. Partitions are checked once a second.
+   * For how many ms the consumer has been unable to take part in its group, to read one of its partitions, or to
+   * commit: the longest such stall, counted across crashes and restarts. It is 0 for a stall of less than 10 s, for an
+   * idle or paused partition, and once the application has stopped the consumer. Under `plansOnly` it is always 0.
    */
   readonly stalledMs: number
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */

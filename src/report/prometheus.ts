@@ -1,11 +1,15 @@
 import { type Check, hasMethods, validateAgainst } from '../option-checks'
 import { type PartitionsByTopic, sizeOf } from '../partition-lists'
-import type { HandOverWait, RebalanceMetrics } from './rebalance-report'
+import type { ConsumerLabels, HandOverWait, RebalanceMetrics } from './rebalance-report'
 
 type Labels = object
 
 interface Counter {
   inc(labels: Labels, value?: number): void
+}
+
+interface Gauge extends Counter {
+  set(labels: Labels, value: number): void
 }
 
 interface Histogram {
@@ -28,7 +32,7 @@ type MetricType<Metric> = new (configuration: {
 /** The part of prom-client that this package uses. Pass `import * as client from 'prom-client'`. */
 export interface PrometheusClient {
   Counter: MetricType<Counter>
-  Gauge: MetricType<Counter>
+  Gauge: MetricType<Gauge>
   Histogram: MetricType<Histogram>
   register: PrometheusRegistry
 }
@@ -73,6 +77,42 @@ export function prometheusMetrics(options: PrometheusOptions): RebalanceMetrics 
   return recordingTo(metricsOn(client, registry))
 }
 
+interface StartedConsumer {
+  readonly labels: ConsumerLabels
+  status(): { state: string; stalledMs: number } | null
+}
+
+/** The consumers that each gauge of the longest stall reads. Several calls of `prometheusMetrics` can share a gauge. */
+const consumersByGauge = new WeakMap<Gauge, Map<object, StartedConsumer>>()
+
+const keyOf = ({ group_id, client_id }: ConsumerLabels) => JSON.stringify([group_id, client_id])
+
+/** Sets the gauge at each scrape. Of consumers with the same labels, the one with the longest stall counts. */
+function collectStalls(this: Gauge): void {
+  const consumers = consumersByGauge.get(this) ?? new Map<object, StartedConsumer>()
+  const longest = new Map<string, number>()
+  for (const [consumer, { labels, status }] of consumers) {
+    const present = status()
+    if (!present) consumers.delete(consumer)
+    const ms = Math.max(present?.stalledMs ?? 0, longest.get(keyOf(labels)) ?? 0)
+    longest.set(keyOf(labels), ms)
+    this.set(labels, ms / 1000)
+  }
+}
+
+/**
+ * Adds a consumer to those that the gauge reads. A new consumer takes the place of those with the same labels that are
+ * not running, because an application may replace a crashed consumer without stopping it.
+ */
+function watchStalls(gauge: Gauge, consumer: object, started: StartedConsumer): void {
+  // This drops the consumers that were stopped, even if the gauge is never scraped.
+  collectStalls.call(gauge)
+  const consumers = consumersByGauge.get(gauge) ?? new Map<object, StartedConsumer>()
+  for (const [other, { labels, status }] of consumers.has(consumer) ? [] : consumers)
+    if (keyOf(labels) === keyOf(started.labels) && status()?.state === 'stopped') consumers.delete(other)
+  consumersByGauge.set(gauge, consumers.set(consumer, started))
+}
+
 /** Creates all metrics in the registry. Reuses those of an earlier call, as registering a name twice would throw. */
 function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
   function metric<Metric>(Type: MetricType<Metric>, name: string, help: string, labels: string[], more = {}): Metric {
@@ -86,6 +126,13 @@ function metricsOn(client: PrometheusClient, registry: PrometheusRegistry) {
     metric(client.Histogram, name, help, [label], { buckets })
 
   return {
+    stall: metric(
+      client.Gauge,
+      'kafka_consumer_longest_stall_seconds',
+      'How long the consumer has been unable to take part in its group, to read a partition or to commit',
+      [],
+      { collect: collectStalls },
+    ),
     assigned: metric(client.Gauge, 'kafka_consumer_assigned_partitions', 'Partitions assigned now', ['topic']),
     moved: counter('kafka_assignor_partitions_moved_total', 'Partitions that changed owner; sum over all members'),
     pauses: histogram(
@@ -134,6 +181,7 @@ function recordingTo(metrics: ReturnType<typeof metricsOn>): RebalanceMetrics {
   }
 
   return {
+    started: (consumer, labels, status) => watchStalls(metrics.stall, consumer, { labels, status }),
     rebalanced(consumer, labels, { durationMs, phasesMs, assigned, revoked, lostMembership, countedMoves }) {
       startAtZero(labels)
       setAssigned(consumer, labels, assigned)

@@ -174,6 +174,12 @@ export interface ConsumerLabels {
  * of a WeakMap, so that a stopped consumer can be garbage-collected.
  */
 export interface RebalanceMetrics {
+  /**
+   * Called when the consumer starts or restarts, but not under `plansOnly`. Call `status` later, whenever you collect
+   * metrics. It returns these fields of `assignor.status()`, or null once the application has stopped the consumer.
+   * Drop the function then, so that the consumer can be garbage-collected.
+   */
+  started?(consumer: object, labels: ConsumerLabels, status: () => { state: string; stalledMs: number } | null): void
   rebalanced(consumer: object, labels: ConsumerLabels, report: RebalanceReport): void
   /** Called when the consumer has no partitions any more, because it lost its membership, left the group or stopped. */
   ended(consumer: object, labels: ConsumerLabels): void

@@ -22,6 +22,8 @@ export class RunSupervisor {
    * method once after a crash, so any further call comes from the application.
    */
   private crash: { readonly error: unknown; stops: number; disconnects: number } | null = null
+  /** True if the application has called `stop()` or `disconnect()` since the crash of the newest run. */
+  private isStoppedAfterCrash = false
   /** True if the consumer has disconnected since the newest run began. */
   private hasDisconnected = false
   /** True from `handOver()` until the application calls `run()` again. */
@@ -41,6 +43,11 @@ export class RunSupervisor {
   /** The run that is starting, running or stopping; null if there is none. */
   get live(): Run | null {
     return this.latest?.hasEnded ? null : this.latest
+  }
+
+  /** Whether the application expects the consumer to run: a run is live, or has crashed and was not stopped since. */
+  get shouldRun(): boolean {
+    return this.live !== null || (this.crash !== null && !this.isStoppedAfterCrash && !this.hasHandedOver)
   }
 
   /**
@@ -64,6 +71,7 @@ export class RunSupervisor {
     this.hasDisconnected = false
     this.latest = run
     this.crash = null
+    this.isStoppedAfterCrash = false
     return run.start(isConnected)
   }
 
@@ -88,7 +96,7 @@ export class RunSupervisor {
       return connect()
     },
     disconnect: disconnect => {
-      if (this.crash) this.crash.disconnects++
+      if (this.crash && ++this.crash.disconnects > 1) this.isStoppedAfterCrash = true
       this.hasDisconnected = true
       return disconnect()
     },
@@ -100,7 +108,7 @@ export class RunSupervisor {
     // After a crash kafkajs has no runner, and its `stop()` only logs this line. So the line is the only sign of a
     // stop.
     this.logger.info = (message, extra) => {
-      if (this.crash && message === 'Stopped') this.crash.stops++
+      if (this.crash && message === 'Stopped' && ++this.crash.stops > 1) this.isStoppedAfterCrash = true
       info(message, extra)
     }
   }

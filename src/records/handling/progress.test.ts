@@ -76,8 +76,8 @@ test.each<[Change[], unknown]>([
   [[], { reason: 'its handler makes no progress', progress: 99_995 }],
   [[committing], { reason: 'its handler waits for a commit', progress: 99_995 }],
   [[({ run }) => run.partitions.clear()], null],
-  [[returned, leaderless], { reason: expect.stringContaining('other partitions'), progress: 0n }],
-  [[returned, refused], { reason: expect.stringContaining('other partitions'), progress: 0n }],
+  [[returned, leaderless], { reason: expect.stringContaining('other partitions'), progress: 0 }],
+  [[returned, refused], { reason: expect.stringContaining('other partitions'), progress: 0 }],
   [[returned, lookingUp('bounds')], { reason: 'it cannot be fetched from broker 1', progress: 0n }],
   [[returned, leaderless, lookingUp('bounds')], { reason: 'it has no leader', progress: 0n }],
 ])('what holds up a partition that has records, and how its progress shows (%#)', (changes, obstacle) => {

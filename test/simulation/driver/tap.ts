@@ -67,6 +67,7 @@ export class Tap {
 function comparable(name: string, values: unknown[]): unknown[] {
   // These methods first get an internal object of the package, which serves only as a key.
   if (name === 'metrics.rebalanced' || name === 'metrics.ended') return values.slice(1)
+  if (name === 'metrics.started') return values.slice(1, 2)
   if (name !== 'event') return values
   // An event's `id` counts on from the earlier runs of the process.
   const { type, payload } = Object(values[0])

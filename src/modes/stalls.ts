@@ -1,0 +1,122 @@
+import { isRebalancing } from '../cluster/failures'
+import { describeError } from '../errors'
+import type { Coordinator } from '../group/coordinator'
+import { lateMs, type Membership } from '../group/membership'
+import type { Partition, Partitions } from '../group/partitions'
+import type { CommitRejection } from '../records/commits/commit-queue'
+import type { Commits } from '../records/commits/commits'
+import type { Obstacle, Progress } from '../records/handling/progress'
+import type { RunState } from '../records/state'
+import { now } from '../timing'
+
+/** A shorter delay is normal for a first join, a rebalance or a handler call, and `stalledMs` reports it as 0. */
+export const minStallMs = 10_000
+
+/** The parts of one `consumer.run()` that are checked for stalls. */
+export interface Watched {
+  readonly membership: Membership
+  readonly records: Pick<RunState, 'handledAt' | 'partitions'>
+  readonly commits: Pick<Commits, 'failure' | 'lastRejection'>
+  readonly progress: Pick<Progress, 'obstacleOf' | 'longestSilence'>
+}
+
+/** Something that the consumer has to do and cannot: take part in its group, read a partition, or commit. */
+export interface Stall extends Pick<Obstacle, 'reason' | 'error'> {
+  /** The start of the stall's description, which its duration follows, as in "orders-3 has not been read". */
+  readonly subject: string
+  readonly partition?: Partition
+  /** When the stall began, by `now()`. */
+  readonly since: number
+}
+
+interface PartitionStall extends Stall, Obstacle {
+  /** The position at which the partition's handler has thrown; undefined if the handler has not thrown in this stall. */
+  readonly failedAt: bigint | null | undefined
+}
+
+/** Tracks the stalls of one consumer, across its crashes and restarts. `Health` calls `update()` once a second. */
+export class Stalls {
+  private ofGroup: Stall | null = null
+  private ofCommits: Stall | null = null
+  private ofPartitions = new Map<string, PartitionStall>()
+  /** The last commit's rejection. It outlasts a restart, after which the next commit may be rejected too. */
+  private rejection: CommitRejection | null = null
+  /** The coordinator's `lastContact` at the previous update. */
+  private lastContact = 0
+
+  constructor(
+    private readonly partitions: Pick<Partitions, 'held'>,
+    private readonly coordinator: Pick<Coordinator, 'lastContact'>,
+  ) {}
+
+  get longestFirst(): Stall[] {
+    // The stall of the group stands for the partitions that were lost with it.
+    const held = [...this.ofPartitions.values()].filter(({ partition }) => !this.ofGroup || partition!.phase !== 'gone')
+    return [...held, this.ofGroup, this.ofCommits].filter(stall => stall !== null).sort((a, b) => a.since - b.since)
+  }
+
+  update(run: Watched): void {
+    const obstacle = this.groupObstacleOf(run.membership)
+    this.lastContact = this.coordinator.lastContact
+    if (obstacle) this.outOfGroup(obstacle)
+    else this.ofGroup = null
+    this.updatePartitions(run)
+    this.updateCommits(run)
+  }
+
+  /**
+   * Begins or continues the stall of a consumer that does not take part in its group. That stall continues the oldest
+   * other one, which would otherwise end with the loss of the partitions, although nothing has got better.
+   */
+  outOfGroup({ reason, error }: Pick<Obstacle, 'reason' | 'error'>): void {
+    const earlier = [this.ofGroup, this.ofCommits, ...this.ofPartitions.values()]
+    const since = earlier.reduce((oldest, stall) => Math.min(oldest, stall?.since ?? oldest), now())
+    this.ofGroup = { subject: 'the consumer has been stalled', reason, error, since }
+  }
+
+  /** What keeps the consumer from taking part in its group. A cooperative rebalance does not, as reading goes on. */
+  private groupObstacleOf(membership: Membership): Pick<Obstacle, 'reason' | 'error'> | null {
+    const { state, joinError, options } = membership
+    const { lastContact } = this.coordinator
+    const error = (!isRebalancing(joinError) && joinError) || undefined
+    if (state === 'stuck') return { reason: 'it has left its group, because a handler makes no progress' }
+    if (!membership.isActive) return { reason: 'it is not running', error: membership.failure ?? undefined }
+    if (error || membership.wasLost) return { reason: 'it cannot join its group', error }
+    // After a block of the event loop the last heartbeat is always old, so it must also be the same as a check earlier.
+    if (lastContact === this.lastContact && now() - lastContact > options.heartbeatIntervalMs + lateMs)
+      return { reason: 'the coordinator does not respond' }
+    return membership.revokedAllAt <= now() ? { reason: 'an eager rebalance has not ended' } : null
+  }
+
+  private updatePartitions({ progress, records }: Watched): void {
+    const before = this.ofPartitions
+    // A record on which the handler throws causes a crash, and comes again after the restart. That is a single stall.
+    this.ofPartitions = new Map(this.ofGroup ? [...before].filter(([, { failedAt }]) => failedAt !== undefined) : [])
+    for (const partition of this.partitions.held) {
+      const { name } = partition
+      const obstacle = progress.obstacleOf(partition)
+      if (!obstacle) continue
+      const last = before.get(name)
+      const position = records.partitions.get(name)?.cursor.position ?? null
+      const isAtFailure = last?.failedAt !== undefined && (position === null || position === last.failedAt)
+      const since = last && (isAtFailure || last.progress === obstacle.progress) ? last.since : now()
+      const failedAt = isAtFailure ? last.failedAt : obstacle.hasThrown ? position : undefined
+      this.ofPartitions.set(name, { ...obstacle, subject: `${name} has not been read`, partition, since, failedAt })
+    }
+  }
+
+  /** A commit that was rejected for good counts until one is accepted, or for a session timeout if none follows. */
+  private updateCommits({ commits: { failure, lastRejection }, membership }: Watched): void {
+    if (lastRejection !== undefined) this.rejection = lastRejection
+    const { rejection } = this
+    const isRejected = rejection && (failure || now() - rejection.at <= membership.config.sessionTimeout)
+    const since = isRejected ? (this.ofCommits?.since ?? failure?.since ?? rejection.at) : failure?.since
+    const error = failure?.error ?? rejection?.error
+    this.ofCommits = since === undefined ? null : { subject: 'commits have failed', reason: '', error, since }
+  }
+}
+
+export const describeStall = ({ subject, reason, error, since }: Stall): string =>
+  [`${subject} for ${seconds(now() - since)}`, reason, error && describeError(error)].filter(Boolean).join(': ')
+
+export const seconds = (ms: number) => `${Math.round(ms / 1000)} s`
