@@ -65,8 +65,9 @@ export class Stalls {
   }
 
   /**
-   * Begins or continues the stall of a consumer that does not take part in its group. That stall continues the oldest
-   * other one, which would otherwise end with the loss of the partitions, although nothing has got better.
+   * Begins or continues the stall of a consumer that does not take part in its group. This stall takes over the start
+   * time of the oldest current stall. Otherwise losing the partitions would reset `stalledMs`, although nothing has got
+   * better.
    */
   outOfGroup({ reason, error }: Pick<Obstacle, 'reason' | 'error'>): void {
     const earlier = [this.ofGroup, this.ofCommits, ...this.ofPartitions.values()]
@@ -74,7 +75,7 @@ export class Stalls {
     this.ofGroup = { subject: 'the consumer has been stalled', reason, error, since }
   }
 
-  /** What keeps the consumer from taking part in its group. A cooperative rebalance does not, as reading goes on. */
+  /** Why the consumer does not take part in its group; null if it does, as in a cooperative rebalance. */
   private groupObstacleOf(membership: Membership): Pick<Obstacle, 'reason' | 'error'> | null {
     const { state, joinError, options } = membership
     const { lastContact } = this.coordinator
@@ -82,7 +83,8 @@ export class Stalls {
     if (state === 'stuck') return { reason: 'it has left its group, because a handler makes no progress' }
     if (!membership.isActive) return { reason: 'it is not running', error: membership.failure ?? undefined }
     if (error || membership.wasLost) return { reason: 'it cannot join its group', error }
-    // After a block of the event loop the last heartbeat is always old, so it must also be the same as a check earlier.
+    // After the event loop was blocked, the last contact is always old. So the coordinator counts as silent only if
+    // there has also been no contact since the previous update.
     if (lastContact === this.lastContact && now() - lastContact > options.heartbeatIntervalMs + lateMs)
       return { reason: 'the coordinator does not respond' }
     return membership.revokedAllAt <= now() ? { reason: 'an eager rebalance has not ended' } : null
