@@ -1,7 +1,7 @@
 // What a SIGKILL would repeat and lose, on average over a run. That depends on how often offsets are committed.
 import { rebalanceEvents } from '../../driver/events'
 import type { RunOptions, Service } from '../../driver/service'
-import { atLeast, atMost, range, sleep, sum } from '../helpers'
+import { atLeast, atMost, range, sleep, sum, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -102,6 +102,34 @@ const loses =
     sim.check('lost', lost, atMost(timesStock, 1))
   }
 
+/** The batches of one partition have 1,000 records that are handled quickly. Those of the other have 20 slow ones. */
+const unevenBatches: Script = async testbed => {
+  const sim = testbed({ partitions: 2 })
+  for (const _ of range(12)) {
+    sim.send(0, 1000, { size: 40 })
+    sim.send(1, 20, { size: 2000 })
+  }
+  const service = sim.service({ maxBytesPerPartition: 60_000 }, rebalanceEvents)
+  await service.start({ eachMessage: ({ partition }) => sleep(partition === 0 ? 5 : 150) })
+  await sleep(25_000)
+  sim.check('commits', service.sent('OffsetCommit').length, atMost(1.5, 2))
+}
+
+/** The pod gains partitions while it is in the middle of its batches, and its GROUP_JOIN listener pauses them all. */
+const pausesBetweenTurns: Script = async testbed => {
+  const sim = testbed({ partitions: 8, initialDelay: 1000 })
+  const run = { eachMessage: () => sleep(10) }
+  const start = () => sim.service({ heartbeatInterval: 500 }, rebalanceEvents).start(run)
+  const [pod, other] = await Promise.all([start(), start()])
+  await sleep(2000)
+  sim.fill(500)
+  await sleep(3500)
+  pod.on('GROUP_JOIN', () => pod.consumer.pause([{ topic }]))
+  await other.consumer.disconnect()
+  await sleep(60_000)
+  sim.check('uncommitted', sim.handled.length - sum(sim.committed.map(offset => Math.max(0, offset))), 0)
+}
+
 const short = { partitions: 6, batchSize: 30, batches: 14, handlerMs: 10 }
 const long = { partitions: 6, batchSize: 500, batches: 2, handlerMs: 10, ms: 32_000 }
 const workers = (partitionsConsumedConcurrently: number) => ({ run: { partitionsConsumedConcurrently } })
@@ -129,6 +157,8 @@ export default {
     ...long,
     flush: 'when full',
   }),
+  'a partition with small batches does not make the pod commit the large batches of another early': unevenBatches,
+  'a kill repeats nothing while a pod is paused that was in mid-batch': pausesBetweenTurns,
 
   // These two are documented differences.
   'a kill loses up to three times as many buffered records as with stock, with three workers': loses(
