@@ -1,19 +1,16 @@
 /** A real Prometheus scrapes a live group. The dashboard's own queries must give what has happened at the broker. */
-import { existsSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
 import { movedBetween, type Owners, stableOwners } from '../test/support/broker-view'
 import { run } from '../test/support/cache'
 import { freePort } from '../test/support/kafka/ports'
 import { type LogRecord, type Program, startProgram } from '../test/support/program'
+import { prometheusBin as bin, spawnPrometheus } from '../test/support/prometheus'
 import { root } from '../test/support/root'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
 import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
-import { spawnWatched, temporaryDirectory, type WatchedProcess } from '../test/support/watchdog'
+import type { WatchedProcess } from '../test/support/watchdog'
 
-/** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run verify` put them there, else the system's. */
-const bin = [join(root, '.cache/prometheus/usr/bin'), '/usr/bin'].find(folder => existsSync(`${folder}/prometheus`))
 const testWithPrometheus = bin ? test : test.skip
 const groupId = 'monitored'
 const topic = 'monitored'
@@ -29,26 +26,16 @@ const panels: Panel[] = require('../examples/monitoring/grafana/dashboard.json')
 
 /** Starts Prometheus to scrape `ports`. It scrapes only during `watch()`, so a test decides what it can have seen. */
 async function startPrometheus(ports: number[]) {
-  const cwd = temporaryDirectory('prometheus')
-  const targets = ports.map(port => `127.0.0.1:${port}`)
-  const job = { job_name: 'consumers', scrape_interval: '1s', static_configs: [{ targets }] }
-  // Prometheus expects YAML, and JSON is valid YAML.
-  writeFileSync(join(cwd, 'config.yml'), JSON.stringify({ scrape_configs: [job] }))
-  const address = `127.0.0.1:${await freePort()}`
-  const flags = ['--config.file=config.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`]
-  const prometheus = spawnWatched(`${bin}/prometheus`, flags, { cwd, stdio: 'ignore' })
+  const { prometheus, series } = await spawnPrometheus(ports)
   processes.push(prometheus)
   return {
     /** Runs a query of the dashboard over the time `since` then, and returns the sum of its values. */
     async query(expr: string, since: number): Promise<number> {
       const time = Date.now()
       const query = expr.replaceAll(/\$__(rate_interval|range)/g, `${time - since}ms`).replaceAll('$group', groupId)
-      const parameters = new URLSearchParams({ query, time: String(time / 1000) })
-      const response = await fetch(`http://${address}/api/v1/query?${parameters}`)
-      if (!response.ok) throw new Error(await response.text())
-      const results: { value: [number, string] }[] = JSON.parse(await response.text()).data.result
+      const results = await series(query, time)
       if (results.length === 0) throw new Error(`no data for ${query}`)
-      return results.reduce((sum, { value }) => sum + Number(value[1]), 0)
+      return results.reduce((sum, { value }) => sum + value, 0)
     },
     async watch(what: string, check: () => Promise<void>) {
       prometheus.child.kill('SIGCONT')

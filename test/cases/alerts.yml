@@ -29,4 +29,20 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: { severity: info, group_id: new-pod, waiting_for: predecessor }
-            exp_annotations: { summary: Members of new-pod have timed out in a hand-over, waiting for a predecessor }
+            exp_annotations: { summary: "Members of new-pod have timed out in a hand-over, waiting for a predecessor" }
+  # One stalled member is enough, even just after a restart. A short stall and one that is over raise no alert.
+  - interval: 30s
+    input_series:
+      - { series: 'kafka_consumer_longest_stall_seconds{group_id="one-stalls",client_id="a"}', values: "0x10" }
+      - { series: 'kafka_consumer_longest_stall_seconds{group_id="one-stalls",client_id="b"}', values: "0+30x10" }
+      - { series: 'kafka_consumer_longest_stall_seconds{group_id="restarts",client_id="a"}', values: "0+30x9 0" }
+      - { series: 'kafka_consumer_longest_stall_seconds{group_id="short",client_id="a"}', values: "0x8 15 45" }
+      - { series: 'kafka_consumer_longest_stall_seconds{group_id="over",client_id="a"}', values: "0+30x5 0x4" }
+    alert_rule_test:
+      - alertname: ConsumerStalled
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, group_id: one-stalls }
+            exp_annotations: { summary: "A consumer of one-stalls cannot join its group, read a partition or commit" }
+          - exp_labels: { severity: critical, group_id: restarts }
+            exp_annotations: { summary: "A consumer of restarts cannot join its group, read a partition or commit" }

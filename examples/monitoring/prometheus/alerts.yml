@@ -2,6 +2,13 @@
 groups:
   - name: kafkajs-sticky-assignor
     rules:
+      - alert: ConsumerStalled
+        # Raise the limit of 60 s if one call of your handler or of onPartitionsAssigned can take that long.
+        # max_over_time() keeps the alert firing through a failed scrape, or a restart between two crashes.
+        expr: max by (group_id) (max_over_time(kafka_consumer_longest_stall_seconds[1m])) > 60
+        labels: { severity: critical }
+        annotations:
+          summary: A consumer of {{ $labels.group_id }} cannot join its group, read a partition or commit
       - alert: ConsumerCrashes
         expr: |
           sum by (group_id) (

@@ -1,0 +1,37 @@
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePort } from './kafka/ports'
+import { root } from './root'
+import { spawnWatched, temporaryDirectory } from './watchdog'
+
+/** The folder with `prometheus` and `promtool`: in `.cache/` if `npm run verify` put them there, else the system's. */
+export const prometheusBin = [join(root, '.cache/prometheus/usr/bin'), '/usr/bin'].find(folder =>
+  existsSync(`${folder}/prometheus`),
+)
+
+/** Starts Prometheus, which scrapes `ports` and evaluates the example's alert rules every second. */
+export async function spawnPrometheus(ports: number[]) {
+  const cwd = temporaryDirectory('prometheus')
+  const targets = ports.map(port => `127.0.0.1:${port}`)
+  const config = {
+    global: { scrape_interval: '1s', evaluation_interval: '1s' },
+    rule_files: [join(root, 'examples/monitoring/prometheus/alerts.yml')],
+    scrape_configs: [{ job_name: 'consumers', static_configs: [{ targets }] }],
+  }
+  // Prometheus expects YAML, and JSON is valid YAML.
+  writeFileSync(join(cwd, 'config.yml'), JSON.stringify(config))
+  const address = `127.0.0.1:${await freePort()}`
+  const flags = ['--config.file=config.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`]
+  const prometheus = spawnWatched(`${prometheusBin}/prometheus`, flags, { cwd, stdio: 'ignore' })
+
+  /** Runs an instant query at `time`, in Unix milliseconds, and returns its series. */
+  async function series(query: string, time = Date.now()) {
+    const parameters = new URLSearchParams({ query, time: String(time / 1000) })
+    const response = await fetch(`http://${address}/api/v1/query?${parameters}`)
+    if (!response.ok) throw new Error(await response.text())
+    const results: { metric: Record<string, string>; value: [number, string] }[] = JSON.parse(await response.text())
+      .data.result
+    return results.map(({ metric, value }) => ({ labels: metric, value: Number(value[1]) }))
+  }
+  return { prometheus, series }
+}
