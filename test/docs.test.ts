@@ -25,7 +25,8 @@ function column(text: string, heading: string): string[] {
 }
 
 const api = read('docs/api.md')
-const observability = read('docs/observability.md')
+const reports = read('docs/reports.md')
+const monitoring = read('docs/monitoring.md')
 
 // A fake group produces the reports and log lines of three rebalances: `a` starts, `b` joins, `b` leaves.
 const group = new ReportedGroup('sticky')
@@ -66,14 +67,14 @@ test('the table of options has every option, and it and the sections give the de
   }
 })
 
-test('every export is named in docs/api.md', () => {
+test('every export is named in docs/api.md, docs/reports.md or docs/planner.md', () => {
   const entries = ['index.ts', 'planner-entry.ts', 'metrics-entry.ts'].map(source).join('')
   const exported = [
     ...found(entries, /^export (?:type )?\{(.*?)\}/gms).flatMap(list => found(list, /(?:type )?(\w+)/g)),
     ...found(source('planner/types.ts'), /^export \w+ (\w+)/gm),
   ]
   expect(exported).toEqual(expect.arrayContaining(['stickyAssignor', 'HandOverResult', 'plan', 'PlanMember']))
-  const named = found(api, /`(\w+)[`(]/g)
+  const named = found(api + reports + read('docs/planner.md'), /`(\w+)[`(]/g)
   expect(exported.filter(name => !named.includes(name))).toEqual([])
 })
 
@@ -87,30 +88,30 @@ test('the tables of docs/api.md have the error codes, the outcomes of handOver()
 
 const headings = ['On every member', 'On the leader: `finished`', 'On the leader: `plan`']
 
-test('every field of the report is in the tables, and every name of the tables is a field', () => {
+test('every field of the report is in the tables of docs/reports.md, and every name of the tables is a field', () => {
   const { phasesMs, ...report } = group.reports.at(-1)!
   const expected = [
     [...Object.keys(report), ...Object.keys(phasesMs).map(phase => `phasesMs.${phase}`)],
     Object.keys(report.finished!),
     Object.keys(report.plan!),
   ]
-  expect(headings.map(heading => column(api, heading).sort())).toEqual(expected.map(names => names.sort()))
+  expect(headings.map(heading => column(reports, heading).sort())).toEqual(expected.map(names => names.sort()))
 })
 
 test('every field of the log lines is in the tables', () => {
-  const named = headings.flatMap(heading => column(api, heading))
+  const named = headings.flatMap(heading => column(reports, heading))
   for (const { fields } of group.lines)
     for (const field of Object.keys(fields)) if (field !== 'event') expect(named).toContain(field)
 })
 
-test('every event that is logged is in the table of docs/observability.md, and nothing else is', () => {
+test('every event that is logged is in the table of docs/monitoring.md, and nothing else is', () => {
   const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
   const code = files.flatMap(file => (/(?<!\.test)\.ts$/.test(file) ? source(file) : [])).join('\n')
   const events = code.matchAll(
     /(?:\bevent: |reporter\.(?:warn|warnOnce|error)\(\s*|this\.(?:warn|error)\(\s*)'([a-z-]+)'/g,
   )
   const logged = new Set([...events].map(([, name]) => name))
-  expect(column(observability, 'Log lines').sort()).toEqual([...logged].sort())
+  expect(column(monitoring, 'Log lines').sort()).toEqual([...logged].sort())
 })
 
 test('alert rules and dashboard query only existing metrics', () => {
@@ -119,12 +120,12 @@ test('alert rules and dashboard query only existing metrics', () => {
       expect(metricNames).toContain(name!.replace(/_(bucket|count|sum)$/, ''))
 })
 
-test('every metric is in the table of docs/observability.md, with its labels, and nothing else is', () => {
-  const named = column(observability, 'Metrics')
+test('every metric is in the table of docs/monitoring.md, with its labels, and nothing else is', () => {
+  const named = column(monitoring, 'Metrics')
   expect(named.sort()).toEqual(metricNames.toSorted())
   for (const name of metricNames) {
     const { labelNames } = registry.getSingleMetric(name) as unknown as { labelNames: string[] }
-    const row = observability.split('\n').find(line => line.startsWith(`| \`${name}\``))!
+    const row = monitoring.split('\n').find(line => line.startsWith(`| \`${name}\``))!
     for (const label of labelNames.slice(2)) expect(row.split(' | ')[2]).toContain(`\`${label}\``)
   }
 })
@@ -135,32 +136,62 @@ test('all counters exist after the first rebalance, even on a follower', async (
   expect(counters.filter(({ values }) => values.length === 0).map(({ name }) => name)).toEqual([])
 })
 
-const pagesIn = (folder: string, recursive = false) =>
-  readdirSync(join(root, folder), { recursive, encoding: 'utf8' }).flatMap(file =>
-    file.endsWith('.md') ? join(folder, file) : [],
-  )
+/** The names of what git, npm, the build and the tests generate. */
+const generated = /^(\.git|\.cache|node_modules|dist|build|coverage)$|\.(tgz|tsbuildinfo|log)$/
 
-/** The project's Markdown pages. Only docs/ is searched recursively, because other folders can hold node_modules. */
-const pages = [
-  ...pagesIn('docs', true),
-  ...['.', 'examples', 'bench', 'lab', 'test/simulation'].flatMap(folder => pagesIn(folder)),
-  ...readdirSync(join(root, 'examples'), { withFileTypes: true }).flatMap(entry =>
-    entry.isDirectory() ? pagesIn(join('examples', entry.name)) : [],
-  ),
-]
+const filesIn = (folder: string): string[] =>
+  readdirSync(join(root, folder), { withFileTypes: true }).flatMap(entry => {
+    if (generated.test(entry.name)) return []
+    const path = join(folder, entry.name)
+    if (entry.isDirectory()) return filesIn(path)
+    return entry.isFile() ? path : []
+  })
+
+const projectFiles = filesIn('.')
+const pages = projectFiles.filter(file => file.endsWith('.md'))
+const usersPages = pages.filter(page => dirname(page) === 'docs')
+
+/** The links of `text` into the project, with their targets as paths from the root. `text` is a part of `page`. */
+const linksOf = (page: string, text = read(page)) =>
+  [...text.matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)].map(([link, path, anchor]) => ({
+    link: `${page}: ${link}`,
+    target: path ? join(dirname(page), path) : page,
+    anchor,
+  }))
 
 /** The anchors that GitHub gives the headings of a page. */
 const anchorsOf = (page: string) =>
   found(read(page).toLowerCase(), /^#+ (.+)/gm).map(heading => heading.replace(/[^\w -]/g, '').replaceAll(' ', '-'))
 
 test('every link leads to a file of the project, and to a heading that it has', () => {
-  const broken = pages.flatMap(page =>
-    [...read(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)].flatMap(([link, path, anchor]) => {
-      const target = path ? join(dirname(page), path) : page
-      return existsSync(join(root, target)) && (!anchor || anchorsOf(target).includes(anchor)) ? [] : `${page}: ${link}`
-    }),
+  expect(pages).toEqual(
+    expect.arrayContaining(['README.md', 'docs/maintainers/protocol.md', 'test/mutation/README.md']),
   )
-  expect(broken).toEqual([])
+  const broken = pages
+    .flatMap(page => linksOf(page))
+    .filter(({ target, anchor }) => !existsSync(join(root, target)) || (anchor && !anchorsOf(target).includes(anchor)))
+  expect(broken.map(({ link }) => link)).toEqual([])
+})
+
+test("no user's page links to a maintainer's page, except in the README's list of pages", () => {
+  const readme = read('README.md').replace(/^## Documentation\n.*?(?=^## )/ms, '')
+  const links = [...linksOf('README.md', readme), ...usersPages.flatMap(page => linksOf(page))]
+  expect(links.filter(({ target }) => target.startsWith('docs/maintainers')).map(({ link }) => link)).toEqual([])
+})
+
+test("the README links to every user's page", () => {
+  const linked = linksOf('README.md').map(({ target }) => target)
+  expect(usersPages).toContain('docs/api.md')
+  expect(usersPages.filter(page => !linked.includes(page))).toEqual([])
+})
+
+test('every page of docs/ that a comment, a script or a configuration names exists', () => {
+  const named = projectFiles.flatMap(file =>
+    // A path that follows a host name belongs to a URL.
+    found(read(file).replace(/https?:\S+/g, ''), /\b(docs\/[\w/-]+\.md)\b/g).map(page => ({ file, page })),
+  )
+  expect(named).toContainEqual({ file: 'src/assignors.ts', page: 'docs/monitoring.md' })
+  expect(named.filter(({ page }) => !pages.includes(page))).toEqual([])
 })
 
 /** The code blocks of all pages. `path` is the file that a line `<!-- source: PATH -->` above the block names. */
@@ -195,7 +226,7 @@ test('every code block that names its source is an excerpt of that file', () => 
 test("every block of JavaScript or TypeScript on the users' pages names its source", () => {
   const withoutSource = codeBlocks.filter(
     ({ page, path, language = '' }) =>
-      /^docs\/(?!maintainers\/)/.test(page) && /^([cm]?[jt]s|javascript|typescript)$/.test(language) && !path,
+      usersPages.includes(page) && /^([cm]?[jt]s|javascript|typescript)$/.test(language) && !path,
   )
   expect(withoutSource).toEqual([])
 })
@@ -205,9 +236,9 @@ test('every line that names a source stands directly above a code block', () => 
   expect(codeBlocks.flatMap(({ page, path }) => (path ? page : []))).toEqual(named)
 })
 
-test('every source file that docs/design.md names exists', () => {
+test('every source file that docs/maintainers/architecture.md names exists', () => {
   const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' }).map(file => `/src/${file}`)
-  const named = found(read('docs/design.md'), /([\w-][\w/-]*\.ts)\b/g)
+  const named = found(read('docs/maintainers/architecture.md'), /([\w-][\w/-]*\.ts)\b/g)
   expect(named).toContain('src/assignors.ts')
   expect(named.filter(name => !files.some(file => file.endsWith(`/${name}`)))).toEqual([])
 })

@@ -1,4 +1,7 @@
-/** Checks the imports in `src/`, including those of types, against the table "Where things are" in docs/design.md. */
+/**
+ * Checks the imports in `src/`, including those of types, against the table "Where things are" in
+ * docs/maintainers/architecture.md.
+ */
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from '@jest/globals'
@@ -7,7 +10,7 @@ import { root } from './support/root'
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
 const found = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, match]) => match!)
 
-const section = read('docs/design.md')
+const section = read('docs/maintainers/architecture.md')
   .split('\n## ')
   .find(text => text.startsWith('Where things are'))!
 const cells = found(section, /^\| (`.*)/gm).map(line => line.split('|'))

@@ -176,7 +176,7 @@ test('the release check fails until the repository URL is set, which also makes 
     attempt('node', ['-r', 'tsx/cjs', 'scripts/release.ts', ...args], { cwd: clone })
   // The project may have committed its URL by now, so the test brings its own manifest and relative links.
   writeFileSync(join(clone, 'package.json'), '{"name":"name","version":"1.2.3"}')
-  appendFileSync(join(clone, 'README.md'), '[A page](docs/page.md) ![A picture](docs/picture.png)')
+  appendFileSync(join(clone, 'README.md'), '[A page](docs/api.md) ![A picture](docs/picture.png)')
   expect(release()).toMatchObject({ status: 1, stderr: expect.stringContaining('Not published') })
   expect(release('https://example.org/owner/name').status).toBe(0)
   expect(release()).toMatchObject({ status: 0, stderr: '' })
@@ -185,7 +185,7 @@ test('the release check fails until the repository URL is set, which also makes 
   expect(bugs.url).toBe('https://example.org/owner/name/issues')
   const links = [...read(clone, 'README.md').matchAll(/\]\(([^)#]+)/g)].map(([, to]) => to!)
   expect(links.slice(-2)).toEqual([
-    'https://example.org/owner/name/blob/v1.2.3/docs/page.md',
+    'https://example.org/owner/name/blob/v1.2.3/docs/api.md',
     'https://example.org/owner/name/raw/v1.2.3/docs/picture.png',
   ])
   expect(links.filter(to => !to.startsWith('https://'))).toEqual([])

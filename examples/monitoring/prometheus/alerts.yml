@@ -1,4 +1,4 @@
-# Recommended alert rules. docs/observability.md describes the metrics, and why these rules do not use increase().
+# Recommended alert rules. docs/monitoring.md describes the metrics, and why these rules do not use increase().
 groups:
   - name: kafkajs-sticky-assignor
     rules:

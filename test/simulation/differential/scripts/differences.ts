@@ -1,4 +1,5 @@
-// The examples whose figures docs/differences.md quotes. Each is followed by a test of the page's advice.
+// The examples whose figures docs/maintainers/offsets.md quotes. Each is followed by a test of the advice that
+// docs/differences.md gives.
 import type { EachBatch, EachMessage, Service, ServiceOptions } from '../../driver/service'
 import { at, atLeast, atMost, type Expected, fail, forever, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'

@@ -1,4 +1,4 @@
-// Measures the socket counts of docs/operations.md, and checks the limits that it gives for quotas.
+// Measures the socket counts of docs/maintainers/failures.md, and checks the limits that it gives for quotas.
 import type { Service, ServiceOptions } from '../../driver/service'
 import { errors } from '../../kafka/protocol'
 import { Link } from '../../runtime/network'
@@ -6,7 +6,7 @@ import { below, range, sasl, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
 
-/** The most sockets that docs/operations.md allows a member, by the number of brokers to which they lead. */
+/** The most sockets that docs/maintainers/failures.md allows a member, by the number of brokers they lead to. */
 const documented = {
   withoutFaults: (brokers: number) => 3 * brokers + 4,
   withFaults: (brokers: number) => 6 * brokers + 9,

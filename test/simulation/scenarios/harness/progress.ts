@@ -63,7 +63,8 @@ export class Progress {
     // A partition that backs off or cannot be fetched does not compete for a turn, so the turns of others count later.
     const isInOutage = !config.maxKeptStallMs && sim.isAnyDisturbed()
     if (isInOutage) wait.turns.clear()
-    // A turn is one call of eachBatch, or the calls of eachMessage that begin within 100 ms (docs/design.md).
+    // A turn is one call of eachBatch, or the calls of eachMessage that begin within 100 ms
+    // (docs/maintainers/architecture.md).
     const turnMs = config.each === 'message' ? 100 : 0
     for (const call of recorder.running) {
       if (call.member !== owner?.name) continue

@@ -16,7 +16,7 @@ import type { World } from './world'
 const backoffMs = 1000
 /** How long members may take to find a new coordinator. */
 const lookupMs = 5000
-/** How long a connection may be silent while a commit waits on it (docs/operations.md). */
+/** How long a connection may be silent while a commit waits on it (docs/maintainers/failures.md). */
 const commitMs = 6000
 const membershipApis = ['JoinGroup', 'SyncGroup', 'Heartbeat']
 
@@ -117,7 +117,7 @@ export class Sessions {
 
   /** Notes that a request or its response is lost. That holds the member up until it has given the connection up. */
   lostRequest(member: Member, api: string, { silently }: Loss) {
-    // docs/operations.md has these limits.
+    // docs/maintainers/failures.md has these limits.
     const limits: Record<string, number> = {
       JoinGroup: this.leaseMs / 2,
       SyncGroup: this.leaseMs / 2,

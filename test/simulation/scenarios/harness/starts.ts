@@ -10,7 +10,7 @@ import { partitionsOf } from '../../kafka/protocol'
 import type { Member } from './member'
 import type { World } from './world'
 
-/** The time that docs/design.md guarantees a listener, from the event that has named a partition. */
+/** The time that docs/maintainers/offsets.md guarantees a listener, from the event that has named a partition. */
 const listenerGraceMs = 5000
 /** How many records a partition has before the group starts. */
 const backlog = 20
