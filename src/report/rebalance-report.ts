@@ -175,7 +175,7 @@ export interface ConsumerLabels {
  */
 export interface RebalanceMetrics {
   /**
-   * Called when the consumer starts or restarts, but not under `plansOnly`. Call `status` later, whenever you collect
+   * Called when the consumer starts or restarts, but not under `plansOnly`. Call `status` whenever you collect
    * metrics. It returns these fields of `assignor.status()`, or null once the application has stopped the consumer.
    * Drop the function then, so that the consumer can be garbage-collected.
    */
