@@ -100,7 +100,8 @@ export class Stalls {
       if (!obstacle) continue
       const last = before.get(name)
       const position = records.partitions.get(name)?.cursor.position ?? null
-      const isAtFailure = last?.failedAt !== undefined && (position === null || position === last.failedAt)
+      // After a restart, the uncommitted records before the failing one are handled again. That is no progress.
+      const isAtFailure = last?.failedAt !== undefined && (position ?? -1n) <= (last.failedAt ?? -1n)
       const since = last && (isAtFailure || last.progress === obstacle.progress) ? last.since : now()
       const failedAt = isAtFailure ? last.failedAt : obstacle.hasThrown ? position : undefined
       this.ofPartitions.set(name, { ...obstacle, subject: `${name} has not been read`, partition, since, failedAt })

@@ -86,11 +86,12 @@ test.each<[Change[], unknown]>([
 
 test.each<[string | undefined, Change[]]>([
   [undefined, []],
-  [undefined, [failing]],
+  [undefined, [failing, failing]],
   [undefined, [withBacklog, ({ paused }) => paused.add(0)]],
   ['its handler waits for a commit', [handling, committing]],
   ['its handler makes no progress', [handling]],
-  ['its handler fails: Error: no', [handling, withBacklog, failing]],
+  ['its handler makes no progress', [handling, withBacklog, failing]],
+  ['its handler fails: Error: no', [handling, withBacklog, failing, failing]],
   ['the coordinator does not respond', [withoutLease]],
   ['the coordinator does not respond', [withoutLease, ({ a, occupy }) => occupy(a).pendingHeartbeats++]],
   ['no broker responds', [({ membership }) => (membership.mayConsume = false)]],

@@ -154,6 +154,12 @@ export default {
     partitions: 2,
     run: () => ({ eachMessage: ({ partition }) => partition === 0 && sleep(3000).then(() => fail('a bad record')) }),
   }),
+  'a stall grows while one record crashes the consumer, and those before it are handled again': grows({
+    run: () => ({
+      autoCommit: false,
+      eachMessage: ({ message }) => sleep(300).then(() => message.offset === '10' && fail('a bad record')),
+    }),
+  }),
   'a stall grows after a crash without a restart': grows({ run: () => ({ eachMessage: crashesForGood }) }),
 
   'no stall is reported for idle and paused partitions, or for a member without any': staysZero(
@@ -178,6 +184,15 @@ export default {
       for (const _ of range(30)) await sleep(3000).then(heartbeat)
     },
   })),
+  'no stall is reported for a long job that has failed once, nor while it waits for its retry': worksOff(() => {
+    let calls = 0
+    return {
+      async eachBatch({ heartbeat }) {
+        if (calls++ === 0) await fail('a passing error')
+        for (const _ of range(20)) await sleep(3000).then(heartbeat)
+      },
+    }
+  }, 2),
   'no stall is reported while each record blocks the event loop for seconds': worksOff(sim => ({
     // Such blocks make new connections time out, so commits would really be held up.
     autoCommit: false,
