@@ -340,6 +340,12 @@ export class Pod extends Member {
     return this.sim.judges('timing') || this.usesStockLoop ? 10_000 : deadlineMs
   }
 
+  /** Reports a false alarm. Call it when the group has recovered, or this pod has stopped. */
+  checkNotStalled(): void {
+    const { stalledMs = 0, reason } = this.service.status ?? {}
+    if (stalledMs > 0) this.sim.fail('false stall', `${this.name}: ${stalledMs} ms, ${reason}`, { member: this })
+  }
+
   /** Reports timers and sockets left after disconnect(). Kills a leaking process, so it causes no more violations. */
   private checkForLeaks(): void {
     const { process, sim, name } = this
@@ -351,6 +357,7 @@ export class Pod extends Member {
     const unless = { 'second process': this.hasTwin }
     if (status?.healthy === false)
       sim.fail('unhealthy after a stop', `${name}: ${status.reason}`, { member: this, unless })
+    this.checkNotStalled()
     if (timers.length + open.length === 0) return
     for (const { origin } of timers) if (origin) this.log(`has a timer left, ${origin}`)
     const when = `${this.stopAt.toFixed()}${this.ran ? '' : ' while it was starting'}`

@@ -161,6 +161,7 @@ class GroupSimulation extends World<Pod> {
     const member = this.working().find(({ usesStockLoop }) => usesStockLoop)
     if (!hasRecovered && this.working().length > 0)
       this.fail('no recovery', `generation ${group.generation}`, { member })
+    if (hasRecovered) for (const pod of this.working()) pod.checkNotStalled()
     this.deploys.checkMoves()
     for (const milestone of this.unreached.slice(0, 1)) this.fail('situation not reached', String(milestone))
     if (this.judges('timing')) this.moves.check()
