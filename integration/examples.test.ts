@@ -185,7 +185,8 @@ describe('nestjs', () => {
     await storesOrders(first)
     const client = start('nestjs/dist/client.js', { GROUP_ID })
     await prints(client, /Request 10 answered/)
-    if (kind === 'hybrid') expect((await fetch(`http://127.0.0.1:${PORT}/orders/1`)).status).toBe(200)
+    for (const path of kind === 'hybrid' ? ['orders/1', 'ready', 'healthy'] : [])
+      expect([path, (await fetch(`http://127.0.0.1:${PORT}/${path}`)).status]).toEqual([path, 200])
     first.child.kill('SIGTERM')
     await expectCleanExit(first)
 

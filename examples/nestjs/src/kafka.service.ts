@@ -18,6 +18,7 @@ export class KafkaService {
       serviceKeepsUncommittedRecords: true,
       // The id of this deploy. Leave it unset in a Kubernetes Deployment, and in development.
       version: config.get<string>('DEPLOY_ID'),
+      // For JSON logs. With Nest's default text logger, leave this option out.
       logger: {
         info: (fields, msg) => logger.log({ msg, ...fields }),
         warn: (fields, msg) => logger.warn({ msg, ...fields }),
