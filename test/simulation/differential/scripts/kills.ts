@@ -11,6 +11,8 @@ interface Load {
   batchSize: number
   /** How many such batches each partition has. */
   batches?: number
+  /** If set, partition 0 begins with one batch of so many records. */
+  largeBatch?: number
   /** The mean time of a handler call. */
   handlerMs: number
   /** Whether the handler calls end together, as when they share a write. Otherwise each varies by half of its time. */
@@ -48,6 +50,7 @@ function slowCommits(sim: Testbed, service: Service, ms: number) {
 async function measure(testbed: Parameters<Script>[0], load: Load) {
   const { partitions, batchSize, batches = 1, handlerMs, isInStep, commitMs, run, flush, ms = 20_000 } = load
   const sim = testbed({ partitions, latency: 1 })
+  if (load.largeBatch) sim.send(0, load.largeBatch, { size: 200 })
   sim.fill(batchSize, { batches, size: 200 })
   const service = sim.service({ maxBytesPerPartition: 300 * batchSize }, rebalanceEvents)
   if (commitMs) slowCommits(sim, service, commitMs)
@@ -160,10 +163,14 @@ export default {
   'a partition with small batches does not make the pod commit the large batches of another early': unevenBatches,
   'a kill repeats nothing while a pod is paused that was in mid-batch': pausesBetweenTurns,
 
-  // These two are documented differences.
-  'a kill loses up to three times as many buffered records as with stock, with three workers': loses(
+  // These are documented differences.
+  'a kill loses over twice as many buffered records as with stock, with three workers': loses(
     { partitions: 12, batchSize: 200, handlerMs: 30, flush: 1000, ...workers(3) },
     3,
+  ),
+  'a kill loses many more buffered records than with stock, if small batches end beside a large one': loses(
+    { partitions: 6, batchSize: 5, batches: 100, largeBatch: 2000, handlerMs: 10, flush: 1000 },
+    20,
   ),
   'a kill repeats about twice as many records as with stock, if a commit takes 400 ms': repeats(
     { partitions: 2, batchSize: 25, batches: 20, handlerMs: 20, commitMs: 400 },
