@@ -206,10 +206,11 @@ export class HandOver {
   private causeOfTimeout({ remaining, hasSuccessor }: Departure): string {
     const partitions = counted(remaining.length, 'partition')
     const raise = 'raise the timeoutMs of handOver() and the grace period for a stop'
-    if (hasSuccessor && this.membership.options.onWarmUp)
-      return `The successor is still warming up, and gets ${partitions} before it is ready. Start it earlier, make onWarmUp faster, or ${raise}`
+    // This member cannot tell whether the successor's version has a warm-up. If the successor's own `onWarmUp` is cut
+    // short, the successor logs that.
+    const warmUp = this.membership.options.onWarmUp ? ', make onWarmUp faster' : ''
     if (hasSuccessor)
-      return `The successor has joined too late, or has not yet reported that it is ready for ${partitions}. Start it earlier, or ${raise}`
+      return `The successor has joined late or is still warming up, and gets ${partitions} before it is ready. Start it earlier${warmUp}, or ${raise}`
     const callback = this.group.callbacks.hasOnPartitionsRevoked ? ', onPartitionsRevoked' : ''
     if (this.group.partitions.assigned.length === 0)
       return `The successor is ready, but a handler call, a commit${callback} or the last rebalance has not ended. If that is usual, ${raise}`
