@@ -36,6 +36,8 @@ export class KafkaService {
         groupId: config.get<string>('GROUP_ID', 'orders'),
         partitionAssigners: [this.assignor],
       },
+      // A new group starts at the oldest records, and so skips none.
+      subscribe: { fromBeginning: true },
     })
   }
 }
