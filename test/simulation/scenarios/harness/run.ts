@@ -19,6 +19,9 @@ import { Starts } from './starts'
 import { type Step, takeStep } from './steps'
 import { World } from './world'
 
+/** kafkajs' default `maxRetryTime`, which limits the delay before a retry. */
+const longestRetryDelayMs = 30_000
+
 const checkEveryMs = 500
 
 class GroupSimulation extends World<Pod> {
@@ -161,10 +164,22 @@ class GroupSimulation extends World<Pod> {
     const member = this.working().find(({ usesStockLoop }) => usesStockLoop)
     if (!hasRecovered && this.working().length > 0)
       this.fail('no recovery', `generation ${group.generation}`, { member })
-    if (hasRecovered) for (const pod of this.working()) pod.checkNotStalled()
+    if (hasRecovered) await this.checkThatStallsEnd()
     this.deploys.checkMoves()
     for (const milestone of this.unreached.slice(0, 1)) this.fail('situation not reached', String(milestone))
     if (this.judges('timing')) this.moves.check()
+  }
+
+  /**
+   * A stall can outlast the group's recovery for two reasons. A member checks its stalls only once a second. And a failed
+   * `onPartitionsAssigned` may still wait for its retry, which the recovery does not await if the partition is drained.
+   */
+  private async checkThatStallsEnd() {
+    const { clock } = this
+    const deadline = clock.now + longestRetryDelayMs
+    const isStalled = () => this.working().some(({ service }) => service.status?.stalledMs)
+    while (isStalled() && clock.now < deadline) await clock.runUntil(clock.now + 1000)
+    for (const pod of this.working()) pod.checkNotStalled()
   }
 
   private async stop() {
