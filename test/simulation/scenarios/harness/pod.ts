@@ -340,6 +340,10 @@ export class Pod extends Member {
     return this.sim.judges('timing') || this.usesStockLoop ? 10_000 : deadlineMs
   }
 
+  get isStalled(): boolean {
+    return Boolean(this.service.status?.stalledMs)
+  }
+
   /** Reports a false alarm. Call it when the group has recovered, or this pod has stopped. */
   checkNotStalled(): void {
     const { stalledMs = 0, reason } = this.service.status ?? {}

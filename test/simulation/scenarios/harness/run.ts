@@ -177,7 +177,7 @@ class GroupSimulation extends World<Pod> {
   private async checkThatStallsEnd() {
     const { clock } = this
     const deadline = clock.now + longestRetryDelayMs
-    const isStalled = () => this.working().some(({ service }) => service.status?.stalledMs)
+    const isStalled = () => this.working().some(pod => pod.isStalled)
     while (isStalled() && clock.now < deadline) await clock.runUntil(clock.now + 1000)
     for (const pod of this.working()) pod.checkNotStalled()
   }
