@@ -1,6 +1,6 @@
 /** Kills the only broker. A real Prometheus must raise the example's alert, and the exit recipe must end its process. */
 import { afterAll, expect, test } from '@jest/globals'
-import { Kafka, logLevel } from 'kafkajs'
+import { adminOf } from '../../test/support/broker-view'
 import { type RunningKafka, startKafka } from '../../test/support/kafka'
 import { freePort } from '../../test/support/kafka/ports'
 import { type Program, startProgram } from '../../test/support/program'
@@ -20,7 +20,7 @@ afterAll(async () => {
 async function broker(): Promise<RunningKafka> {
   if (kafka) return kafka
   kafka = await startKafka()
-  const admin = new Kafka({ brokers: kafka.brokers, logLevel: logLevel.NOTHING }).admin()
+  const admin = adminOf(kafka)
   await admin.connect()
   await createTopics(admin, { orders: 2, idle: 1 }).finally(() => admin.disconnect())
   return kafka
