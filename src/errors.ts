@@ -32,11 +32,38 @@ export class StickyAssignorError extends Error {
   }
 }
 
-/** Formats any thrown value as a string for the log. Never throws, even if the value cannot be turned into a string. */
+const maxDescriptionLength = 300
+
+/**
+ * Describes any thrown value in one short line, for the log and for `status()`. Never throws. Of an object, it shows
+ * only the name, and the message or else a code, because other fields can hold records and secrets.
+ */
 export function describeError(error: unknown): string {
   try {
-    return error instanceof Error ? `${error.name}: ${error.message}` : String(error)
+    const text = (isObject(error) ? describeObject(error) : String(error)).replace(/\s+/g, ' ').trim()
+    return text.length > maxDescriptionLength
+      ? `${text.slice(0, maxDescriptionLength - 1)}…`
+      : text || 'an empty string'
   } catch {
     return 'a value that cannot be shown'
   }
 }
+
+function describeObject(error: Record<string, unknown>): string {
+  const { name, message, stack } = error
+  // If a handler throws an object without a message, kafkajs makes that object the `message` of its own error.
+  const detail = detailOf(error) ?? (isObject(message) ? detailOf(message) : undefined)
+  // Only an error's `name` is a type: that of another object may be a customer's. `instanceof` misses other realms.
+  const isError = error instanceof Error || (typeof stack === 'string' && typeof name === 'string')
+  if (isError) return detail ? `${name}: ${detail}` : String(name)
+  return detail ?? `a value of type ${Object.getPrototypeOf(error)?.constructor?.name || 'Object'} without a message`
+}
+
+/** Node's AggregateError for a refused connection has an empty message, and says what happened only in its `code`. */
+function detailOf(error: Record<string, unknown>): string | undefined {
+  if (typeof error.message === 'string' && error.message) return error.message
+  const field = ['code', 'statusCode', 'status'].find(each => ['string', 'number'].includes(typeof error[each]))
+  return field && `${field} ${error[field]}`
+}
+
+const isObject = (value: unknown): value is Record<string, unknown> => Object(value) === value
