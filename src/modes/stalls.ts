@@ -8,6 +8,7 @@ import type { Commits } from '../records/commits/commits'
 import type { Obstacle, Progress } from '../records/handling/progress'
 import type { RunState } from '../records/state'
 import { now } from '../timing'
+import { FailingPartition } from './failing-partition'
 
 /** A shorter delay is normal for a first join, a rebalance or a handler call, and `stalledMs` reports it as 0. */
 export const minStallMs = 10_000
@@ -15,9 +16,9 @@ export const minStallMs = 10_000
 /** The parts of one `consumer.run()` that are checked for stalls. */
 export interface Watched {
   readonly membership: Membership
-  readonly records: Pick<RunState, 'handledAt' | 'partitions'>
+  readonly records: Pick<RunState, 'handledAt'>
   readonly commits: Pick<Commits, 'failure' | 'lastRejection'>
-  readonly progress: Pick<Progress, 'obstacleOf' | 'longestSilence'>
+  readonly progress: Pick<Progress, 'obstacleOf' | 'retryOf' | 'longestSilence'>
 }
 
 /** Something that the consumer has to do and cannot: take part in its group, read a partition, or commit. */
@@ -25,20 +26,23 @@ export interface Stall extends Pick<Obstacle, 'reason' | 'error'> {
   /** The start of the stall's description, which its duration follows, as in "orders-3 has not been read". */
   readonly subject: string
   readonly partition?: Partition
+  /** The stall's length so far. */
+  readonly ms: number
+}
+
+/** A stall that grows with the clock, as all do except that of a `FailingPartition`. */
+interface Growing extends Omit<Stall, 'ms'> {
   /** When the stall began, by `now()`. */
   readonly since: number
 }
 
-interface PartitionStall extends Stall, Obstacle {
-  /** The position at which the partition's handler has thrown; undefined if the handler has not thrown in this stall. */
-  readonly failedAt: bigint | null | undefined
-}
-
 /** Tracks the stalls of one consumer, across its crashes and restarts. `Health` calls `update()` once a second. */
 export class Stalls {
-  private ofGroup: Stall | null = null
-  private ofCommits: Stall | null = null
-  private ofPartitions = new Map<string, PartitionStall>()
+  private ofGroup: Growing | null = null
+  private ofCommits: Growing | null = null
+  /** The stalled partitions by name, except those that are `failing`. */
+  private ofPartitions = new Map<string, Growing & Obstacle>()
+  private failing = new Map<string, FailingPartition>()
   /** The last commit's rejection. It outlasts a restart, after which the next commit may be rejected too. */
   private rejection: CommitRejection | null = null
   /** The coordinator's `lastContact` at the previous update. */
@@ -51,8 +55,16 @@ export class Stalls {
 
   get longestFirst(): Stall[] {
     // The stall of the group stands for the partitions that were lost with it.
-    const held = [...this.ofPartitions.values()].filter(({ partition }) => !this.ofGroup || partition!.phase !== 'gone')
-    return [...held, this.ofGroup, this.ofCommits].filter(stall => stall !== null).sort((a, b) => a.since - b.since)
+    return this.all.filter(({ partition }) => !this.ofGroup || partition?.phase !== 'gone').sort((a, b) => b.ms - a.ms)
+  }
+
+  private get all(): Stall[] {
+    const at = now()
+    const growing = [...this.ofPartitions.values(), this.ofGroup, this.ofCommits].filter(stall => stall !== null)
+    return [
+      ...[...this.failing.values()].map(({ cause, partition, ms }) => ({ ...cause, ...about(partition), ms })),
+      ...growing.map(stall => ({ ...stall, ms: at - stall.since })),
+    ]
   }
 
   update(run: Watched): void {
@@ -65,13 +77,13 @@ export class Stalls {
   }
 
   /**
-   * Begins or continues the stall of a consumer that does not take part in its group. This stall takes over the start
-   * time of the oldest current stall. Otherwise losing the partitions would reset `stalledMs`, although nothing has got
+   * Begins or continues the stall of a consumer that does not take part in its group. This stall takes over the length
+   * of the longest current stall. Otherwise losing the partitions would reset `stalledMs`, although nothing has got
    * better.
    */
   outOfGroup({ reason, error }: Pick<Obstacle, 'reason' | 'error'>): void {
-    const earlier = [this.ofGroup, this.ofCommits, ...this.ofPartitions.values()]
-    const since = earlier.reduce((oldest, stall) => Math.min(oldest, stall?.since ?? oldest), now())
+    for (const failing of this.failing.values()) failing.grow()
+    const since = now() - this.all.reduce((longest, { ms }) => Math.max(longest, ms), 0)
     this.ofGroup = { subject: 'the consumer has been stalled', reason, error, since }
   }
 
@@ -90,21 +102,24 @@ export class Stalls {
     return membership.revokedAllAt <= now() ? { reason: 'an eager rebalance has not ended' } : null
   }
 
-  private updatePartitions({ progress, records }: Watched): void {
-    const before = this.ofPartitions
+  private updatePartitions({ progress }: Watched): void {
+    const before = { ofPartitions: this.ofPartitions, failing: this.failing }
+    this.ofPartitions = new Map()
     // A record on which the handler throws causes a crash, and comes again after the restart. That is a single stall.
-    this.ofPartitions = new Map(this.ofGroup ? [...before].filter(([, { failedAt }]) => failedAt !== undefined) : [])
+    this.failing = new Map(this.ofGroup ? before.failing : [])
     for (const partition of this.partitions.held) {
       const { name } = partition
-      const obstacle = progress.obstacleOf(partition)
-      if (!obstacle) continue
-      const last = before.get(name)
-      const position = records.partitions.get(name)?.cursor.position ?? null
-      // After a restart, the uncommitted records before the failing one are handled again. That is no progress.
-      const isAtFailure = last?.failedAt !== undefined && (position ?? -1n) <= (last.failedAt ?? -1n)
-      const since = last && (isAtFailure || last.progress === obstacle.progress) ? last.since : now()
-      const failedAt = isAtFailure ? last.failedAt : obstacle.hasThrown ? position : undefined
-      this.ofPartitions.set(name, { ...obstacle, subject: `${name} has not been read`, partition, since, failedAt })
+      if (this.failing.has(name)) continue
+      const [obstacle, retry] = [progress.obstacleOf(partition), progress.retryOf(partition)]
+      const last = before.ofPartitions.get(name)
+      const since = last && last.progress === obstacle?.progress ? last.since : now()
+      const failing = before.failing.get(name)
+      if (retry && failing && !failing.isPassedBy(retry)) {
+        failing.update(partition, retry, obstacle)
+        this.failing.set(name, failing)
+      } else if (obstacle && retry && retry.failedAt !== null)
+        this.failing.set(name, new FailingPartition(retry.position, since, partition, obstacle))
+      else if (obstacle) this.ofPartitions.set(name, { ...obstacle, ...about(partition), since })
     }
   }
 
@@ -119,7 +134,9 @@ export class Stalls {
   }
 }
 
-export const describeStall = ({ subject, reason, error, since }: Stall): string =>
-  [`${subject} for ${seconds(now() - since)}`, reason, error && describeError(error)].filter(Boolean).join(': ')
+const about = (partition: Partition) => ({ partition, subject: `${partition.name} has not been read` })
+
+export const describeStall = ({ subject, reason, error, ms }: Stall): string =>
+  [`${subject} for ${seconds(ms)}`, reason, error !== undefined && describeError(error)].filter(Boolean).join(': ')
 
 export const seconds = (ms: number) => `${Math.round(ms / 1000)} s`

@@ -17,6 +17,7 @@ export interface ConsumerStatus {
    * For how many ms the consumer has been unable to take part in its group, to read one of its partitions, or to
    * commit: the longest such stall, counted across crashes and restarts. It is 0 for a stall of less than 10 s, for an
    * idle or paused partition, and once the application has stopped the consumer. Under `plansOnly` it is always 0.
+   * For a partition whose handler has failed, the value stands still while the retry makes progress or waits its turn.
    */
   readonly stalledMs: number
   /** For a readiness probe: true once the consumer has joined its group, including during later rebalances. */
@@ -29,7 +30,7 @@ export interface ConsumerStatus {
    * - is assigned only some of the partitions that `coPartitioned` keeps together.
    */
   readonly healthy: boolean
-  /** A human-readable description of the consumer's problem. If there is no problem, it is the value of `state`. */
+  /** A human-readable description of the consumer's problem or stall. If there is neither, it is the value of `state`. */
   readonly reason: string
 }
 

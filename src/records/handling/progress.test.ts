@@ -70,6 +70,7 @@ const handling = ({ a, occupy }: FakeRun) => occupy(a)
 const withoutLease = ({ membership }: FakeRun) => Object.assign(membership, { hasLease: false, mayConsume: false })
 const lookingUp = (lookup: LaterLookup) => (each: FakeRun) => needLookup(each.a, lookup)
 const initializing = (each: FakeRun) => (each.a = each.gain(0))
+const unloaded = ({ a }: FakeRun) => Object.assign(a.partition, { phase: 'waiting', wasActivated: false })
 const leaderless = ({ leaders }: FakeRun) => leaders.fill(-1)
 
 test.each<[Change[], unknown]>([
@@ -92,6 +93,8 @@ test.each<[string | undefined, Change[]]>([
   ['its handler makes no progress', [handling]],
   ['its handler makes no progress', [handling, withBacklog, failing]],
   ['its handler fails: Error: no', [handling, withBacklog, failing, failing]],
+  ['its onPartitionsAssigned fails: Error: no', [withBacklog, unloaded, failing]],
+  ['its onPartitionsAssigned fails: Error: no', [withBacklog, unloaded, failing, failing, revoked]],
   ['the coordinator does not respond', [withoutLease]],
   ['the coordinator does not respond', [withoutLease, ({ a, occupy }) => occupy(a).pendingHeartbeats++]],
   ['no broker responds', [({ membership }) => (membership.mayConsume = false)]],
