@@ -39,13 +39,16 @@ async function besideStock(argv: string[], { only, runs }: Options): Promise<str
 async function besideOtherClients(argv: string[], { only, runs, sides: names }: Options): Promise<string> {
   const chosen = select(rowsOfAllClients, only?.split(','))
   const node = await installNode()
-  const sides = Object.fromEntries(select(await allSides(), names?.split(',')))
+  const sides = Object.fromEntries(select(allSides, names?.split(',')))
+  const clients: Record<string, Client> = {}
+  for (const [side, { client }] of Object.entries(sides)) clients[side] = await client()
   const lines: Cell[][] = []
   const broker = await warmBroker(chosen[0]![1])
   for (const [name, row] of chosen) {
     const measureSide = (side: string) => {
-      const { client, run } = sides[side]!
-      return measure(broker, { ...row, run: { ...row.run, ...run } }, client, node)
+      const { consumer, run } = sides[side]!
+      const options = { consumer: { ...row.consumer, ...consumer }, run: { ...row.run, ...run } }
+      return measure(broker, { ...row, ...options }, clients[side]!, node)
     }
     const results = Object.values(await inTurns(name, Object.keys(sides), Number(runs), measureSide))
     for (const metric of row.shows) {
@@ -86,11 +89,17 @@ async function measure(broker: Broker, row: Row, client: Client, node?: string):
       await child.call('start', job)
       await child.call('figures')
     }
-    await child.call('start', { ...target, topic, row })
+    // With `minBytes`, each of the thousands of fetches of the warm-up would wait. So another consumer makes those.
+    const warmsUpApart = load === 'steady' && row.consumer?.minBytes !== undefined
+    await child.call('start', { ...target, topic, row: warmsUpApart ? { ...row, consumer: {} } : row })
     if (load !== 'steady') return await child.call(load === 'idle' ? 'countRequests' : 'figures')
     // Each record waits for the one before it, or else a slow client would fetch several at once, and so less often.
     for (let sent = 0; sent < traffic.warmUpRecords; sent++)
       await Promise.all([sendRecord(broker, topic, sent % traffic.partitions), child.call('untilReceived', sent + 1)])
+    if (warmsUpApart) {
+      await child.call('disconnect')
+      await child.call('start', { ...target, topic, row: { ...row, traffic: { ...traffic, warmUpRecords: 0 } } })
+    }
     return await withTraffic(broker, { ...traffic, topics: [topic] }, () => child.call('figures'))
   } finally {
     await child.kill()

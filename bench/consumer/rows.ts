@@ -120,6 +120,7 @@ export const rowsOfAllClients: Record<string, Row> = {
   'json-unbatched': backlog({ ...json, topic: 'json-unbatched', records: 180_000, recordsPerBatch: 1 }),
   'json-gzip': backlog(gzip),
   batches: { ...backlog(deep), eachBatch: true, shows: ['recordsPerSecond'] },
+  steady: { load: 'steady', shows: ['coreShare', 'p99Wait'] },
   'low-traffic': lowTraffic(),
   // Most of the work of these fetches is done for each partition, and that code is optimized after fewer fetches.
   'low-traffic-300': lowTraffic({ partitions: 300, warmUpRecords: 3000 }),

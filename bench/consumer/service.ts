@@ -99,6 +99,7 @@ const commands = {
     if (typeof client === 'string') return startKafkajs(client, job)
     return client.name === 'confluent' ? startConfluent(client, job) : startPlatformatic(client, job)
   },
+  disconnect: () => consumer.disconnect(),
   async untilReceived(records: number) {
     while (received < records) await new Promise<void>(resolve => (onReceived = resolve))
   },

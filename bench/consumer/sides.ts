@@ -1,5 +1,5 @@
 /** What `npm run bench:consumer -- --other-clients` compares. docs/benchmarks.md gives the reasons for the settings. */
-import type { ConsumerRunConfig } from 'kafkajs'
+import type { ConsumerConfig, ConsumerRunConfig } from 'kafkajs'
 import { installConfluent, installPlatformatic } from '../../test/support/other-clients'
 import type { Contender } from '../live/measured'
 
@@ -14,25 +14,33 @@ export type Client = Contender | OtherClient
 
 interface Side {
   title: string
-  client: Client
+  /** Installs the client, if it is not kafkajs. */
+  client(): Client | Promise<Client>
+  /** Options of `kafka.consumer()` that this side adds to each row. */
+  consumer?: Partial<ConsumerConfig>
   /** Options of `consumer.run()` that this side adds to each row. */
   run?: ConsumerRunConfig
 }
 
-/** Installs the other clients, and returns a side for each column of the table. */
-export async function allSides(): Promise<Record<string, Side>> {
-  const confluent: OtherClient = { name: 'confluent', folder: await installConfluent() }
-  const platformatic: OtherClient = { name: 'platformatic', folder: await installPlatformatic() }
-  return {
-    stock: { title: 'kafkajs', client: 'stock' },
-    ours: { title: 'this package', client: 'ours' },
-    // Shows what the commit after each batch costs. The other clients, when tuned, commit only every 5 s.
-    'ours-no-commits': { title: 'this package, no commits', client: 'ours', run: { autoCommit: false } },
-    confluent: { title: 'Confluent', client: confluent },
-    'confluent-tuned': { title: 'Confluent, tuned', client: { ...confluent, settings: tuned.confluent } },
-    platformatic: { title: 'Platformatic', client: platformatic },
-    'platformatic-tuned': { title: 'Platformatic, tuned', client: { ...platformatic, settings: tuned.platformatic } },
-  }
+const installers = { confluent: installConfluent, platformatic: installPlatformatic }
+const other = async (name: OtherClient['name'], settings = {}) => ({ name, folder: await installers[name](), settings })
+
+/** A side for each column of the table. */
+export const allSides: Record<string, Side> = {
+  stock: { title: 'kafkajs', client: () => 'stock' },
+  ours: { title: 'this package', client: () => 'ours' },
+  // Shows what the commit after each batch costs. The other clients, when tuned, commit only every 5 s.
+  'ours-no-commits': { title: 'this package, no commits', client: () => 'ours', run: { autoCommit: false } },
+  // The options that docs/recipes.md advises for less CPU at low traffic.
+  'ours-min-bytes': {
+    title: 'this package, `minBytes`',
+    client: () => 'ours',
+    consumer: { minBytes: 65536, maxWaitTimeInMs: 250 },
+  },
+  confluent: { title: 'Confluent', client: () => other('confluent') },
+  'confluent-tuned': { title: 'Confluent, tuned', client: () => other('confluent', tuned.confluent) },
+  platformatic: { title: 'Platformatic', client: () => other('platformatic') },
+  'platformatic-tuned': { title: 'Platformatic, tuned', client: () => other('platformatic', tuned.platformatic) },
 }
 
 const tuned = {

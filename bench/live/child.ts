@@ -5,7 +5,7 @@ import type { Commands } from './measured'
 
 /** Starts a child process that runs a benchmark's consumers and responds to commands through `serve` in measured.ts. */
 export function startChild<Served extends Commands>(program: string, execPath = process.execPath) {
-  const child = fork(compile(program), { execPath, execArgv: [] })
+  const child = fork(compile(program), { execPath, execArgv: ['--expose-gc'] })
   const exited = once(child, 'exit')
   return {
     /**

@@ -1,8 +1,8 @@
 /**
  * Measures a large group, with this package and with stock kafkajs. It starts while the broker is `creating` its
- * partitions, then the members of one process `leave` and `return`.
+ * partitions, then the members of one process `leave` and `return`, and the group goes on `running`.
  *
- *     npm run bench:scale -- [--only creating,leave,return] [--runs 3] [--members 200] [--processes 10]
+ *     npm run bench:scale -- [--only creating,leave,return,running] [--runs 3] [--members 200] [--processes 10]
  *                            [--partitions 3000] [--topics 30] [--settle-seconds 30] [--step-seconds 6]
  *                            [--options '{"stateDirectory":false}']
  */
@@ -20,7 +20,7 @@ import { origin, select } from '../live/page'
 import type { MembersCommands } from './members'
 
 /** `megabytes` and `stallMs` are the highest of any process since its start. The others cover one step of the group. */
-type Step = Record<keyof typeof units, number>
+type Step = Partial<Record<keyof typeof units, number>>
 
 const units = {
   seconds: 'stable after, s',
@@ -28,6 +28,7 @@ const units = {
   cpuSeconds: 'CPU of all processes, s',
   crashes: 'crashes',
   megabytes: 'peak memory of a process, MB',
+  heapMegabytes: 'largest heap after a garbage collection, MB',
   stallMs: 'longest stall of an event loop, ms',
 }
 
@@ -35,6 +36,7 @@ const rows: Record<string, (keyof Step)[]> = {
   creating: ['seconds', 'cpuSeconds', 'megabytes', 'stallMs', 'crashes'],
   leave: ['seconds', 'moved', 'cpuSeconds'],
   return: ['seconds', 'moved', 'cpuSeconds'],
+  running: ['megabytes', 'heapMegabytes'],
 }
 
 const { values } = parseArgs({
@@ -72,14 +74,14 @@ async function main(argv: string[]): Promise<number> {
     return compare('scale', Number(values.runs), contender => measure(broker, contender))
   })
   const lines = chosen.flatMap(([name, shown]) =>
-    shown.map(key => [`\`${name}\`: ${units[key]}`, ...cells(steps => steps[name]![key])]),
+    shown.map(key => [`\`${name}\`: ${units[key]}`, ...cells(steps => steps[name]![key]!)]),
   )
   console.log(`${origin('bench:scale', argv)}\n\n${comparisonTable(values.runs, lines)}`)
   return 0
 }
 
 /**
- * Starts a group, lets the members of one process leave, and starts them again. Returns those of the three steps that
+ * Starts a group, lets the members of one process leave, and starts them again. Returns those of the steps that
  * are in `wanted`. If `creating` is, the group starts as if the broker were still creating the partitions.
  */
 async function measure(broker: Broker, contender: Contender) {
@@ -128,6 +130,10 @@ async function measure(broker: Broker, contender: Contender) {
     if (wanted.every(name => name === 'creating')) return steps
     steps.leave = await step(names.length - namesIn(0).length, stepSeconds, () => children[0]!.call('leave'))
     steps.return = await step(names.length, stepSeconds, () => start(0))
+    if (!wanted.includes('running')) return steps
+    steps.running = await step(names.length, 15 * stepSeconds, async () => {})
+    // Only the last step forces a garbage collection, which would lower the peak memory of later steps.
+    steps.running.heapMegabytes = Math.max(...(await Promise.all(children.map(child => child.call('heapMegabytes')))))
     return steps
   } finally {
     await Promise.all(children.map(child => child.kill()))

@@ -50,6 +50,10 @@ const commands = {
     await Promise.all(consumers.splice(0).map(consumer => consumer.disconnect()))
     lastJoins.clear()
   },
+  heapMegabytes() {
+    gc!()
+    return process.memoryUsage().heapUsed / 2 ** 20
+  },
   joins: () => [...lastJoins.values()],
   usage: () => ({ stallMs: loopDelay.max / 1e6, megabytes: peakMegabytes(), cpuSeconds: cpuSeconds(), crashes }),
 }
