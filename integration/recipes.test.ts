@@ -3,7 +3,14 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals'
-import type { Consumer, ConsumerRunConfig, EachBatchPayload, EachMessagePayload, KafkaMessage } from 'kafkajs'
+import type {
+  Consumer,
+  ConsumerConfig,
+  ConsumerRunConfig,
+  EachBatchPayload,
+  EachMessagePayload,
+  KafkaMessage,
+} from 'kafkajs'
 import { type Assignor, cooperativeStickyAssignor, type LogFields } from '../src'
 import { clientOf, stableMembers } from '../test/support/broker-view'
 import { root } from '../test/support/root'
@@ -27,8 +34,8 @@ async function topicFor(name: string) {
   const handled: string[] = []
   const handle = async ({ value }: KafkaMessage) => void handled.push(String(value))
   const send = (...values: string[]) => producer.send({ topic, messages: values.map(value => ({ value })) })
-  const consumerWith = (assignor: Assignor) => {
-    consumers.push(kafka.consumer({ groupId: topic, partitionAssigners: [assignor], maxWaitTimeInMs: 200 }))
+  const consumerWith = (assignor: Assignor, config?: Partial<ConsumerConfig>) => {
+    consumers.push(kafka.consumer({ groupId: topic, partitionAssigners: [assignor], maxWaitTimeInMs: 200, ...config }))
     return consumers.at(-1)!
   }
   async function start(consumer: Consumer, { fromBeginning = true, ...config }: ConsumerRunConfig & Start = {}) {
@@ -113,6 +120,30 @@ test('a record that keeps failing goes to the dead-letter topic, and the next on
   await Promise.all([committed('3'), deadLetters.committed('1')])
   expect([handled, deadLetters.handled]).toEqual([['first', 'last'], ['no JSON']])
   expect(logger.error).toHaveBeenCalledTimes(3)
+})
+
+test('a job that outlasts the session after disconnect() runs once, if a timer calls heartbeat()', async () => {
+  const { handled, send, consumerWith, start, committed } = await topicFor('long-job')
+  const sessionTimeout = 10_000
+  async function runJob({ value }: KafkaMessage) {
+    handled.push(String(value))
+    if (handled.length === 1) await sleep(1.5 * sessionTimeout)
+  }
+  async function eachMessage({ message, heartbeat }: EachMessagePayload) {
+    const timer = setInterval(() => heartbeat().catch(() => {}), 3000)
+    try {
+      await runJob(message)
+    } finally {
+      clearInterval(timer)
+    }
+  }
+  const old = consumerWith(cooperativeStickyAssignor(), { sessionTimeout })
+  await send('long', 'next')
+  await start(old, { eachMessage })
+  await until('that the job starts', () => handled.length > 0)
+  await Promise.all([old.disconnect(), start(consumerWith(cooperativeStickyAssignor()), { eachMessage })])
+  await committed('2')
+  expect(handled).toEqual(['long', 'next'])
 })
 
 test("a static member has the pod's name as its instance id", async () => {
