@@ -76,6 +76,12 @@ const server = createServer(({ url }, response) => {
   response.end(JSON.stringify(status))
 })
 
+// kafkajs does not restart the consumer after some errors, such as the SyntaxError of JSON.parse().
+// Without this listener, the process would then exit with status 0.
+consumer.on(consumer.events.CRASH, ({ payload }) => {
+  if (!payload.restart) process.exit(1)
+})
+
 async function main() {
   server.listen(Number(process.env.PORT ?? 8080)).unref()
   await consumer.connect()

@@ -19,6 +19,12 @@ setInterval(() => {
   process.exit(1)
 }, 1000).unref() // With unref(), this timer does not keep a finished job alive.
 
+// kafkajs does not restart the consumer after some errors, such as the SyntaxError of JSON.parse().
+// Without this listener, the process would then exit with status 0.
+consumer.on(consumer.events.CRASH, ({ payload }) => {
+  if (!payload.restart) process.exit(1)
+})
+
 async function main() {
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })

@@ -34,6 +34,12 @@ async function eachMessage({ topic, partition, message }) {
   waiting.delete(order)
 }
 
+// kafkajs does not restart the consumer after some errors, such as the SyntaxError of JSON.parse().
+// Without this listener, the process would then exit with status 0.
+consumer.on(consumer.events.CRASH, ({ payload }) => {
+  if (!payload.restart) process.exit(1)
+})
+
 async function main() {
   await consumer.connect()
   await consumer.subscribe({ topics, fromBeginning: true })

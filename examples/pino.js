@@ -24,6 +24,12 @@ const kafka = new Kafka({
 const assignor = cooperativeStickyAssignor({ logger: logger.child({ logger: 'assignor' }) })
 const consumer = kafka.consumer({ groupId: 'with-pino', partitionAssigners: [assignor] })
 
+// kafkajs does not restart the consumer after some errors, such as the SyntaxError of JSON.parse().
+// Without this listener, the process would then exit with status 0.
+consumer.on(consumer.events.CRASH, ({ payload }) => {
+  if (!payload.restart) process.exit(1)
+})
+
 async function main() {
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })

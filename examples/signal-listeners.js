@@ -12,6 +12,12 @@ const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
 const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 const consumer = kafka.consumer({ groupId: 'with-listeners', partitionAssigners: [assignor] })
 
+// kafkajs does not restart the consumer after some errors, such as the SyntaxError of JSON.parse().
+// Without this listener, the process would then exit with status 0.
+consumer.on(consumer.events.CRASH, ({ payload }) => {
+  if (!payload.restart) stopAtError(payload.error)
+})
+
 async function consume() {
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })

@@ -9,7 +9,14 @@ import { compile } from '../test/support/compile'
 import { freePort } from '../test/support/kafka/ports'
 import { type Program, parseRecord, startExampleTraffic, startProgram } from '../test/support/program'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
-import { expectCleanExit, expectHandOver, installExample, linesOf, storesOrders } from '../test/support/shutdown'
+import {
+  expectCleanExit,
+  expectFailureAtCrash,
+  expectHandOver,
+  installExample,
+  linesOf,
+  storesOrders,
+} from '../test/support/shutdown'
 import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
@@ -72,6 +79,11 @@ test('minimal.js: two processes share the topic, and leave on SIGINT', async () 
   const { groups } = await sharedAdmin.describeGroups(['minimal'])
   expect(groups[0]!.state).toBe('Empty')
 })
+
+test.each(['exit-on-stall.js', 'minimal.js', 'pino.js', 'metrics.js', 'cache.js', 'join.js', 'orders/consumer.js'])(
+  '%s: exits with status 1 after a crash without a restart',
+  file => expectFailureAtCrash(env => start(file, { METRICS_PORT: '0', STORE: temporaryDirectory('crash'), ...env })),
+)
 
 test('pino.js: the lines of the assignor and of kafkajs are pino records', async () => {
   const program = start('pino.js')
@@ -172,6 +184,9 @@ describe('nestjs', () => {
       createTopics(sharedAdmin, { 'orders.status': 2, 'orders.status.reply': 1 }),
     ])
   })
+
+  test('microservice: exits with status 1 after a crash without a restart', () =>
+    expectFailureAtCrash(env => start('nestjs/dist/main.js', env)))
 
   test.each([
     ['microservice', 'main.js'],

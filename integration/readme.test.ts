@@ -8,6 +8,7 @@ import { codeBlocks } from '../test/support/pages'
 import { type Program, startExampleTraffic, startProgram } from '../test/support/program'
 import { root } from '../test/support/root'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
+import { expectFailureAtCrash } from '../test/support/shutdown'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
 
@@ -18,6 +19,7 @@ const example = codeBlocks('README.md', 'ts')[0]!
 const variants = {
   readme: example,
   'readme-laptop': example,
+  'readme-crash': example,
   'readme-plans-only': example.replace('Assignor()', 'Assignor({ plansOnly: true })'),
 }
 
@@ -78,4 +80,9 @@ test("the example also runs with plansOnly in a Deployment's pod", async () => {
   const program = start('readme-plans-only', pod('readme-5d4f8c7b9-x2k8p'))
   await prints(program, record)
   expect(await program.end('SIGTERM')).toBe(0)
+})
+
+test('the example exits with status 1 after a crash without a restart', async () => {
+  await startTraffic('readme-crash')
+  await expectFailureAtCrash(env => start('readme-crash', env))
 })

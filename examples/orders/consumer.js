@@ -32,6 +32,12 @@ const metricsServer = createServer(async (_, response) => {
   response.end(await client.register.metrics())
 })
 
+// kafkajs does not restart the consumer after some errors, such as the SyntaxError of JSON.parse().
+// Without this listener, the process would then keep running, and not consume.
+consumer.on(consumer.events.CRASH, ({ payload }) => {
+  if (!payload.restart) process.exit(1)
+})
+
 async function main() {
   if (METRICS_PORT) metricsServer.listen(Number(METRICS_PORT))
   await consumer.connect()

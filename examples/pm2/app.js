@@ -23,6 +23,12 @@ async function eachMessage({ partition, message }) {
   console.log(`worker ${process.pid} has handled offset ${message.offset} of partition ${partition}`)
 }
 
+// kafkajs does not restart the consumer after some errors, such as the SyntaxError of JSON.parse().
+// Without this listener, the process would then keep running, and not consume.
+consumer.on(consumer.events.CRASH, ({ payload }) => {
+  if (!payload.restart) process.exit(1)
+})
+
 async function main() {
   await consumer.connect()
   await consumer.subscribe({ topics: [topic], fromBeginning: true })

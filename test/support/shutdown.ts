@@ -1,7 +1,8 @@
-/** Checks the shutdown of the examples that have a pool: those of docs/frameworks.md. */
+/** Checks how the examples end, above all those of docs/frameworks.md, which have a pool. */
 import { join } from 'node:path'
 import { expect } from '@jest/globals'
 import { run } from './cache'
+import { compile } from './compile'
 import type { Program } from './program'
 import { root } from './root'
 import { sharedAdmin } from './shared-kafka'
@@ -44,6 +45,14 @@ export async function expectCleanExit(program: Program): Promise<void> {
   await program.exited
   expect(linesOf(program, /Cannot use the pool/)).toEqual([])
   expect(linesOf(program, /The pool has closed/)).toHaveLength(1)
+}
+
+/** Lets `start` run an example with a handler that crashes the consumer for good. The process must exit with 1. */
+export async function expectFailureAtCrash(start: (env: Record<string, string>) => Program): Promise<void> {
+  const program = start({ NODE_OPTIONS: `--require "${compile('test/support/failing-handler.ts')}"`, PORT: '0' })
+  await until('that the process exits', () => program.child.stdout!.readableEnded, { explain: explain(program) })
+  expect(await program.exited).toBe(1)
+  expect(linesOf(program, /Crash: .*JSON/)).not.toEqual([])
 }
 
 /**

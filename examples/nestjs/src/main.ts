@@ -9,6 +9,11 @@ async function bootstrap() {
     inject: [KafkaService],
     useFactory: (kafka: KafkaService) => ({ strategy: kafka.server }),
   })
+  // After some crashes, kafkajs does not restart the consumer.
+  const { assignor, server } = app.get(KafkaService)
+  server.status.subscribe(status => {
+    if (status === 'crashed' && !assignor.status().healthy) process.exit(1)
+  })
   app.enableShutdownHooks()
   await app.listen()
 }
