@@ -1,22 +1,13 @@
 /** Runs the programs of `examples/` against a real broker, and checks what they print. */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals'
 
 import { stableOwners } from '../test/support/broker-view'
 import { run } from '../test/support/cache'
 import { compile } from '../test/support/compile'
 import { freePort } from '../test/support/kafka/ports'
-import { type Program, parseRecord, startExampleTraffic, startProgram } from '../test/support/program'
+import { installExample, type Program, parseRecord, startExampleTraffic, startProgram } from '../test/support/program'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
-import {
-  expectCleanExit,
-  expectFailureAtCrash,
-  expectHandOver,
-  installExample,
-  linesOf,
-  storesOrders,
-} from '../test/support/shutdown'
+import { expectCleanExit, expectFailureAtCrash, expectHandOver, linesOf, storesOrders } from '../test/support/shutdown'
 import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
@@ -113,48 +104,6 @@ test('cache.js: a new pod is ready while it waits, and its cache has the orders 
   expect(counts().filter(([, rows, offset]) => Number(rows) !== Number(offset) + 1)).toEqual([])
 })
 
-test.each([
-  ['its own consume loop', {}],
-  ['plansOnly', { KAFKAJS_STICKY_ASSIGNOR_PLANS_ONLY: '1' }],
-])('buffer.js with %s: no record is lost as members are added, stopped and killed', async (_, mode) => {
-  const STORE = temporaryDirectory('buffer')
-  const member = (env = {}) => start('buffer.js', { STORE, MAX_RECORDS: '20', ...mode, ...env })
-  const ends = () => sharedAdmin.fetchTopicOffsets('orders')
-  /** Waits until the records that the topic has now are committed. All of them must be in the database by then. */
-  async function expectAllWritten(): Promise<void> {
-    const wanted = await ends()
-    const isCommitted = async () => {
-      const [committed] = await sharedAdmin.fetchOffsets({ groupId: 'buffer', topics: ['orders'] })
-      const offsetOf = (id: number) => Number(committed!.partitions.find(each => each.partition === id)!.offset)
-      return wanted.every(({ partition, high }) => high === '0' || offsetOf(partition) >= Number(high))
-    }
-    await until('that all records are committed', isCommitted, { explain })
-    const written = new Set(readFileSync(join(STORE, 'orders.rows'), 'utf8').match(/^\d+ \d+/gm))
-    const all = wanted.flatMap(({ partition, high }) => Array.from({ length: +high }, (_, i) => `${partition} ${i}`))
-    expect(all.filter(row => !written.has(row))).toEqual([])
-  }
-
-  await until('a backlog that fills the buffer', async () => (await ends()).every(({ high }) => Number(high) >= 5))
-  const first = member()
-  await prints(first, /^wrote 20 records/)
-  const second = member()
-  await settled('buffer', 2)
-  await prints(second, /^wrote/)
-  expect(await first.end('SIGTERM')).toBe(0)
-  await expectAllWritten()
-
-  // This member's database is away, so it is certain to have unwritten records when it is killed.
-  const failing = member({ STORE: join(STORE, 'missing') })
-  await prints(failing, /The flush has failed/)
-  await prints(failing, /The buffer is full/)
-  await failing.end('SIGKILL')
-  const third = member()
-  await prints(third, /^wrote/)
-  await expectAllWritten()
-  expect(await Promise.all([second, third].map(program => program.end('SIGTERM')))).toEqual([0, 0])
-  await until('that the group is deleted', () => sharedAdmin.deleteGroups(['buffer']))
-})
-
 test('metrics.js: serves the metrics, and ends on SIGTERM', async () => {
   const PORT = String(await freePort())
   const program = start('metrics.js', { METRICS_PORT: PORT })
@@ -162,18 +111,6 @@ test('metrics.js: serves the metrics, and ends on SIGTERM', async () => {
   const hasPartitions = async () => /^kafka_\w+\{group_id="with-metrics".*\} 12$/m.test(await scrape())
   await until('a metric with the 12 partitions', hasPartitions, { explain })
   expect(await program.end('SIGTERM')).toBe(0)
-})
-
-test('own-offsets.js: each record counts once while a second process takes partitions over', async () => {
-  const STORE = temporaryDirectory('own-offsets')
-  const both: Program[] = []
-  while (both.length < 2) {
-    both.push(start('own-offsets.js', { STORE }))
-    await prints(both.at(-1)!, /is order/)
-  }
-  expect(await Promise.all(both.map(program => program.end('SIGINT')))).toEqual([0, 0])
-  const counts = both.flatMap(({ output }) => [...output.join('\n').matchAll(/@(\d+) is order (\d+)/g)])
-  expect(counts.filter(([, offset, count]) => Number(count) !== Number(offset) + 1)).toEqual([])
 })
 
 describe('nestjs', () => {

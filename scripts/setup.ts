@@ -1,16 +1,17 @@
-// Sets up what the tests need besides npm packages: Chromium, Prometheus, Docker, Java and Maven. System packages are
-// installed only when this runs as root on Debian, and without `--no-system-setup`. Otherwise, the tests that need a
-// missing program are skipped.
+// Sets up what the tests need besides npm packages: Chromium, Prometheus, PostgreSQL, Docker, Java and Maven. System
+// packages are installed only when this runs as root on Debian, and without `--no-system-setup`. Otherwise, the tests
+// that need a missing program are skipped.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { cached } from '../test/support/cache'
+import { findPostgres } from '../test/support/postgres'
 import { root } from '../test/support/root'
 import { output, run } from './run'
 
 const has = (command: string) => output('sh', ['-c', `command -v ${command}`]) !== undefined
 const hasEngine = () => output('docker', ['info']) !== undefined
-const prometheusFolder = '.cache/prometheus'
 const hasPrometheus = () =>
-  [join(root, prometheusFolder), ''].some(prefix => existsSync(`${prefix}/usr/bin/prometheus`))
+  [join(root, '.cache/prometheus'), ''].some(prefix => existsSync(`${prefix}/usr/bin/prometheus`))
 const mayInstall = process.getuid?.() === 0 && has('apt-get') && !process.argv.includes('--no-system-setup')
 
 /**
@@ -32,7 +33,7 @@ export async function setUp() {
   }
   if (mayInstall) announce(missing, needsEngine)
   if (missing.length > 0) await install(missing)
-  await Promise.all([ensurePrometheus(), needsEngine && startEngine()])
+  await Promise.all([ensurePrometheus(), ensurePostgres(), needsEngine && startEngine()])
   if (process.env.KAFKA_BROKER === 'process' || !hasEngine()) return
   await Promise.all([
     ensureImage('KAFKA_IMAGE', 'apache/kafka:4.3.1', 'kafka'),
@@ -43,7 +44,7 @@ export async function setUp() {
 /** Says what is about to change outside the clone. */
 function announce(packages: string[], needsEngine: boolean) {
   const changes = [
-    (packages.length > 0 || !hasPrometheus()) && "update apt's package lists",
+    (packages.length > 0 || !hasPrometheus() || !findPostgres()) && "update apt's package lists",
     packages.length > 0 && `install the system packages ${packages.join(', ')}`,
     needsEngine && 'start Docker, and stop it at the end',
   ].filter(Boolean)
@@ -70,15 +71,31 @@ async function install(packages: string[]) {
   await run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...packages], { env })
 }
 
-/** Downloads Debian's Prometheus package and unpacks it into `.cache/`. Installing it would start a system service. */
-async function ensurePrometheus() {
-  if (hasPrometheus() || !has('apt-get')) return
-  console.log(`apt-get download prometheus into ${prometheusFolder}, for the test of the metrics`)
+/** Downloads Debian packages and unpacks them into `.cache/NAME`. Installing them would start a system service. */
+async function unpack(name: string, listPackages: () => string[]) {
+  if (!has('apt-get')) return
   if (mayInstall) await updatePackageLists()
+  const script = 'cd "$0" && apt-get download -qq "$@" && for f in *.deb; do dpkg-deb -x $f . && rm $f || exit; done'
+  await cached(name, async folder => {
+    const packages = listPackages()
+    console.log(`apt-get download ${packages.join(' ')}`)
+    if ((await run('sh', ['-c', script, folder, ...packages])) !== 0) throw new Error('the download has failed')
+  }).catch(error => console.log(`Some tests need ${name}, but ${error.message}`))
+}
+
+async function ensurePrometheus() {
+  if (hasPrometheus()) return
   // Some distributions have promtool in a package of its own.
-  const packages = output('apt-cache', ['show', 'promtool']) ? 'prometheus promtool' : 'prometheus'
-  const unpack = `apt-get download -qq ${packages} && for file in *.deb; do dpkg-deb -x $file . && rm $file; done`
-  await run('sh', ['-c', `mkdir -p ${prometheusFolder} && cd ${prometheusFolder} && ${unpack}`])
+  await unpack('prometheus', () => ['prometheus', ...(output('apt-cache', ['show', 'promtool']) ? ['promtool'] : [])])
+}
+
+async function ensurePostgres() {
+  if (findPostgres()) return
+  await unpack('postgresql', () => {
+    // The server, and the libraries that this machine lacks. LLVM and Z3 are large, and only the JIT compiler uses them.
+    const plan = output('apt-get', ['install', '--simulate', '--no-install-recommends', 'postgresql']) ?? ''
+    return plan.match(/(?<=^Inst )(postgresql-\d+|lib(?!llvm|z3)\S+)(?= \()/gm) ?? []
+  })
 }
 
 /**

@@ -29,7 +29,7 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: sudo apt-get update # `verify` downloads Prometheus with apt-get
+      - run: sudo apt-get update # `verify` downloads Prometheus with apt-get, and PostgreSQL if it is missing
       - run: npm run verify
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}

@@ -3,17 +3,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
-import { type Program, startExampleTraffic, startProgram } from '../../test/support/program'
+import { installExample, type Program, startExampleTraffic, startProgram } from '../../test/support/program'
 import { root } from '../../test/support/root'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
-import {
-  expectCleanExit,
-  expectFailureAtCrash,
-  expectHandOver,
-  installExample,
-  linesOf,
-  storedBy,
-} from '../../test/support/shutdown'
+import { expectCleanExit, expectFailureAtCrash, expectHandOver, linesOf, storedBy } from '../../test/support/shutdown'
 
 const env = { BROKERS: sharedKafka.brokers.join(','), TOPIC: 'shutdown-orders', PORT: '0' }
 const programs: Program[] = []

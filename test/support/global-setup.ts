@@ -1,6 +1,8 @@
 import { javaMember, javaMissing } from './java-member'
 import { containers, startKafka } from './kafka'
 import { fewThreads } from './kafka/properties'
+import { findPostgres } from './postgres'
+import { installExample } from './program'
 
 /** KIP-848 groups take their timeouts from the broker. By default, a killed member would take 45 s to expire. */
 const properties = {
@@ -13,9 +15,10 @@ const properties = {
 
 /** Starts the broker that all integration tests share. It needs no teardown: watchdog.ts removes it when jest exits. */
 export default async function globalSetup(): Promise<void> {
-  // The jars are fetched here, or else several test files would fetch them at once.
+  // The jars and the example's packages are fetched here, or else several test files would fetch them at once.
   const java = javaMissing || javaMember()
-  const [{ brokers, network }] = await Promise.all([startKafka({ properties, announce: true }), java])
+  const example = findPostgres() && installExample('postgres')
+  const [{ brokers, network }] = await Promise.all([startKafka({ properties, announce: true }), java, example])
   process.env.SHARED_KAFKA = JSON.stringify({ brokers, network })
   process.env.KAFKA_BROKER = network ? 'container' : 'process'
   if (!network) return

@@ -1,5 +1,6 @@
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
+import { run } from './cache'
 import { root } from './root'
 import { spawnWatched } from './watchdog'
 
@@ -27,6 +28,13 @@ export function startProgram(
       if (record) onLog?.(record)
     })
   return { ...program, output }
+}
+
+/** Installs the packages of an example that has a lock file of its own, and returns the example's folder. */
+export async function installExample(name: string): Promise<string> {
+  const cwd = join(root, 'examples', name)
+  await run(process.execPath, [join(root, 'scripts/install.mjs')], { cwd })
+  return cwd
 }
 
 /** Creates the topic `env.TOPIC` and starts a producer for it, both with the programs of examples/orders. */

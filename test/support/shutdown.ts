@@ -1,19 +1,9 @@
 /** Checks how the examples end, above all those of docs/frameworks.md, which have a pool. */
-import { join } from 'node:path'
 import { expect } from '@jest/globals'
-import { run } from './cache'
 import { compile } from './compile'
 import type { Program } from './program'
-import { root } from './root'
 import { sharedAdmin } from './shared-kafka'
 import { Unrecoverable, until } from './wait'
-
-/** Installs the packages of an example that has a lock file of its own, and returns the example's folder. */
-export async function installExample(name: string): Promise<string> {
-  const cwd = join(root, 'examples', name)
-  await run(process.execPath, [join(root, 'scripts/install.mjs')], { cwd })
-  return cwd
-}
 
 export const linesOf = ({ output }: Program, pattern: RegExp) => output.filter(line => pattern.test(line))
 

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { compileFunction } from 'node:vm'
-import type { EachMessagePayload } from 'kafkajs'
+import type { EachMessagePayload, KafkaMessage } from 'kafkajs'
 import type { AssignorOptions } from '../../../../src'
 import { root } from '../../../support/root'
 import type { RunOptions, Service } from '../../driver/service'
@@ -18,11 +18,17 @@ const block = (page: string, text: string) =>
 
 interface Example {
   code(): string
-  /** The functions that it awaits, of `node:fs/promises` or of the consumer. */
+  /** The functions that it awaits, of `node:fs/promises`, of its SQL module or of the consumer. */
   awaits: string[]
   /** Matches the line that it prints or stores for a record. Its groups `offset` and `count`, from 1, say which one. */
   prints: RegExp
   topics?: string[]
+}
+
+const ownOffsets: Example = {
+  code: () => read('examples/postgres/own-offsets.js'),
+  awaits: ['createTables', 'loadOffsets', 'saveOnce'],
+  prints: /@(?<offset>\d+) is order (?<count>\d+)$/,
 }
 
 const examples: Record<string, Example> = {
@@ -31,10 +37,11 @@ const examples: Record<string, Example> = {
     awaits: ['connect', 'subscribe', 'run'],
     prints: /^\d {"order":"\d-(?<offset>\d+)"}$/,
   },
-  'own-offsets.js': {
-    code: () => read('examples/own-offsets.js'),
-    awaits: ['mkdir', 'readFile', 'writeFile', 'rename'],
-    prints: /@(?<offset>\d+) is order (?<count>\d+) /,
+  'own-offsets.js': ownOffsets,
+  // The commits to Kafka would hide a seek that is missed.
+  'own-offsets.js without autoCommit': {
+    ...ownOffsets,
+    code: () => ownOffsets.code().replace('.run({', '$& autoCommit: false,'),
   },
   'cache.js': {
     code: () => read('examples/cache.js'),
@@ -48,8 +55,8 @@ const examples: Record<string, Example> = {
     topics: ['payments'],
   },
   'buffer.js': {
-    code: () => read('examples/buffer.js'),
-    awaits: ['appendFile', 'commitOffsets'],
+    code: () => read('examples/postgres/buffer.js'),
+    awaits: ['createTables', 'write', 'commitOffsets'],
     prints: /^\d (?<offset>\d+) {/,
   },
 }
@@ -91,6 +98,8 @@ async function launch(world: World, name: string, code: string): Promise<() => u
   }
   const cooperativeStickyAssignor = (assignor: AssignorOptions) =>
     (service = sim.service({ assignor, plansOnly }, ['REBALANCING', 'GROUP_JOIN'])).assignor
+  const append = (path: string, text: string) => files.set(path, (files.get(path) ?? '') + text)
+  const database = { createTables() {}, close() {} }
   const modules: Record<string, unknown> = {
     kafkajs: {
       Kafka: class {
@@ -100,12 +109,28 @@ async function launch(world: World, name: string, code: string): Promise<() => u
     'kafkajs-sticky-assignor': { cooperativeStickyAssignor },
     'node:http': { createServer: () => ({ listen: () => ({ unref() {} }) }) },
     'node:fs/promises': withFaults({
-      mkdir() {},
       readFile: (path: string, { flag }: { flag?: string }) =>
         files.get(path) ?? (flag === 'a+' ? '' : Promise.reject(Object.assign(new Error(path), { code: 'ENOENT' }))),
-      writeFile: (path: string, text: string) => files.set(path, text),
-      appendFile: (path: string, text: string) => files.set(path, (files.get(path) ?? '') + text),
-      rename: (from: string, to: string) => files.set(to, files.get(from)!),
+      appendFile: append,
+    }),
+    // The SQL itself is tested with PostgreSQL, in integration/postgres.test.ts.
+    './buffer-sql': withFaults({
+      ...database,
+      write(records: (KafkaMessage & { partition: number })[]) {
+        for (const { partition, offset, value } of records) append('rows', `${partition} ${offset} ${value}\n`)
+      },
+    }),
+    './own-offsets-sql': withFaults({
+      ...database,
+      loadOffsets: () => [...files.values()].map(row => JSON.parse(row)),
+      // Unlike the SQL, this skips no repeated record, so that a wrong start shows as a wrong count.
+      saveOnce(_groupId: string, { topic, partition, message }: EachMessagePayload) {
+        const key = `${topic}-${partition}`
+        const count = (JSON.parse(files.get(key) ?? '{}').count ?? 0) + 1
+        files.set(key, JSON.stringify({ topic, partition, offset: String(Number(message.offset) + 1), count }))
+        output.add(`${key}@${message.offset} is order ${count}`)
+        return true
+      },
     }),
   }
   const process = {
@@ -191,9 +216,9 @@ const buffers =
     }
     let write = (): unknown => sleep(300)
     let largestWrite = 0
-    const before: World['before'] = (process, name, [, rows]) => {
-      if (name !== 'appendFile') return
-      largestWrite = Math.max(largestWrite, String(rows).split('\n').length - 1)
+    const before: World['before'] = (process, name, [records]) => {
+      if (name !== 'write') return
+      largestWrite = Math.max(largestWrite, (records as unknown[]).length)
       return process === 'first' ? write() : sleep(300)
     }
     const env = { MAX_RECORDS: String(MAX_RECORDS) }
@@ -201,9 +226,9 @@ const buffers =
     let committedUnwritten = 0
     setInterval(() => (committedUnwritten = Math.max(committedUnwritten, unwrittenBelow(sim.committed))), 1000)
     const stopTraffic = sim.stream(1000, 5)
-    await launch(world, 'first', read('examples/buffer.js'))
+    await launch(world, 'first', read('examples/postgres/buffer.js'))
     await sleep(5000)
-    const stopSecond = await launch(world, 'second', read('examples/buffer.js'))
+    const stopSecond = await launch(world, 'second', read('examples/postgres/buffer.js'))
     await sleep(15_000)
     await trouble(sim, next => (write = next))
     write = () => sleep(300)
