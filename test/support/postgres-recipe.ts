@@ -1,5 +1,7 @@
 /** Runs the recipes of examples/postgres. Each test has its own topic, group and PostgreSQL server. */
 import { randomUUID } from 'node:crypto'
+import { readdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { CompressionTypes } from 'kafkajs'
 import { clientOf, stableOwners } from './broker-view'
@@ -14,6 +16,11 @@ const PARTITIONS = 4
 const tables = { 'buffer.js': 'order_records', 'own-offsets.js': 'order_log' }
 type Recipe = keyof typeof tables
 export const recipes = Object.keys(tables) as Recipe[]
+
+// Once one of the concurrent tests has ended, jest refuses to load modules. kafkajs loads a request at its first use.
+const requests = dirname(require.resolve('kafkajs/src/protocol/requests'))
+for (const file of readdirSync(requests, { recursive: true, encoding: 'utf8' }))
+  if (/(request|response)\.js$/.test(file)) require(join(requests, file))
 
 if (!findPostgres()) say('skipped, because PostgreSQL is missing')
 
