@@ -92,8 +92,9 @@ async function ensurePrometheus() {
 async function ensurePostgres() {
   if (findPostgres()) return
   await unpack('postgresql', () => {
-    // The server, and the libraries that this machine lacks. LLVM and Z3 are large, and only the JIT compiler uses them.
-    const plan = output('apt-get', ['install', '--simulate', '--no-install-recommends', 'postgresql']) ?? ''
+    // The server, and the libraries that this machine lacks. LLVM and Z3 are large, and only needed for JIT.
+    const simulation = ['install', '--simulate', '--no-install-recommends', 'postgresql']
+    const plan = output('apt-get', simulation, { timeout: 300_000 }) ?? ''
     return plan.match(/(?<=^Inst )(postgresql-\d+|lib(?!llvm|z3)\S+)(?= \()/gm) ?? []
   })
 }

@@ -18,7 +18,7 @@ export const findPostgres = () =>
     .concat(process.env.PATH?.split(delimiter) ?? [])
     .find(folder => existsSync(`${folder}/postgres`) && existsSync(`${folder}/initdb`))
 
-/** Returns the folder of the programs and their environment. Another user may not get into `.cache/`, so it is copied. */
+/** Returns the programs' folder and environment. Another user may not get into `.cache/`, so it is copied. */
 async function provide(folder: string) {
   const bin = findPostgres()!
   if (!bin.startsWith(unpacked)) return { bin, env: { LC_ALL: 'C' } }
