@@ -14,7 +14,7 @@ const UPSERT = `
   SELECT * FROM unnest($1::text[], $2::integer[], $3::bigint[], $4::bytea[], $5::bytea[])
   ON CONFLICT (topic, partition, record_offset) DO UPDATE SET key = excluded.key, value = excluded.value`
 
-// PostgreSQL rejects an upsert that has a row twice. If you upsert by a business key, pass only each key's newest record.
+// PostgreSQL rejects an upsert that has a row twice. With a business key, pass only each key's newest record.
 async function write(records) {
   const columns = ['topic', 'partition', 'offset', 'key', 'value'].map(name => records.map(record => record[name]))
   await pool.query(UPSERT, columns)

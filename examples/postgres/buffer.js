@@ -36,12 +36,18 @@ async function writeAndCommit() {
   offsets.clear()
 }
 
-async function eachMessage({ topic, partition, message }) {
+async function add(record) {
   while (flushing || buffer.size >= MAX_RECORDS || bytes >= MAX_BYTES) await flush()
-  // Do not await anything below: a flush could start, and would then drop this record unwritten.
-  buffer.set(`${topic}/${partition}/${message.offset}`, { topic, partition, ...message })
-  offsets.set(`${topic}/${partition}`, { topic, partition, offset: `${BigInt(message.offset) + 1n}` })
-  bytes += message.value?.length ?? 0
+  // An await below this line would let a flush start, which would then drop this record unwritten.
+  const { topic, partition, offset, value } = record
+  buffer.set(`${topic}/${partition}/${offset}`, record)
+  offsets.set(`${topic}/${partition}`, { topic, partition, offset: `${BigInt(offset) + 1n}` })
+  bytes += value?.length ?? 0
+}
+
+async function eachMessage({ topic, partition, message }) {
+  // Decode or enrich the record here.
+  await add({ topic, partition, ...message })
 }
 
 async function flushRegularly() {
