@@ -18,6 +18,7 @@ export class FailingPartition {
   /**
    * @param position the `Retry.position` at which the partition fails
    * @param since when the stall began, by `now()`
+   * @param cause the latest obstacle that had an error. It is kept here, because a restart forgets the error.
    */
   constructor(
     private readonly position: bigint,
@@ -37,9 +38,8 @@ export class FailingPartition {
     return position > this.position
   }
 
-  update(partition: Partition, { failedAt, workedAt }: Retry, obstacle: Obstacle | null): void {
+  update(partition: Partition, { failedAt, workedAt }: Retry, obstacle: Obstacle | undefined): void {
     this.partition = partition
-    // A restart forgets the error, which remains the cause until there is a new one.
     if (obstacle?.error !== undefined) this.cause = obstacle
     if (failedAt !== null) this.catchUp(failedAt)
     if (workedAt === null) this.grow()

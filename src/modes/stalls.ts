@@ -40,8 +40,9 @@ interface Growing extends Omit<Stall, 'ms'> {
 export class Stalls {
   private ofGroup: Growing | null = null
   private ofCommits: Growing | null = null
-  /** The stalled partitions by name, except those that are `failing`. */
+  /** What holds each partition up at present, by the partition's name. */
   private ofPartitions = new Map<string, Growing & Obstacle>()
+  /** The partitions that have not yet passed a failing record. Their lengths replace those of `ofPartitions`. */
   private failing = new Map<string, FailingPartition>()
   /** The last commit's rejection. It outlasts a restart, after which the next commit may be rejected too. */
   private rejection: CommitRejection | null = null
@@ -54,17 +55,22 @@ export class Stalls {
   ) {}
 
   get longestFirst(): Stall[] {
-    // The stall of the group stands for the partitions that were lost with it.
-    return this.all.filter(({ partition }) => !this.ofGroup || partition?.phase !== 'gone').sort((a, b) => b.ms - a.ms)
+    // The stall of the group stands for the partitions that were lost with it, and for those whose retry it holds up.
+    const isCovered = ({ partition }: Stall) =>
+      this.ofGroup && partition && (partition.phase === 'gone' || this.failing.has(partition.name))
+    return this.all.filter(stall => !isCovered(stall)).sort((a, b) => b.ms - a.ms)
   }
 
   private get all(): Stall[] {
     const at = now()
-    const growing = [...this.ofPartitions.values(), this.ofGroup, this.ofCommits].filter(stall => stall !== null)
-    return [
-      ...[...this.failing.values()].map(({ cause, partition, ms }) => ({ ...cause, ...about(partition), ms })),
-      ...growing.map(stall => ({ ...stall, ms: at - stall.since })),
-    ]
+    const measure = (stall: Growing): Stall => ({ ...stall, ms: at - stall.since })
+    const byName = new Map([...this.ofPartitions].map(([name, stall]) => [name, measure(stall)]))
+    for (const [name, { partition, cause, ms }] of this.failing) {
+      // An old error is the reason only until the present obstacle has become a stall by itself.
+      const present = byName.get(name)
+      byName.set(name, { ...(present && present.ms >= minStallMs ? present : cause), ...about(partition), ms })
+    }
+    return [...byName.values(), ...[this.ofGroup, this.ofCommits].filter(stall => stall !== null).map(measure)]
   }
 
   update(run: Watched): void {
@@ -73,6 +79,7 @@ export class Stalls {
     if (obstacle) this.outOfGroup(obstacle)
     else this.ofGroup = null
     this.updatePartitions(run)
+    this.updateFailing(run)
     this.updateCommits(run)
   }
 
@@ -103,23 +110,32 @@ export class Stalls {
   }
 
   private updatePartitions({ progress }: Watched): void {
-    const before = { ofPartitions: this.ofPartitions, failing: this.failing }
+    const before = this.ofPartitions
     this.ofPartitions = new Map()
-    // A record on which the handler throws causes a crash, and comes again after the restart. That is a single stall.
-    this.failing = new Map(this.ofGroup ? before.failing : [])
+    for (const partition of this.partitions.held) {
+      const obstacle = progress.obstacleOf(partition)
+      if (!obstacle) continue
+      const last = before.get(partition.name)
+      const since = last && last.progress === obstacle.progress ? last.since : now()
+      this.ofPartitions.set(partition.name, { ...obstacle, ...about(partition), since })
+    }
+  }
+
+  private updateFailing({ progress }: Watched): void {
+    const before = this.failing
+    // A record on which the handler throws causes a crash, and comes again after the restart. That is a single stall,
+    // so nothing is forgotten while the consumer is out of its group.
+    this.failing = new Map(this.ofGroup ? before : [])
     for (const partition of this.partitions.held) {
       const { name } = partition
-      if (this.failing.has(name)) continue
-      const [obstacle, retry] = [progress.obstacleOf(partition), progress.retryOf(partition)]
-      const last = before.ofPartitions.get(name)
-      const since = last && last.progress === obstacle?.progress ? last.since : now()
-      const failing = before.failing.get(name)
-      if (retry && failing && !failing.isPassedBy(retry)) {
-        failing.update(partition, retry, obstacle)
+      const retry = progress.retryOf(partition)
+      if (!retry || this.failing.has(name)) continue
+      const [failing, present] = [before.get(name), this.ofPartitions.get(name)]
+      if (failing && !failing.isPassedBy(retry)) {
+        failing.update(partition, retry, present)
         this.failing.set(name, failing)
-      } else if (obstacle && retry && retry.failedAt !== null)
-        this.failing.set(name, new FailingPartition(retry.position, since, partition, obstacle))
-      else if (obstacle) this.ofPartitions.set(name, { ...obstacle, ...about(partition), since })
+      } else if (present && retry.failedAt !== null)
+        this.failing.set(name, new FailingPartition(retry.position, present.since, partition, present))
     }
   }
 

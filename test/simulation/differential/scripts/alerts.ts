@@ -97,6 +97,22 @@ const endsWith = (remedy: (service: Service) => void) =>
     sim.check('afterwards', service.status!.stalledMs, 0)
   })
 
+/** A record crashes the consumer once. While the records before it are replayed, `trouble` must become the reason. */
+const namesLaterTrouble = (trouble: (sim: Testbed) => unknown, cause: RegExp) =>
+  withoutStock(async testbed => {
+    const sim = testbed({ records: 100 })
+    const service = await sim.start({
+      autoCommit: false,
+      eachMessage({ message: { offset } }) {
+        if (sim.crashes === 0) return offset === '99' && refused()
+        return offset === '5' ? trouble(sim) : sleep(1000)
+      },
+    })
+    await sleep(75_000)
+    const { reason } = service.status!
+    sim.check('reason', cause.test(reason) || reason, true)
+  })
+
 const group = { partitions: 6, brokers: 3 }
 
 export default {
@@ -160,6 +176,14 @@ export default {
     group,
     sim => inTraffic(sim, { eachMessage: () => Promise.reject({ code: 'ECONNREFUSED', password: 'secret' }) }),
     /^(?!.*(secret|\[object)).*(ECONNREFUSED|starting)/,
+  ),
+  'alert: an old error does not hide a handler that hangs': namesLaterTrouble(
+    forever,
+    /its handler makes no progress$/,
+  ),
+  'alert: an old error does not hide an outage': namesLaterTrouble(
+    sim => void sim.outage(100_000),
+    /does not respond$/,
   ),
 
   'alert: a pause ends the stall of a bad record': endsWith(({ consumer }) => consumer.pause([{ topic }])),
