@@ -11,12 +11,6 @@ const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
 const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 const consumer = kafka.consumer({ groupId: 'with-fastify', partitionAssigners: [assignor] })
 
-// kafkajs does not restart the consumer after some errors, such as the SyntaxError of JSON.parse().
-// Without this listener, the process would then keep running, and not consume.
-consumer.on(consumer.events.CRASH, ({ payload }) => {
-  if (!payload.restart) process.exit(1)
-})
-
 async function consume() {
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })

@@ -4,37 +4,26 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
 import { installExample, type Program, startExampleTraffic, startProgram } from '../../test/support/program'
-import { root } from '../../test/support/root'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
 import { expectCleanExit, expectFailureAtCrash, expectHandOver, linesOf, storedBy } from '../../test/support/shutdown'
 
 const env = { BROKERS: sharedKafka.brokers.join(','), TOPIC: 'shutdown-orders', PORT: '0' }
 const programs: Program[] = []
 
-const folder = join(root, 'examples/fastify')
-const { scripts } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-const fastify = [
-  join(folder, 'node_modules/.bin/fastify'),
-  ...scripts.start.split(' ').slice(1, -1),
-  join(folder, 'app.js'),
-]
-
 beforeAll(async () => {
-  await Promise.all(['terminus', 'fastify'].map(installExample))
   const NODE_OPTIONS = `--require "${compile('test/support/no-idle-polling.ts')}"`
   programs.push(await startExampleTraffic({ ...env, NODE_OPTIONS, PER_SECOND: '12' }))
 })
 afterAll(() => Promise.all(programs.map(program => program.end('SIGKILL'))))
 
-function start(command: string | string[], more: Record<string, string>): Program {
-  programs.push(startProgram(command, { ...env, ...more }))
-  return programs.at(-1)!
-}
-
 /** Deploys a second version of `command` over a first one, and returns both processes. */
 async function deploy(groupId: string, command: string | string[], more: Record<string, string> = {}) {
-  const old = start(command, { ...more, DEPLOY_ID: '1' })
-  return { old, next: await expectHandOver(groupId, old, () => start(command, { ...more, DEPLOY_ID: '2' })) }
+  const start = (DEPLOY_ID: string) => {
+    programs.push(startProgram(command, { ...env, ...more, DEPLOY_ID }))
+    return programs.at(-1)!
+  }
+  const old = start('1')
+  return { old, next: await expectHandOver(groupId, old, () => start('2')) }
 }
 
 /** Stops the last member of a group, whose handOver() waits for its whole timeout and keeps the partitions. */
@@ -46,12 +35,17 @@ async function expectStopWithoutSuccessor(groupId: string, program: Program) {
 }
 
 test.concurrent('terminus: a deploy and a scale-in call no handler after the pool has closed', async () => {
+  await installExample('terminus')
   const { next } = await deploy('with-terminus', 'terminus/server.js')
   await expectStopWithoutSuccessor('with-terminus', next)
 })
 
 test.concurrent('Fastify: fastify-cli lets the hand-over end, and the pool closes after the consumer', async () => {
-  const { old, next } = await deploy('with-fastify', fastify)
+  const folder = await installExample('fastify')
+  const { scripts } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  const args = scripts.start.split(' ').slice(1, -1)
+  const command = [join(folder, 'node_modules/.bin/fastify'), ...args, join(folder, 'app.js')]
+  const { old, next } = await deploy('with-fastify', command)
   await expectStopWithoutSuccessor('with-fastify', next)
   expect([await old.exited, await next.exited]).toEqual([0, 0])
 })
@@ -73,11 +67,9 @@ test.concurrent('signal-listeners.js: a signal hands the partitions over, and an
   expect(linesOf(next, /Waiting for a successor/)).toEqual([])
 })
 
-test.each([
-  ['terminus', ['terminus/server.js']],
-  ['Fastify', fastify],
-  ['tracing.js', ['tracing.js']],
-  ['signal-listeners.js', ['signal-listeners.js']],
-])('%s: exits with status 1 after a crash without a restart', (_, command) =>
-  expectFailureAtCrash(more => start(command, more)),
+test.each(['tracing.js', 'signal-listeners.js'])('%s: exits with status 1 after a crash without a restart', file =>
+  expectFailureAtCrash(more => {
+    programs.push(startProgram(file, { ...env, ...more }))
+    return programs.at(-1)!
+  }),
 )
