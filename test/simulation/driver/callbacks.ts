@@ -19,6 +19,8 @@ interface Member {
   readonly spec?: { plansOnly?: boolean }
   /** When it last joined as a new member, and so knew that it had no partitions; -1 if never. */
   readonly newAt: number
+  /** By partition: when the coordinator last sent the member an assignment with that partition. */
+  readonly assignedAt?: ReadonlyMap<string, number>
   /** Whether it may have lost its partitions at some time between `since` and now. */
   mayHaveLost(since: number): boolean
 }
@@ -154,7 +156,7 @@ export class Callbacks {
       const release = [...other.running].find(({ what, keys }) => what === 'revoked' && keys.includes(key))
       if (!other.owned.has(key) && (!release || this.hasTimedOut(release.since))) continue
       // A stock leader gives a partition away before its owner can begin to release it.
-      const since = other.owned.get(key) ?? other.usedAt.get(key) ?? release!.since
+      const since = other.owned.get(key) ?? other.usedAt.get(key) ?? other.member.assignedAt?.get(key) ?? 0
       if (this.mayHaveLost(other.member, since) || this.mayHaveLost(view.member, recorder.now())) continue
       this.sim.fail('callbacks', `${view.member.name} gets ${key} while it is ${other.member.name}'s`)
     }

@@ -53,6 +53,7 @@ export class Assignments {
     const staying = before?.protocol === cooperative ? before.keys : []
     const releasing = [...held].filter(key => revoking.includes(key) || !staying.includes(key))
     const keys = partitionsOf(response.assignment as Buffer)
+    for (const key of keys) member.assignedAt.set(key, clock.now)
     this.parts.set(member, { at: clock.now, memberId, generation, protocol: group.protocol, keys, releasing })
   }
 

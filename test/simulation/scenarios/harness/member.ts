@@ -34,6 +34,8 @@ export class Member {
   wasActiveAfterStop = false
   /** Whether it has to get by with the connections that it has. */
   isLockedOut = false
+  /** By partition: when the coordinator last sent the member an assignment with that partition. */
+  readonly assignedAt = new Map<string, number>()
   /** The partitions for which its onWarmUp has finished. */
   readonly warm = new Set<string>()
   /** The partitions that are paused now, such as `orders-3`. */
