@@ -56,15 +56,12 @@ export class Starts {
       sim.cluster.produce(topic, id, backlog)
       if (id % 3 !== 1) this.wanted.set(key, backlog / 2)
     }
-    let previous: (RecordAt & { member: string; calledAt: number }) | undefined
+    /** The handler calls so far, by their `calledAt`, which no two calls share. */
+    const calls = new Set<number>()
     sim.recorder.onStarted.push(call => {
       // A member asks for the log's end again when it checks a new leader. A record in mid-batch is no start.
-      const isInBatch =
-        previous?.member === call.member &&
-        previous.calledAt === call.calledAt &&
-        partitionKey(previous) === partitionKey(call)
-      previous = call
-      if (isInBatch) return
+      if (calls.has(call.calledAt)) return
+      calls.add(call.calledAt)
       const end = this.endsAt(sim.named(call.member)!, call).find(end => end.overruledAt > call.calledAt)
       if (end) this.allow(end, call.calledAt)
     })
