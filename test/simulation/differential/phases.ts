@@ -60,6 +60,11 @@ export async function runPhases(sim: Testbed, spec: Spec): Promise<Observed> {
     // Each of these services commits before its handler returns, so no hand-over may repeat a record.
     const history = sim.recorder.history(() => true, spec.consumer.readUncommitted)
     const violations = sim.recorder.check({ ...history, mayLeaveUncommitted: () => false })
+    // The checker asks only that each record is handled once. After a seek back, the service waits for more than that.
+    for (const partition of workload.unread) {
+      const detail = `${partition} is not read beyond ${workload.positions.get(partition)}`
+      violations.push({ rule: 'lost', at: sim.now, partition, members: [], detail })
+    }
     return { sim, findings, stoppedAt, violations, rounds: sim.group.generation }
   }
 
