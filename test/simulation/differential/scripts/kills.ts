@@ -1,7 +1,7 @@
 // What a SIGKILL would repeat and lose, on average over a run. That depends on how often offsets are committed.
 import { rebalanceEvents } from '../../driver/events'
 import type { RunOptions, Service } from '../../driver/service'
-import { atLeast, atMost, range, sleep, sum, topic } from '../helpers'
+import { atLeast, atMost, type Expected, range, sleep, sum, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -13,6 +13,8 @@ interface Load {
   batches?: number
   /** If set, partition 0 begins with one batch of so many records. */
   largeBatch?: number
+  /** If set, there is no backlog, and a record arrives every so many ms. */
+  arrivesEveryMs?: number
   /** The mean time of a handler call. */
   handlerMs: number
   /** Whether the handler calls end together, as when they share a write. Otherwise each varies by half of its time. */
@@ -46,12 +48,12 @@ function slowCommits(sim: Testbed, service: Service, ms: number) {
   }
 }
 
-/** Works on a backlog, and keeps comparing what is written with what is committed, as a kill would leave them. */
+/** Works on the load, and keeps comparing what is written with what is committed, as a kill would leave them. */
 async function measure(testbed: Parameters<Script>[0], load: Load) {
   const { partitions, batchSize, batches = 1, handlerMs, isInStep, commitMs, run, flush, ms = 20_000 } = load
   const sim = testbed({ partitions, latency: 1 })
   if (load.largeBatch) sim.send(0, load.largeBatch, { size: 200 })
-  sim.fill(batchSize, { batches, size: 200 })
+  if (!load.arrivesEveryMs) sim.fill(batchSize, { batches, size: 200 })
   const service = sim.service({ maxBytesPerPartition: 300 * batchSize }, rebalanceEvents)
   if (commitMs) slowCommits(sim, service, commitMs)
   const handled = range(partitions).map(() => 0)
@@ -72,19 +74,29 @@ async function measure(testbed: Parameters<Script>[0], load: Load) {
       if (flush === 'when full' && sum(handled) - flushed >= fullBuffer) await write()
     },
   })
+  const endTraffic = load.arrivesEveryMs ? sim.stream(load.arrivesEveryMs) : undefined
   await sim.until(() => sum(handled) > 0)
   const repeated: number[] = []
   const lost: number[] = []
+  const buffered: number[] = []
   const startedAt = sim.now
-  while (sim.now < startedAt + ms && sum(handled) < sim.sent) {
+  while (sim.now < startedAt + ms && (endTraffic || sum(handled) < sim.sent)) {
     const uncommitted = written.map((offset, id) => offset - Math.max(0, sim.committed[id]!))
     repeated.push(sum(uncommitted.map(count => Math.max(0, count))))
     lost.push(sum(uncommitted.map(count => Math.max(0, -count))))
+    buffered.push(sum(handled) - sum(written))
     await sleep(sampleEveryMs)
   }
   clearInterval(timer)
+  endTraffic?.()
   const perSecond = (1000 * sum(handled)) / (sim.now - startedAt)
-  return { sim, repeated: mean(repeated), lost: mean(lost), perSecond: Math.round(10 * perSecond) / 10 }
+  return {
+    sim,
+    repeated: mean(repeated),
+    lost: mean(lost),
+    buffered: mean(buffered),
+    perSecond: Math.round(10 * perSecond) / 10,
+  }
 }
 
 const mean = (list: number[]) => Math.round((10 * sum(list)) / list.length) / 10
@@ -98,11 +110,13 @@ const repeats =
     sim.expect({ crashes: 0 })
   }
 
+/** `expected` says how much of the buffer a kill loses on average. The checker rejects a commit beyond the buffer. */
 const loses =
-  (load: Load, timesStock = 1.5): Script =>
+  (load: Load, expected: (buffered: number) => Expected = () => atMost(1.5, 1)): Script =>
   async testbed => {
-    const { sim, lost } = await measure(testbed, load)
-    sim.check('lost', lost, atMost(timesStock, 1))
+    const { sim, lost, buffered } = await measure(testbed, load)
+    sim.check('buffered', buffered, ours => ours > 0)
+    sim.check('lost', lost, expected(buffered))
   }
 
 /** The batches of one partition have 1,000 records that are handled quickly. Those of the other have 20 slow ones. */
@@ -160,18 +174,23 @@ export default {
     ...long,
     flush: 'when full',
   }),
+  'a kill loses nearly the whole buffer at steady traffic, as with stock': loses(
+    { partitions: 6, batchSize: 500, arrivesEveryMs: 20, handlerMs: 1, flush: 1000 },
+    buffered => (ours, stock) => Math.min(ours, stock) > 0.9 * buffered,
+  ),
   'a partition with small batches does not make the pod commit the large batches of another early': unevenBatches,
   'a kill repeats nothing while a pod is paused that was in mid-batch': pausesBetweenTurns,
 
   // These are documented differences.
   'a kill loses over twice as many buffered records as with stock, with three workers': loses(
     { partitions: 12, batchSize: 200, handlerMs: 30, flush: 1000, ...workers(3) },
-    3,
+    () => atMost(3, 1),
   ),
-  'a kill loses many more buffered records than with stock, if small batches end beside a large one': loses(
-    { partitions: 6, batchSize: 5, batches: 100, largeBatch: 2000, handlerMs: 10, flush: 1000 },
-    20,
-  ),
+  'a kill loses most of the buffer but no other record, and with stock little, if small batches end beside a large one':
+    loses(
+      { partitions: 6, batchSize: 5, batches: 100, largeBatch: 2000, handlerMs: 10, flush: 1000 },
+      buffered => (ours, stock) => ours > buffered / 2 && stock < buffered / 4,
+    ),
   'a kill repeats about twice as many records as with stock, if a commit takes 400 ms': repeats(
     { partitions: 2, batchSize: 25, batches: 20, handlerMs: 20, commitMs: 400 },
     2.5,
