@@ -1,10 +1,10 @@
 // Services that start without awaiting their calls, leave `connect()` out, or make a call twice. Whether that works
-// with stock kafkajs can depend on a single microtask. Whatever does work must work with the package too.
+// with stock kafkajs can depend on a single microtask. Whatever works regardless must work with the package too.
 
 import type { KafkaConfig } from 'kafkajs'
 import { createRandom, mix } from '../runtime/random'
 import { atMost, type Expected, outcome, quick, range, sasl, sleep, topic } from './helpers'
-import type { Script } from './script'
+import type { Script, Scripts } from './script'
 import type { Testbed } from './testbed'
 
 const otherTopic = 'payments'
@@ -39,10 +39,12 @@ const orders: Call[][] = [
   ['subscribe', 'subscribeToOther', 'run'],
 ]
 
-export function randomStart(seed: number): Script {
+const maxTicks = 12
+
+export function randomStart(seed: number): Scripts[string] {
   const random = createRandom(mix(seed, 22))
   const sameTickChance = random.pick([0.3, 0.7, 1])
-  const wait = () => random.pick<Wait>(['result', { ticks: random.int(1, 12) }, { ms: random.int(1, 50) }])
+  const wait = () => random.pick<Wait>(['result', { ticks: random.int(1, maxTicks) }, { ms: random.int(1, 50) }])
   const start: Start = {
     steps: random.pick(orders).map(call => (random.chance(sameTickChance) ? [call] : [call, wait()])),
     brokers: random.pick([undefined, undefined, 'sync', 'async', 'slow']),
@@ -53,7 +55,20 @@ export function randomStart(seed: number): Script {
   // If kafkajs' own loop crashes between two calls of run(), its restart adds a second loop, which the checker rejects.
   if (start.fallback && start.steps.filter(([call]) => call === 'run').length > 1) start.steps.pop()
   const setup = { brokers: random.pick([1, 3]), latency: random.pick([0.3, 10]) }
-  return testbed => playStart(testbed(setup), start)
+  const play =
+    (steps: Start['steps']): Script =>
+    testbed =>
+      playStart(testbed(setup), { ...start, steps })
+  return Object.assign(play(start.steps), { retimed: retimed(start.steps).map(play) })
+}
+
+/** The same calls in the same order, with another number of microtasks between two calls that only microtasks part. */
+function retimed(steps: Start['steps']): Start['steps'][] {
+  return steps.slice(0, -1).flatMap(([call, wait = { ticks: 0 }], i) => {
+    if (wait === 'result' || 'ms' in wait) return []
+    const others = range(maxTicks + 1).filter(ticks => ticks !== wait.ticks)
+    return others.map(ticks => steps.with(i, [call, { ticks }]))
+  })
 }
 
 type Flaw = 'unread' | 'crashes' | 'failedCalls' | 'membersLeft' | 'socketsLeft'

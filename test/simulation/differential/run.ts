@@ -5,7 +5,7 @@ import { randomCalls } from './calls'
 import { randomStart } from './careless-starts'
 import { compare } from './compare'
 import { generate } from './generate'
-import { sum } from './helpers'
+import { outcome, sum } from './helpers'
 import { runPhases } from './phases'
 import { type Finding, judge, type Script, type Scripts, show, withoutStock } from './script'
 import { scripts } from './scripts/index'
@@ -44,11 +44,26 @@ export async function runDifferential(task: DifferentialTask, modules: Modules, 
     return sims.at(-1)!.run(playing).catch(fail)
   }
 
+  /** Whether the package's run passes beside a run of stock kafkajs in one of the `variants`. */
+  async function passesBeside(variants: Script[], ours: Testbed) {
+    for (const play of variants) {
+      trace?.('---- stock, with other microtasks')
+      let stock!: Testbed
+      const playing = play((setup = {}) => (stock = new Testbed(setup, { seed, assigner: 'stock', modules, trace })))
+      if ((await outcome(stock.run(playing))) === 'resolves' && [...judge(name, stock, ours)].length === 0) return true
+    }
+    return false
+  }
+
   if (script || calls) {
     const play = script ? scripts[script]! : callsOf(seed)
     if (!play.isWithoutStock) await run('stock', play)
     await run('the package', play)
-    if (findings.length === 0 && !onlyTranscript) findings.push(...judge(name, sims[0]!, sims.at(-1)!))
+    if (findings.length === 0 && !onlyTranscript) {
+      findings.push(...judge(name, sims[0]!, sims.at(-1)!))
+      if (findings.length > 0 && (await passesBeside(play.retimed ?? [], sims.at(-1)!)))
+        for (const finding of findings) finding.allowedAs = 'stock depends on a microtask'
+    }
   } else {
     const spec = generate(seed)
     trace?.(JSON.stringify(spec))

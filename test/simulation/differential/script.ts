@@ -8,7 +8,13 @@ import type { Setup, Testbed } from './testbed'
  * it, and says with `sim.expect()` and `sim.check()` what must have come of that.
  */
 export type Script<Result = void> = (testbed: (setup?: Setup) => Testbed) => Promise<Result>
-export type Scripts = Record<string, Script & { isWithoutStock?: true }>
+export type Scripts = Record<string, Script & Marks>
+
+interface Marks {
+  isWithoutStock?: true
+  /** Variants that differ only in microtasks. The package passes if it does as well as stock kafkajs in one of them. */
+  retimed?: Script[]
+}
 
 /** Marks a script about something that only the package has, such as the partition callbacks. It is called once. */
 export const withoutStock = (script: Script) => Object.assign(script, { isWithoutStock: true as const })
