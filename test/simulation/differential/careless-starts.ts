@@ -22,6 +22,11 @@ export interface Start {
   failsFirst?: 'brokers' | 'token' | 'address' | undefined
   /** Why kafkajs runs its own loop, if it does. */
   fallback?: 'plansOnly' | 'custom-assigner' | undefined
+  /**
+   * Whether a call may reject if the last step disconnects while that call runs. Stock may finish such a call by
+   * connecting again, which keeps its process from exiting.
+   */
+  mayAbort?: true
 }
 
 const orders: Call[][] = [
@@ -51,6 +56,7 @@ export function randomStart(seed: number): Scripts[string] {
     sasl: random.pick([undefined, undefined, 'plain', 'oauthbearer']),
     failsFirst: random.pick([undefined, undefined, 'brokers', 'token', 'address']),
     fallback: random.pick([undefined, undefined, undefined, 'plansOnly', 'custom-assigner']),
+    mayAbort: true,
   }
   // If kafkajs' own loop crashes between two calls of run(), its restart adds a second loop, which the checker rejects.
   if (start.fallback && start.steps.filter(([call]) => call === 'run').length > 1) start.steps.pop()
@@ -103,11 +109,17 @@ export async function playStart(sim: Testbed, start: Start, expected: { [Name in
   }
 
   let resolved = 0
+  let aborted = 0
+  let isAborting = false
   async function takeSteps() {
-    for (const [call, wait] of start.steps) {
+    for (const [i, [call, wait]] of start.steps.entries()) {
+      if (start.mayAbort && call === 'disconnect' && i === start.steps.length - 1) isAborting = true
       const result = calls[call]().then(
         () => resolved++,
-        error => sim.log(`${call} rejects: ${error}`),
+        error => {
+          sim.log(`${call} rejects: ${error}`)
+          if (isAborting && call !== 'disconnect') aborted++
+        },
       )
       if (!wait) continue
       if (wait === 'result') await result
@@ -119,7 +131,7 @@ export async function playStart(sim: Testbed, start: Start, expected: { [Name in
   await sleep(20_000)
   check('unread', unread.size)
   check('crashes', sim.crashes)
-  check('failedCalls', start.steps.length - resolved)
+  check('failedCalls', start.steps.length - resolved - aborted)
 
   if (start.steps.at(-1)![0] !== 'disconnect') await sim.time(outcome(consumer.disconnect()))
   await sleep(2000)
