@@ -15,6 +15,7 @@ const UPSERT = `
   ON CONFLICT (topic, partition, record_offset) DO UPDATE SET key = excluded.key, value = excluded.value`
 
 // PostgreSQL rejects an upsert that has a row twice. With a business key, pass only each key's newest record.
+// A key is a Buffer, so convert it to a string before you use it in a Map.
 async function write(records) {
   const columns = ['topic', 'partition', 'offset', 'key', 'value'].map(name => records.map(record => record[name]))
   await pool.query(UPSERT, columns)

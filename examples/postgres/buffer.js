@@ -14,6 +14,7 @@ const buffer = new Map() // by topic, partition and offset, so a record that is 
 const offsets = new Map() // what to commit after the next write, by topic and partition
 let bytes = 0
 let flushing
+let hasFailed = false // After a failed write, the handler flushes too, so that its errors raise the stall alert.
 
 // Starts a flush, or joins the running one. No record is added during a flush, so one flush always empties the buffer.
 function flush() {
@@ -24,20 +25,23 @@ function flush() {
 async function writeAndCommit() {
   if (buffer.size === 0) return
   await database.write([...buffer.values()]).catch(cause => {
+    hasFailed = true
     // kafkajs retries a plain Error, but not every error of a client, such as the TypeError of fetch().
     throw new Error(`The buffer could not be written: ${cause.message || cause.code}`, { cause })
   })
   console.log(`wrote ${buffer.size} records`)
   buffer.clear()
   bytes = 0
+  hasFailed = false
   if (offsets.size === 0) return
   // A failed commit loses nothing, and the partition's next commit covers these records too.
   await consumer.commitOffsets([...offsets.values()]).catch(error => console.error('The commit has failed:', error))
   offsets.clear()
 }
 
+// A second call with the same offset replaces the first. So split a record into several rows only in write().
 async function add(record) {
-  while (flushing || buffer.size >= MAX_RECORDS || bytes >= MAX_BYTES) await flush()
+  while (flushing || hasFailed || buffer.size >= MAX_RECORDS || bytes >= MAX_BYTES) await flush()
   // An await below this line would let a flush start, which would then drop this record unwritten.
   const { topic, partition, offset, value } = record
   buffer.set(`${topic}/${partition}/${offset}`, record)
@@ -46,7 +50,7 @@ async function add(record) {
 }
 
 async function eachMessage({ topic, partition, message }) {
-  // Decode or enrich the record here.
+  // Decode or enrich the record here. Filter in write(), because only added records are committed.
   await add({ topic, partition, ...message })
 }
 

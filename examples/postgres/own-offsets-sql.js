@@ -8,7 +8,8 @@ const SCHEMA = `
     PRIMARY KEY (group_id, topic, partition)
   )`
 
-// Only what goes through `client` is part of the transaction, and so happens once.
+// Only what goes through `client` is part of the transaction, and so happens once. Do slow work before saveOnce(),
+// because pool.js ends a transaction that is idle for 10 s.
 async function saveResult(client, { key, value }) {
   await client.query('INSERT INTO order_log (key, value) VALUES ($1, $2)', [key, value])
 }
@@ -32,12 +33,15 @@ async function saveOnce(groupId, { topic, partition, message }) {
     await client.query('BEGIN')
     const { rowCount } = await client.query(ADVANCE_OFFSET, [groupId, topic, partition, message.offset])
     if (rowCount > 0) await saveResult(client, message)
-    await client.query('COMMIT')
+    // After a failed statement, COMMIT rolls back without an error, even if saveResult() has caught the failure.
+    const { command } = await client.query('COMMIT')
+    if (command !== 'COMMIT') throw new Error('rolled back after a caught SQL error. Use ON CONFLICT or a SAVEPOINT')
     client.release()
     return rowCount > 0
-  } catch (error) {
+  } catch (cause) {
     client.release(true) // Closing the connection rolls back. A ROLLBACK would wait behind a query that hangs.
-    throw error
+    // kafkajs retries a plain Error, but not every error of a client, such as the TypeError of fetch().
+    throw new Error(`The record could not be saved: ${cause.message || cause.code}`, { cause })
   }
 }
 

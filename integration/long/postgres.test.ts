@@ -1,9 +1,13 @@
 /** The faults of the recipes of examples/postgres that take timeouts, or much data. */
+import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect } from '@jest/globals'
 import { BLOCKED, hold, recipes, startWorking, testRecipe } from '../../test/support/postgres-recipe'
 import type { Program } from '../../test/support/program'
 import { startProxies } from '../../test/support/proxy'
+import { root } from '../../test/support/root'
 import { linesOf } from '../../test/support/shutdown'
+import { temporaryDirectory } from '../../test/support/watchdog'
 
 const writesOf = (member: Program) => linesOf(member, /^wrote/).map(line => Number(line.split(' ')[1]))
 
@@ -38,6 +42,29 @@ testRecipe('own-offsets.js', 'a record counts once if its COMMIT times out but s
   await bed.prints(member, /^skipped/)
 })
 
+/** Copies own-offsets.js to a new folder, as a user would, and lets `code` run at the end of its first saveResult(). */
+function withFirstSave(code: string): string {
+  const example = join(root, 'examples/postgres')
+  const folder = temporaryDirectory('own-offsets')
+  symlinkSync(join(example, 'node_modules'), join(folder, 'node_modules'))
+  for (const file of ['own-offsets.js', 'pool.js']) copyFileSync(join(example, file), join(folder, file))
+  const sql = readFileSync(join(example, 'own-offsets-sql.js'), 'utf8')
+  const edited = sql.replace(/^.*INSERT INTO order_log.*$/m, `$&\nif (++saves === 1) ${code}`)
+  writeFileSync(join(folder, 'own-offsets-sql.js'), `let saves = 0\n${edited}`)
+  return folder
+}
+
+for (const [what, code, line] of [
+  ['catches an SQL error', "await client.query('SELECT 1 / 0').catch(() => {})", /rolled back/],
+  ['throws the TypeError of fetch()', "await fetch('http://127.0.0.1:1')", /fetch failed/],
+] as const)
+  testRecipe('own-offsets.js', `a record is retried if saveResult() ${what}`, async bed => {
+    const member = bed.start({}, withFirstSave(code))
+    await bed.send()
+    await bed.expectEachRecordOnce()
+    await bed.prints(member, line)
+  })
+
 testRecipe('buffer.js', 'the buffer is written after an outage in which a pod has come and gone', async bed => {
   const member = await startWorking(bed)
   // Only writes fail, because a pod cannot start without a database.
@@ -49,7 +76,7 @@ testRecipe('buffer.js', 'the buffer is written after an outage in which a pod ha
   await bed.prints(visitor, failure)
   expect(await bed.exitOf(visitor, 'SIGTERM')).toBe(0)
   await bed.settled(1)
-  // During these flushes, the member reads records again that are still in its buffer.
+  // During these flushes, the member is given records again that are still in its buffer.
   await bed.prints(member, failure, linesOf(member, failure).length + 6)
   await bed.database.query('ALTER TABLE order_records DROP CONSTRAINT outage')
   await bed.expectEachRecordOnce()
@@ -116,13 +143,11 @@ testRecipe(
     const member = await startWorking(bed, { MAX_RECORDS: '100000' })
     await bed.send(Array(40_000).fill('x'))
     await bed.expectEachRecordOnce()
-    // Without a limit in bytes, the buffer would take all these records during the outage.
-    await bed.database.stop()
-    const before = writesOf(member).length
-    for (let i = 0; i < 30; i++) await bed.send([Buffer.alloc(900_000)])
-    await bed.prints(member, /^The buffer could not be written/, 5)
-    await bed.database.start()
+    // Without a limit in bytes, one write would take most of this backlog.
+    expect(await bed.exitOf(member, 'SIGTERM')).toBe(0)
+    for (let i = 0; i < 40; i++) await bed.send([Buffer.alloc(900_000)])
+    const next = bed.start()
     await bed.expectEachRecordOnce()
-    expect(Math.max(...writesOf(member).slice(before))).toBeLessThan(20)
+    expect(Math.max(...writesOf(next))).toBeLessThan(15)
   },
 )

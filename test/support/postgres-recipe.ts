@@ -71,10 +71,10 @@ async function startTestbed(recipe: Recipe) {
     until: wait,
     settled: (size: number) => stableOwners(sharedAdmin, groupId, size, [topic], explain),
 
-    start(env: Record<string, string> = {}): Program {
+    start(env: Record<string, string> = {}, folder = 'postgres'): Program {
       const kafka = { BROKERS: sharedKafka.brokers.join(','), TOPIC: topic, GROUP_ID: groupId }
       // With jest's NODE_ENV, kafkajs would retry with other defaults than it does for a user.
-      programs.push(startProgram(`postgres/${recipe}`, { NODE_ENV: 'production', ...kafka, ...database.env, ...env }))
+      programs.push(startProgram(join(folder, recipe), { NODE_ENV: 'production', ...kafka, ...database.env, ...env }))
       return programs.at(-1)!
     },
 

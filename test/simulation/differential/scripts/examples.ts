@@ -7,7 +7,7 @@ import type { EachMessagePayload, KafkaMessage } from 'kafkajs'
 import type { AssignorOptions } from '../../../../src'
 import { root } from '../../../support/root'
 import type { RunOptions, Service } from '../../driver/service'
-import { fail, range, sleep } from '../helpers'
+import { fail, range, sleep, sum, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Testbed } from '../testbed'
 
@@ -277,7 +277,48 @@ const bufferScripts = Object.entries(troubles).flatMap(([what, trouble]) =>
   ]),
 )
 
+/** Runs one member of buffer.js whose buffer never fills. Each write awaits `write`. */
+async function launchBuffer(sim: Testbed, write: (records: { partition: number; offset: string }[]) => unknown) {
+  const before: World['before'] = (_process, name, [records]) => name === 'write' && write(records as [])
+  await launch({ sim, files: new Map(), output: new Set(), before }, 'first', read('examples/postgres/buffer.js'))
+  return sim.services[0]!
+}
+
+const pagesAtLowTraffic: Script = async testbed => {
+  const sim = testbed({ partitions: 2 })
+  let isDown = true
+  const stopTraffic = sim.stream(5000)
+  const { assignor } = await launchBuffer(sim, () => isDown && faults.fails())
+  await sleep(120_000)
+  sim.check('stall in the outage', assignor!.status().stalledMs, ms => ms > 60_000)
+  isDown = false
+  stopTraffic()
+  await sleep(60_000)
+  sim.check('stall afterwards', assignor!.status().stalledMs, 0)
+  sim.check('committed', sum(sim.committed), sim.sent)
+}
+
+const writesNoRecordTwiceAtOnce: Script = async testbed => {
+  const sim = testbed({ partitions: 1 })
+  const writes: string[][] = []
+  const service = await launchBuffer(sim, records => writes.push(records.map(({ offset }) => offset)))
+  let deliveries = 0
+  service.consumer.on(service.consumer.events.END_BATCH_PROCESS, () => {
+    if (++deliveries > 1) return
+    service.consumer.seek({ topic, partition: 0, offset: '0' })
+    sim.send(0, 1)
+  })
+  sim.send(0, 2)
+  await sleep(20_000)
+  sim.check('writes', writes, [['0', '1', '2']])
+}
+
 export default Object.fromEntries([
+  [
+    'example: buffer.js raises a stall in an outage of its database, also at low traffic',
+    withoutStock(pagesAtLowTraffic),
+  ],
+  ['example: buffer.js passes a record that comes again to a write only once', withoutStock(writesNoRecordTwiceAtOnce)],
   ...bufferScripts,
   ...Object.entries(examples).flatMap(([name, example]) =>
     example.awaits.flatMap(call =>
