@@ -23,6 +23,7 @@ function flush() {
 }
 
 async function writeAndCommit() {
+  hasFailed = false
   if (buffer.size === 0) return
   await database.write([...buffer.values()]).catch(cause => {
     hasFailed = true
@@ -32,7 +33,6 @@ async function writeAndCommit() {
   console.log(`wrote ${buffer.size} records`)
   buffer.clear()
   bytes = 0
-  hasFailed = false
   if (offsets.size === 0) return
   // A failed commit loses nothing, and the partition's next commit covers these records too.
   await consumer.commitOffsets([...offsets.values()]).catch(error => console.error('The commit has failed:', error))
