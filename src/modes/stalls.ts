@@ -100,7 +100,11 @@ export class Stalls {
     const { lastContact } = this.coordinator
     const error = (!isRebalancing(joinError) && joinError) || undefined
     if (state === 'stuck') return { reason: 'it has left its group, because a handler makes no progress' }
-    if (!membership.isActive) return { reason: 'it is not running', error: membership.failure ?? undefined }
+    if (!membership.isActive) {
+      // A crash is reported only when the partitions are released. Until then, a failing partition has the error.
+      const [failing] = this.failing.values()
+      return { reason: 'it is not running', error: membership.failure ?? failing?.cause.error }
+    }
     if (error || membership.wasLost) return { reason: 'it cannot join its group', error }
     // After the event loop was blocked, the last contact is always old. So the coordinator counts as silent only if
     // there has also been no contact since the previous update.

@@ -177,6 +177,12 @@ export default {
     sim => inTraffic(sim, { eachMessage: () => Promise.reject({ code: 'ECONNREFUSED', password: 'secret' }) }),
     /^(?!.*(secret|\[object)).*(ECONNREFUSED|starting)/,
   ),
+  'alert: the reason keeps the error while a crashing consumer releases its partitions': pages(
+    90,
+    group,
+    sim => inTraffic(sim, badRecord, { assignor: { onPartitionsRevoked: () => sleep(5000) } }),
+    /ECONNREFUSED|starting/,
+  ),
   'alert: an old error does not hide a handler that hangs': namesLaterTrouble(
     forever,
     /its handler makes no progress$/,
