@@ -1,7 +1,7 @@
 import { type Consumer, consumerOf } from './consumer'
 import type { HandOverResult } from './group/hand-over/hand-over'
 import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
-import { type ConsumerStatus, notStarted } from './modes/status'
+import { type ConsumerStatus, notStarted } from './health/status'
 import { invalidOption, validateAgainst } from './option-checks'
 import { type AssignorOptions, milliseconds, validateOptions } from './options'
 import { partitionsByTopic } from './partition-lists'

@@ -10,7 +10,7 @@ export {
 export { type ErrorCode, StickyAssignorError } from './errors'
 export type { HandOverResult } from './group/hand-over/hand-over'
 export type { MemberState } from './group/membership'
-export type { ConsumerStatus } from './modes/status'
+export type { ConsumerStatus } from './health/status'
 export type {
   AssignorOptions,
   PartitionsCallback,

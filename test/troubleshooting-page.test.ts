@@ -24,8 +24,8 @@ test('the table for a stalled partition has every reason of progress.ts, and no 
   expect(listed.sort()).toEqual(phrasesOf('src/records/handling/progress.ts').sort())
 })
 
-test.each(['stalls.ts', 'health.ts', 'status.ts'])('the page has every reason of src/modes/%s', file => {
-  const reasons = phrasesOf(`src/modes/${file}`).filter(phrase => !phrase.includes('This reason is logged once'))
+test.each(['stalls.ts', 'health.ts', 'status.ts'])('the page has every reason of src/health/%s', file => {
+  const reasons = phrasesOf(`src/health/${file}`).filter(phrase => !phrase.includes('This reason is logged once'))
   expect(reasons).not.toEqual([])
   // A leading placeholder stands for a name, for which the page may give an example.
   const missing = reasons.filter(reason => !withoutUnits(page).includes(withoutUnits(reason).replace(/^… /, '')))
