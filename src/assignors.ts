@@ -1,10 +1,11 @@
 import { type Consumer, consumerOf } from './consumer'
 import type { HandOverResult } from './group/hand-over/hand-over'
-import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { type ConsumerStatus, notStarted } from './health/status'
+import type { Assigner, AssignerConfig } from './kafkajs/assigner-types'
 import { invalidOption, validateAgainst } from './option-checks'
 import { type AssignorOptions, milliseconds, validateOptions } from './options'
 import { partitionsByTopic } from './partition-lists'
+import { isSticky } from './planner'
 import { listsOf } from './planner/input/claims'
 import type { Strategy } from './planner/types'
 
@@ -97,7 +98,7 @@ function factory(name: string, strategy: Strategy): AssignorFactory {
     const stickyOnly = options.coPartitioned?.length
       ? 'coPartitioned'
       : options.evenTopics !== undefined && 'evenTopics'
-    if (stickyOnly && !strategy.endsWith('sticky'))
+    if (stickyOnly && !isSticky(strategy))
       throw invalidOption(
         stickyOnly,
         `${name}: option "${stickyOnly}" needs cooperativeStickyAssignor or stickyAssignor`,

@@ -1,7 +1,7 @@
 import type { HandOverResult } from '../group/hand-over/hand-over'
+import type { ConsumerStatus } from '../health/status'
 import type { ModeSteps } from '../kafkajs/patches'
 import type { PartitionList } from '../protocol'
-import type { ConsumerStatus } from '../health/status'
 
 /**
  * What differs between the two ways to run a consumer: with this package's consume loop (`own-loop.ts`), or with

@@ -28,6 +28,9 @@ export const plan = (request: PlanRequest): Plan => runAtOnce(planning(request))
 export const planInSlices = (request: PlanRequest, pause: () => Promise<void>): Promise<Plan> =>
   runInSlices(planningWithLists(request), pause)
 
+/** Whether a strategy or protocol name is that of one of the planner's two sticky strategies. */
+export const isSticky = (name: string): boolean => name === 'sticky' || name === 'cooperative-sticky'
+
 /**
  * Returns the topics that are uneven in the current assignment: one member owns at least two partitions more of the
  * topic than another. Returns none if subscriptions differ, because `evenTopics` does not apply then.

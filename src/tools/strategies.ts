@@ -1,5 +1,5 @@
 /** The strategies that the tools offer: the planner's, and a model of Kafka's sticky assignor to compare them with. */
-import { plan, planBy } from '../planner'
+import { isSticky, plan, planBy } from '../planner'
 import type { Plan, PlanRequest } from '../planner/types'
 import { runAtOnce } from '../planner/work'
 import { kafkaSticky } from './kafka-sticky'
@@ -26,7 +26,7 @@ export function planAny({ strategy, ...group }: ToolRequest): Plan {
  * request's own strategy supports `evenTopics`.
  */
 export function fewestMoves(request: ToolRequest, { report }: Plan): number {
-  const evenTopics = ['sticky', 'cooperative-sticky'].includes(request.strategy) && request.evenTopics
+  const evenTopics = isSticky(request.strategy) && request.evenTopics
   return report.spread.proven || report.handOver
     ? report.minimumMoves
     : plan({ ...request, strategy: 'sticky', evenTopics }).report.moved

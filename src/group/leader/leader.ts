@@ -5,7 +5,7 @@ import { type GroupMember, type MemberAssignment, topicErrors } from '../../clus
 import { describeError } from '../../errors'
 import type { AssignorOptions } from '../../options'
 import { partitionsWhere } from '../../partition-lists'
-import { planBy, planInSlices } from '../../planner'
+import { isSticky, planBy, planInSlices } from '../../planner'
 import { roundRobin } from '../../planner/roundrobin'
 import type { Plan, PlanMember, Strategy, TopicSpec } from '../../planner/types'
 import { runInSlices, type Work } from '../../planner/work'
@@ -20,7 +20,7 @@ import { toBuffer } from '../subscription'
 import { type MetadataSource, type TopicRacks, type TopicStates, withoutRacks } from '../topics'
 import { UnitWarnings } from '../units'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
-import { type MemberHistory, Owners } from './owners'
+import { LastOwners, type MemberHistory } from './owners'
 
 /** Publishes the start and end of each plan, from which a tracer can build a span. */
 const planChannel = tracingChannel('kafkajs-sticky-assignor:plan')
@@ -63,7 +63,7 @@ export class Leader {
   private options: AssignorOptions = {}
   /** The members and topics of the last plan that took effect; null if none has since this member became the leader. */
   private last: PlannedGroup | null = null
-  private owners = new Owners()
+  private owners = new LastOwners()
   /**
    * The topic metadata of the previous plan. If a Metadata response has an error for a topic, other than "unknown
    * topic", the leader plans with these older metadata, so that its partitions stay assigned. Null for a missing topic.
@@ -188,7 +188,7 @@ export class Leader {
   /** Called when another member is the leader. Forgets this member's last plan, which is outdated from then on. */
   follow(): void {
     this.last = null
-    this.owners = new Owners()
+    this.owners = new LastOwners()
     this.remembered.clear()
   }
 
@@ -268,8 +268,6 @@ export class Leader {
     this.unreadable = new Set(unreadable.map(({ memberId }) => memberId))
   }
 }
-
-const isSticky = (protocol: string) => protocol === 'sticky' || protocol === 'cooperative-sticky'
 
 /** Encodes one member's assignment. An empty one is encoded too, because Java consumers throw on zero bytes. */
 function entryOf(memberId: string, assignment: Parameters<typeof encodeAssignment>[0]): MemberAssignment {

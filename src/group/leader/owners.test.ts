@@ -3,7 +3,7 @@ import { plan } from '../../planner'
 import type { Plan } from '../../planner/types'
 import { runAtOnce } from '../../planner/work'
 import { t } from '../testing/fake-group'
-import { type MemberHistory, Owners } from './owners'
+import { LastOwners, type MemberHistory } from './owners'
 
 const member = (memberId: string, generation: number | null, says: Partial<MemberHistory> = {}): MemberHistory => ({
   memberId,
@@ -14,7 +14,7 @@ const member = (memberId: string, generation: number | null, says: Partial<Membe
 })
 
 /** Plans four partitions in generation 9, by default on a leader that remembers nothing. */
-function round(members: MemberHistory[], owners = new Owners(), generation = 9) {
+function round(members: MemberHistory[], owners = new LastOwners(), generation = 9) {
   const planned = plan({ strategy: 'cooperative-sticky', topics: { t: 4 }, members })
   return runAtOnce(owners.after(planned, generation, members, new Map([['t', 4]]), () => false))
 }
@@ -51,7 +51,7 @@ const none = { ownerChanges: 0, ownerChangesToNewcomers: 0, firstAssigned: 0 }
 function count(
   members: MemberHistory[],
   shares: Record<string, number[]>,
-  { owners = new Owners(), generation = 9, size = 4, newFrom = 99 } = {},
+  { owners = new LastOwners(), generation = 9, size = 4, newFrom = 99 } = {},
 ) {
   const planned = { assignment: (memberId: string) => t(...(shares[memberId] ?? [])) } as unknown as Plan
   return runAtOnce(owners.after(planned, generation, members, new Map([['t', size]]), (_, id) => id >= newFrom))

@@ -30,7 +30,7 @@ const idOf = ({ instanceId, memberId }: PlanMember) => instanceId ?? memberId
  * is not enough for that. It does not distinguish a change of owner from a first assignment, from a revoked partition
  * that returns to its owner, or from an assignment that is repeated for a member that missed it.
  */
-export class Owners {
+export class LastOwners {
   constructor(
     /** The generation of the plan that has led to these owners. */
     private readonly generation = Number.NEGATIVE_INFINITY,
@@ -50,7 +50,7 @@ export class Owners {
     members: readonly MemberHistory[],
     sizes: ReadonlyMap<string, number>,
     isNew: (topic: string, id: number) => boolean,
-  ): Work<OwnerChanges & { owners: Owners }> {
+  ): Work<OwnerChanges & { owners: LastOwners }> {
     const table = yield* this.before(generation, members, sizes, isNew)
     const counts = { ownerChanges: 0, ownerChangesToNewcomers: 0, firstAssigned: 0 }
     for (const member of members) {
@@ -66,7 +66,7 @@ export class Owners {
       }
       yield
     }
-    return { ...counts, owners: new Owners(generation, table) }
+    return { ...counts, owners: new LastOwners(generation, table) }
   }
 
   /** Returns the owners before the plan, from the members' claims and from what this leader remembers. */

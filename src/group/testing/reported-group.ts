@@ -7,7 +7,7 @@ import type { RebalanceReport } from '../../report/rebalance-report'
 import { Reporter } from '../../report/reporter'
 import { now } from '../../timing'
 import { changesSince, type PlannedGroup, plannedGroup } from '../leader/changes'
-import { Owners } from '../leader/owners'
+import { LastOwners } from '../leader/owners'
 
 /** Test helper: plans rounds with the real planner, passes them to a Reporter, and collects its output. */
 export class ReportedGroup {
@@ -16,7 +16,7 @@ export class ReportedGroup {
   readonly reporter: Reporter
   private last: PlannedGroup | null = null
   private owned = new Map<string, readonly PartitionList[]>()
-  private owners = new Owners()
+  private owners = new LastOwners()
   private generation = 0
 
   constructor(

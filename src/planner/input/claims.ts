@@ -35,7 +35,7 @@ export interface Claims {
 }
 
 /** The part of the claims that the sticky strategy reads. */
-export type Owners = Pick<Claims, 'owner' | 'former' | 'revoking'>
+export type StickyClaims = Pick<Claims, 'owner' | 'former' | 'revoking'>
 
 /**
  * Whether partition `p`, planned for member `m`, is *withheld*: it stays unassigned in this rebalance, because another

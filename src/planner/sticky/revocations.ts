@@ -1,5 +1,5 @@
 import type { Input } from '../input'
-import type { Owners } from '../input/claims'
+import type { StickyClaims } from '../input/claims'
 import { append, topicsByPartition } from '../input/numbered-group'
 import { isOffRack } from '../input/racks'
 
@@ -12,7 +12,7 @@ import { isOffRack } from '../input/racks'
  * unless `swaps` is 'same topic'.
  */
 export function moveRevokedFirst(
-  { group, claims, racks }: Input<Owners>,
+  { group, claims, racks }: Input<StickyClaims>,
   plan: Int32Array,
   swaps: 'any topic' | 'same topic',
 ): Int32Array {

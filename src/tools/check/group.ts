@@ -2,12 +2,12 @@ import type { AssignorOptions, GroupPlanReport } from '../../index'
 import type { ConnectionSettings } from '../connection-flags'
 import { kafkaErrorsIn } from '../error-names'
 import { CheckMember } from './member'
-import { Owners } from './owners'
+import { ObservedOwners } from './owners'
 import type { TimeLimit } from './time-limit'
 
 /** The consumers that `check` has started. */
 export class CheckGroup {
-  readonly owners = new Owners()
+  readonly owners = new ObservedOwners()
   private readonly members: CheckMember[] = []
   private readonly warnings = new Set<string>()
 

@@ -12,7 +12,7 @@ import {
 import { loadKafkajs } from '../cluster/connection'
 import type { ConnectionSettings } from '../connection-flags'
 import { kafkaErrorsIn } from '../error-names'
-import type { Owners } from './owners'
+import type { ObservedOwners } from './owners'
 
 /**
  * A consumer as an application would create it, with kafkajs' default timeouts. Its topic is paused and it never
@@ -38,7 +38,7 @@ export class CheckMember {
     { groupId, client }: ConnectionSettings,
     private readonly topic: string,
     options: AssignorOptions,
-    private readonly owners: Owners,
+    private readonly owners: ObservedOwners,
     onWarning: (warning: string) => void,
   ) {
     const release = ({ partitions }: PartitionsEvent) => owners.released(this, partitions[topic] ?? [])

@@ -2,7 +2,7 @@
  * Tracks who owns each partition, from the members' callbacks. All members run in one process, so the callbacks arrive
  * in their true order.
  */
-export class Owners {
+export class ObservedOwners {
   /** How often a partition has gone to another member than its last owner. */
   moves = 0
   /** How often a member has had to give up a partition that then came back to it. */

@@ -1,4 +1,4 @@
-import { nobody, type Owners } from '../../input/claims'
+import { nobody, type StickyClaims } from '../../input/claims'
 import { append } from '../../input/numbered-group'
 import { forEach, type Work } from '../../work'
 import type { Grid } from '../model/grid'
@@ -69,7 +69,11 @@ function sortKeysOfTakers(grid: Grid, { firstShare }: Shares, lacking: Int32Arra
  * Gives members that rejoin after an absence their former partitions back where possible, by swapping partitions of the
  * same row (a topic or part of one, see `Grid`) in `plan`. A swap changes neither the balance nor the number of moves.
  */
-export function restoreFormerOwners({ partitions, start }: Grid, plan: Int32Array, { owner, former }: Owners): void {
+export function restoreFormerOwners(
+  { partitions, start }: Grid,
+  plan: Int32Array,
+  { owner, former }: StickyClaims,
+): void {
   if (former.size === 0) return
   for (let r = 0; r + 1 < start.length; r++) {
     const row = partitions.subarray(start[r], start[r + 1])
