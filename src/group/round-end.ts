@@ -28,7 +28,7 @@ export function acceptPlan(
   return reporter.synced({ generation, protocol, reason, stableAt, startedAt, plan: plan?.report ?? null })
 }
 
-/** Decodes an assignment. `assigned` is what was `received`, less the topics that the member has not subscribed to. */
+/** Decodes an assignment. Only `received` can have topics to which the member has not subscribed. */
 export function readAssignment({ subscription, reporter }: Pick<Group, 'subscription' | 'reporter'>, bytes: Buffer) {
   const { partitions: received, extension = noAssignmentExtension, problem } = decodeAssignment(bytes)
   // Zero bytes need no warning: a plain kafkajs leader sends them to a member that gets no partitions.
@@ -38,7 +38,9 @@ export function readAssignment({ subscription, reporter }: Pick<Group, 'subscrip
       { reason: describeProblem(problem) },
       'The leader of the group sent an assignment that cannot be read in full; the rest of it is used',
     )
-  return { received, assigned: subscription.subscribed(received), extension }
+  const added = subscription.subscribed(extension.added)
+  const incoming = subscription.subscribed(extension.incoming)
+  return { received, assigned: subscription.subscribed(received), extension: { ...extension, added, incoming } }
 }
 
 interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'afterLoss'> {

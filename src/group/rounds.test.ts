@@ -3,6 +3,7 @@ import type { JoinGroupResponse } from '../cluster/requests'
 import type { AssignorOptions } from '../options'
 import { decodeAssignment, stockName } from '../protocol'
 import { HandOver } from './hand-over/hand-over'
+import { readAssignment } from './round-end'
 import { Rounds } from './rounds'
 import { fakeGroup, groupMember, host, joined, kafkaError, metadata, synced, t } from './testing/fake-group'
 import { after, timed } from './testing/fake-timers'
@@ -44,6 +45,19 @@ test('a partition is read from its start if the leader or this member has seen i
   cluster.update(metadata({ t: 5 }))
   const { gained } = await round(synced(t(2, 3, 4), { added: t(3) }))
   expect(gained.map(({ wasAdded }) => wasAdded)).toEqual([false, true, true])
+})
+
+test('onWarmUp gets no topic to which the consumer has not subscribed', async () => {
+  const onWarmUp = jest.fn<NonNullable<AssignorOptions['onWarmUp']>>()
+  const { round } = start({ onWarmUp })
+  const incoming = ['other', 't'].map(topic => ({ topic, partitions: [1], from: 'b', isRevoked: false }))
+  await round(synced([], { incoming }))
+  expect(onWarmUp.mock.calls.map(([{ partitions }]) => partitions)).toEqual([{ t: [1] }])
+})
+
+test('the added partitions of an unsubscribed topic are dropped, so that a very long name costs nothing', () => {
+  const { memberAssignment } = synced(t(0), { added: [...t(0), { topic: 'x'.repeat(32_000), partitions: [0] }] })
+  expect(readAssignment(fakeGroup(), memberAssignment).extension.added.map(({ topic }) => topic[0])).toEqual(['t'])
 })
 
 test.each([

@@ -41,6 +41,8 @@ type SubscriptionOptions = Pick<AssignorOptions, 'rackId' | 'coPartitioned'>
 /** Builds what this member sends in JoinGroup: its topics, protocols and claims (the partitions it asks to keep). */
 export class Subscription {
   #options: SubscriptionOptions = {}
+  /** For each topic of `coPartitioned`, the first topic of its list. */
+  #firstTopics = new Map<string, string>()
   #topics: readonly string[] = []
   #strategies: readonly string[] = []
   #last: LastAssignment | null = null
@@ -56,6 +58,7 @@ export class Subscription {
   configure(strategies: readonly string[], options: SubscriptionOptions = {}): void {
     this.#strategies = strategies
     this.#options = options
+    this.#firstTopics = new Map(this.coPartitioned.flatMap(list => list.map(topic => [topic, list[0]!] as const)))
   }
 
   subscribe(topics: readonly string[]): void {
@@ -74,6 +77,9 @@ export class Subscription {
   get coPartitioned(): readonly (readonly string[])[] {
     return this.#options.coPartitioned ?? []
   }
+
+  /** A key that the partitions of one unit share (see units.ts). */
+  readonly unitOf = ({ topic, id }: Partition): string => nameOf(this.#firstTopics.get(topic) ?? topic, id)
 
   /** The last assignment, which the member reports when it rejoins. */
   get last(): LastAssignment | null {
@@ -120,7 +126,8 @@ export class Subscription {
     const generationId = last?.generation ?? null
     // A member with no partitions (it rebalances eagerly, stopped or lost its membership) sends its last assignment.
     const released = held.length > 0 ? [] : this.subscribed(this.past)
-    const coPartitioned = this.coPartitioned.filter(list => list.every(topic => topics.includes(topic)))
+    const subscribed = new Set(topics)
+    const coPartitioned = this.coPartitioned.filter(list => list.every(topic => subscribed.has(topic)))
     const revoked = name === cooperativeName ? this.revoked : []
     const hasExtension = handOver || coPartitioned.length + revoked.length > 0
     const extension = hasExtension ? { ...(handOver ?? noHandOver), coPartitioned, revoked } : null
@@ -145,7 +152,7 @@ export class Subscription {
     return { name, metadata: toBuffer(metadata) }
   }
 
-  subscribed(partitions: readonly PartitionList[]): PartitionList[] {
+  subscribed<List extends PartitionList>(partitions: readonly List[]): List[] {
     const topics = new Set(this.topics)
     return partitions.filter(({ topic }) => topics.has(topic))
   }

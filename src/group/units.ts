@@ -10,14 +10,14 @@ import { partitionsOf } from '../planner/input/numbered-group'
 import { readCoPartitioning, topicsTogether } from '../planner/sticky/co-partitioning'
 import type { PartitionList, Plan, PlanRequest } from '../planner/types'
 import type { Reporter } from '../report/reporter'
-import type { Partition } from './partitions'
 
 type Lists = readonly (readonly string[])[]
 
 /** Throws if the consumer subscribes to some topics of a `coPartitioned` list, but not to all of them. */
 export function checkSubscription(lists: Lists, topics: readonly string[]): void {
+  const subscribed = new Set(topics)
   for (const list of lists) {
-    const missing = list.filter(topic => !topics.includes(topic))
+    const missing = list.filter(topic => !subscribed.has(topic))
     if (missing.length > 0 && missing.length < list.length)
       throw invalidOption(
         'coPartitioned',
@@ -25,10 +25,6 @@ export function checkSubscription(lists: Lists, topics: readonly string[]): void
       )
   }
 }
-
-/** A key that the partitions of one unit share. */
-export const unitOf = (lists: Lists, { topic, id }: Partition): string =>
-  nameOf(lists.find(list => list.includes(topic))?.[0] ?? topic, id)
 
 /**
  * If only part of a unit is `assigned`, logs an error and returns a description for `status()`. Otherwise returns null.
@@ -42,10 +38,12 @@ export function reportSplitUnit(
 ): string | null {
   if (lists.length === 0) return null
   const idsOf = new Map(assigned.map(({ topic, partitions }) => [topic, new Set(partitions)]))
-  for (const { topic, partitions } of assigned)
-    for (const other of lists.find(list => list.includes(topic)) ?? []) {
-      const id = partitions.find(each => each in cluster.partitions(other) && !idsOf.get(other)?.has(each))
-      if (id === undefined) continue
+  for (const list of lists) {
+    // By partition id, a topic of which this member has that partition.
+    const units = new Map(list.flatMap(topic => Array.from(idsOf.get(topic) ?? [], id => [id, topic] as const)))
+    for (const [id, topic] of units) {
+      const other = list.find(each => id in cluster.partitions(each) && !idsOf.get(each)?.has(id))
+      if (other === undefined) continue
       const split = `${nameOf(topic, id)} is assigned without ${nameOf(other, id)}, although coPartitioned lists both topics`
       reporter.error(
         'co-partitioning-broken',
@@ -54,6 +52,7 @@ export function reportSplitUnit(
       )
       return split
     }
+  }
   return null
 }
 

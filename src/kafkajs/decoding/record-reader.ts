@@ -51,16 +51,19 @@ export class RecordReader {
 
   /** A header that occurs more than once becomes an array of its values. */
   headers(): Headers {
-    let headers: Headers = {}
+    const headers: Headers = {}
     const count = this.varint()
     for (let i = 0; i < count; i++) {
       const name = this.headerName(i)
       const value = this.nullableBytes()
-      if (headers[name] === undefined) headers[name] = value
-      else if (Object.hasOwn(headers, name)) headers[name] = [headers[name], value].flat()
+      const earlier = headers[name]
+      if (earlier === undefined) headers[name] = value
       // All objects inherit a property of this name. Define it instead of assigning it, because an assignment to
       // `__proto__` would replace the prototype.
-      else headers = { ...headers, [name]: value }
+      else if (!Object.hasOwn(headers, name))
+        Object.defineProperty(headers, name, { value, writable: true, enumerable: true, configurable: true })
+      else if (Array.isArray(earlier)) earlier.push(value)
+      else headers[name] = [earlier, value]
     }
     return headers
   }

@@ -1,4 +1,5 @@
 import type { InBackground } from '../../background'
+import { maxOf } from '../../lists'
 import { maxDelayMs, now, timers } from '../../timing'
 import type { KafkaJSConnection, ProtocolRequest } from '../internals'
 import type { Step } from '../steps'
@@ -22,7 +23,10 @@ class LearnedTimeouts {
   private readonly byApi = new Map<string, { ms: number; expiresAt: number; isGuess: boolean }>()
 
   longestAt(time: number): number {
-    return Math.max(0, ...[...this.byApi.values()].map(({ ms, expiresAt }) => (time < expiresAt ? ms : 0)))
+    return maxOf(
+      [...this.byApi.values()].map(({ ms, expiresAt }) => (time < expiresAt ? ms : 0)),
+      0,
+    )
   }
 
   /**

@@ -1,8 +1,9 @@
+import { maxOf } from '../../lists'
 import type { Input } from '../input'
 import { isWithheld, listsOf } from '../input/claims'
 import { append, partitionsOf } from '../input/numbered-group'
 import type { Outcome } from '../output/report'
-import type { ClaimedPartitions, PartitionList, PlanMember, PlanRequest, TopicSpec } from '../types'
+import type { ClaimedPartitions, PartitionList, PlanRequest, TopicSpec } from '../types'
 
 /**
  * Maps each co-partitioned topic to the sorted list of all topics that it is joined with, including itself.
@@ -22,17 +23,19 @@ export function readCoPartitioning(request: Omit<PlanRequest, 'strategy'>): CoPa
   const all = [request, ...request.members].flatMap(({ coPartitioned }) => coPartitioned ?? [])
   const distinct = new Set(all.map(list => JSON.stringify([...new Set(list)].sort())))
   const together = new Map<string, readonly string[]>()
+  if (distinct.size === 0) return together
+  const subscriptions = [...new Set(request.members.map(({ topics }) => topics))].map(topics => new Set(topics))
   for (const key of [...distinct].sort()) {
     const list = (JSON.parse(key) as string[]).filter(topic => partitionsOf(request.topics, topic) > 0)
-    const merged = [...new Set(list.flatMap(topic => together.get(topic) ?? topic))].sort()
-    if (merged.length > 1 && request.members.some(member => subscribesToAll(member, merged)))
+    const merged = [...new Set(list.map(topic => together.get(topic) ?? topic))].flat().sort()
+    if (merged.length > 1 && subscriptions.some(subscribed => hasAll(subscribed, merged)))
       for (const topic of merged) together.set(topic, merged)
   }
   return together
 }
 
-const subscribesToAll = (member: PlanMember, topics: readonly string[]) =>
-  topics.every(topic => member.topics.includes(topic))
+const hasAll = (subscribed: ReadonlySet<string>, topics: readonly string[]) =>
+  topics.every(topic => subscribed.has(topic))
 
 /**
  * Replaces each list of co-partitioned topics with one topic whose partitions are the units (see `CoPartitioning`). A
@@ -43,14 +46,14 @@ export function fold(request: PlanRequest, together: CoPartitioning): PlanReques
   const nameOf = (topic: string) => together.get(topic)?.[0] ?? topic
   const foldClaims = (claims: ClaimedPartitions | undefined) =>
     listsOf(claims).map(({ topic, partitions }) => ({ topic: nameOf(topic), partitions }))
+  const foldTopics = (subscribed: ReadonlySet<string>) =>
+    [...subscribed].filter(topic => nameOf(topic) === topic && hasAll(subscribed, together.get(topic) ?? []))
   const topics = Object.entries(request.topics)
     .filter(([topic]) => nameOf(topic) === topic)
     .map(([topic, spec]) => [topic, together.has(topic) ? foldSpecs(request.topics, together.get(topic)!) : spec])
   const members = request.members.map(member => ({
     ...member,
-    topics: member.topics.filter(
-      topic => nameOf(topic) === topic && subscribesToAll(member, together.get(topic) ?? []),
-    ),
+    topics: foldTopics(new Set(member.topics)),
     owned: foldClaims(member.owned),
     released: foldClaims(member.released),
     revoked: foldClaims(member.revoked),
@@ -64,7 +67,7 @@ export function fold(request: PlanRequest, together: CoPartitioning): PlanReques
  * Describes the topic that replaces `topics`. A unit has a replica in a rack only if each of its partitions has one.
  */
 function foldSpecs(specs: PlanRequest['topics'], topics: readonly string[]): TopicSpec {
-  const units = Math.max(...topics.map(topic => partitionsOf(specs, topic)))
+  const units = maxOf(topics.map(topic => partitionsOf(specs, topic)))
   const withRacks = topics.map(topic => specs[topic]!).filter(spec => typeof spec !== 'number')
   if (withRacks.length === 0) return units
   return Array.from({ length: units }, (_, id) => {

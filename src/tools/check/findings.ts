@@ -1,3 +1,5 @@
+import { maxOf } from '../../lists'
+
 /** The features that `check` tries, each with the consequence for an application if the feature does not work. */
 export const features = {
   'sticky assignment': 'a rebalance moves more partitions than it has to',
@@ -36,7 +38,7 @@ export const twoOwners: Finding = {
   missed: 'records would be handled twice and out of order: do not use this package on this cluster',
 }
 
-const featureWidth = Math.max(...Object.keys(features).map(name => name.length))
+const featureWidth = maxOf(Object.keys(features).map(name => name.length))
 
 export function lineOf(
   feature: Feature,

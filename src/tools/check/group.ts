@@ -1,4 +1,5 @@
 import type { AssignorOptions, GroupPlanReport } from '../../index'
+import { maxOf, minOf } from '../../lists'
 import type { ConnectionSettings } from '../connection-flags'
 import { kafkaErrorsIn } from '../error-names'
 import { CheckMember } from './member'
@@ -33,7 +34,7 @@ export class CheckGroup {
    */
   get roundCount(): number {
     const generations = this.members.flatMap(({ rounds }) => rounds.map(({ generation }) => generation))
-    return generations.length > 0 ? Math.max(...generations) - Math.min(...generations) + 1 : 0
+    return generations.length > 0 ? maxOf(generations) - minOf(generations) + 1 : 0
   }
 
   connect(options: AssignorOptions = {}): CheckMember {
@@ -76,7 +77,7 @@ export class CheckGroup {
     const shares = running.filter(({ assignor }) => !assignor.status().handOver).map(({ held }) => held.size)
     const all = running.flatMap(({ held }) => [...held])
     const isComplete = all.length === partitionCount && new Set(all).size === partitionCount
-    return isComplete && Math.max(...shares) - Math.min(...shares) <= 1
+    return isComplete && maxOf(shares) - minOf(shares) <= 1
   }
 
   private describe(): string {

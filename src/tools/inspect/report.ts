@@ -1,3 +1,4 @@
+import { maxOf, minOf } from '../../lists'
 import { partitionsByTopic, partitionsWhere, sizeOf, subtract } from '../../partition-lists'
 import { plan, unevenTopics } from '../../planner'
 import { readCoPartitioning, topicsTogether } from '../../planner/sticky/co-partitioning'
@@ -84,7 +85,7 @@ function verdictOn({ topics: sizes, specs, ...group }: LiveGroup, evenTopics: bo
   const request = { strategy: 'sticky', topics: specs, members } as const
   const uneven = unevenTopics(request).map(topic => {
     const counts = shares.map(share => sizeOf(share.filter(list => list.topic === topic)))
-    return { topic, min: Math.min(...counts), max: Math.max(...counts) }
+    return { topic, min: minOf(counts), max: maxOf(counts) }
   })
   const evensTopics = evenTopics && uneven.length > 0
   const best = plan({ ...request, evenTopics: evensTopics }).report

@@ -1,3 +1,4 @@
+import { maxOf } from '../../lists'
 import { type PartitionsByTopic, sizeOf } from '../../partition-lists'
 import { counted, describePartitions } from '../../report/wording'
 import { printable } from '../printable'
@@ -100,7 +101,10 @@ function whatIfLines({ changes, answer, members }: WhatIf): string[] {
   const deferred = answer.handOver?.deferred ?? 0
   const moves = `${moved + waiting + deferred} of ${counted(kept + moved + waiting, 'partition')}`
   const ids = members.map(({ memberId }) => printable(memberId))
-  const width = Math.max(0, ...ids.map(id => id.length))
+  const width = maxOf(
+    ids.map(id => id.length),
+    0,
+  )
   const lines = [
     `What if ${changes.join(', ') || 'the group rebalances as it is'}? With ${strategy}:`,
     ...fields({
@@ -118,8 +122,7 @@ function whatIfLines({ changes, answer, members }: WhatIf): string[] {
   ]
   if (members.some(({ isNew }) => isNew))
     lines.push('', 'New members have placeholder ids. Their real ids decide which of them gets which partitions.')
-  if (answer.reasons) lines.push('', ...answer.reasons.map(reason => `  ${reason}`))
-  return lines
+  return answer.reasons ? [...lines, '', ...answer.reasons.map(reason => `  ${reason}`)] : lines
 }
 
 function moveText({ before, after, gains, givesUp }: WhatIf['members'][number]): string {

@@ -64,7 +64,7 @@ function* newIds(taken: ReadonlySet<string>): Generator<string, never> {
 function moveOf({ memberId, owned, released }: PlanMember, isNew: boolean, answer: PlanAnswer) {
   const before = merged(owned, released)
   const incoming = new Map(Object.entries(answer.handOver?.incoming ?? {}))
-  const staying = subtract(merged(answer.assignment[memberId]), merged(...incoming.values()))
+  const staying = subtract(merged(answer.assignment[memberId]), merged([...incoming.values()].flatMap(listsOf)))
   const after = merged(staying, answer.withheld[memberId], incoming.get(memberId))
   return {
     memberId,

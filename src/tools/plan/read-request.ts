@@ -1,3 +1,4 @@
+import { firstDuplicate } from '../../lists'
 import type { PlanMember } from '../../planner/types'
 import { claimsOf, decodeSubscription, describeProblem, NameTable } from '../../protocol'
 import * as json from '../fields'
@@ -18,7 +19,7 @@ const claims = json.optional(json.listOr(partitionList, json.recordOf('an object
 
 const coPartitioned = json.optional((value, field) => {
   const lists = json.listOf('lists of topic names', topicNames)(value, field)
-  const twice = lists.flat().find((topic, i, all) => all.indexOf(topic) < i)
+  const twice = firstDuplicate(lists.flat())
   if (twice !== undefined) throw json.invalid(field, 'each topic at most once', twice)
   return lists
 })
