@@ -97,6 +97,18 @@ test.each<[string, string, ...Event[]]>([
   ['a seek without effect', 'seekIgnored', seek(0, 2.5), second],
 ])('%s breaks the rule %s', (_, rule, ...later) => expect(broken(later)).toEqual([rule]))
 
+test('a member that keeps its partition after an expulsion may go on from its running call, but skip nothing', () => {
+  const running = [revoked(2.2), assigned('a', 2.4), ofA('expelled', 2.6), handles('a', 1, 3, 6)]
+  const keeps = [...running, assigned('a', 5)]
+  const acknowledged = [0, 1, 2].map(offset => ({ ...record(offset), at: 0 }))
+  expect(broken([...keeps, handles('a', 2, 7)])).toEqual([])
+  expect(broken([...keeps, handles('a', 3, 7)], { acknowledged })).toEqual(['lost', 'skipped'])
+  expect(broken([...running, assigned('b', 5), handles('b', 2, 7)])).toEqual(['skipped'])
+  expect(broken([...running, assigned('b', 4), assigned('a', 5), handles('a', 2, 7)])).toEqual(['skipped'])
+  const fails = keeps.map(event => ('start' in event ? { ...event, failed: true } : event))
+  expect(broken([...fails, handles('a', 2, 7)])).toEqual(['lost', 'skipped'])
+})
+
 test('a member that need not commit may go back when it restarts, but no further than to the commit', () => {
   const lazy = { mayLeaveUncommitted: () => true }
   expect(broken([second, ofA('restart', 4), handles('a', 1, 5)], lazy)).toEqual([])

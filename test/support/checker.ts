@@ -367,8 +367,10 @@ function* checkOrder(
     if (call.place < committed) return blame('repeatedAfterCommit', call, `, committed ${Places.offsetOf(committed)}`)
     const hasJumped = between(jumps, -Infinity, calledAt).some(jump => !isBeyond(rank(jump)))
     if (isBeyond(finished) && !excuse('jump', hasJumped)) return differs(finished)
+    // A member that follows itself as the owner may go on from its last call, even if that call counts as a zombie's.
+    const ownDue = ownership && reader?.last.ownership?.until === ownership.from ? reader.due : 0
     // A killed member may not have reported its last commit, so the reader may also start where that member had got to.
-    const furthest = Math.max(latest?.due ?? 0, rank({ place: Math.max(...commits) }))
+    const furthest = Math.max(ownDue, latest?.due ?? 0, rank({ place: Math.max(...commits) }))
     if (isBeyond(furthest)) return differs(furthest)
     if (safetyOnly || !latest || rank(call) >= latest.due || isZombie(call, partition)) return undefined
     const { last } = latest
