@@ -91,6 +91,8 @@ class Caller {
   wish: 'running' | 'ended' | 'open' = 'ended'
   private steps: Plan['steps']
   private isFailing = false
+  /** While STOP is being emitted: the calls that its listeners have made. */
+  private callsAtStop: Call[] | undefined
 
   constructor(
     private readonly sim: Testbed,
@@ -121,9 +123,11 @@ class Caller {
   private trigger(event: Plan['steps'][number]['on']): void {
     const due = this.steps.filter(({ on }) => on === event)
     this.steps = this.steps.filter(({ on }) => on !== event)
+    if (event === 'STOP') this.callsAtStop = []
     for (const { afterMs, actions } of due)
       if (afterMs) setTimeout(() => this.act(actions), afterMs)
       else void this.act(actions)
+    if (event === 'STOP') this.callsAtStop = undefined
   }
 
   async act(actions: Action[]): Promise<void> {
@@ -140,8 +144,11 @@ class Caller {
 
   private call(call: Call): Promise<void> {
     const { consumer, lines } = this.service
+    this.callsAtStop?.push(call)
     if (call === 'subscribe') return consumer.subscribe({ topic, fromBeginning: true })
     if (call === 'run') return this.run()
+    // kafkajs merges a stop with the one that is emitting STOP, so a run that a listener has just begun goes on.
+    if (this.callsAtStop?.includes('run')) return consumer[call]()
     // In a crash, a stop() from a STOP listener merges with kafkajs' own, and a connect() takes an earlier stop back.
     const crashes = lines.filter(({ message }) => message.startsWith('Crash: '))
     if (call === 'connect') {

@@ -15,6 +15,13 @@ const endsAt = (on: 'DISCONNECT' | 'CRASH') => crashes({ on, actions: ['disconne
 const endsInDecision = (call: 'stop' | 'disconnect') =>
   crashes({ on: 'restartOnFailure', afterMs: 100, actions: [call] }, { decisionMs: 1000 })
 
+/** Builds a test in which the service stops its consumer, and has one STOP listener for each list of actions. */
+function stops(listeners: Plan['steps'][number]['actions'][], setup?: Setup): Script {
+  const steps: Plan['steps'] = [{ on: 'start', afterMs: 1000, actions: ['stop'] }]
+  for (const actions of listeners) steps.push({ on: 'STOP', actions })
+  return testbed => play(testbed({ partitions: 2, ...setup }), { steps })
+}
+
 function authenticatesSlowly(ms: number, by: 'broker' | 'provider' = 'broker'): Script {
   return async testbed => {
     const sim = testbed({ records: 1 })
@@ -110,6 +117,11 @@ const scripts: Scripts = {
   'disconnect() in a CRASH listener ends the consumer': endsAt('CRASH'),
   'disconnect() while restartOnFailure decides ends the consumer': endsInDecision('disconnect'),
   'stop() while restartOnFailure decides ends the consumer': endsInDecision('stop'),
+  'a STOP listener that awaits run() and then disconnects ends the consumer': stops([['run', 'disconnect']]),
+  "stop() in a STOP listener does not end another listener's run()": stops([['run'], ['stop']]),
+  "disconnect() in a STOP listener does not crash another listener's run()": stops([['run'], ['disconnect']], {
+    stockFails: true,
+  }),
 
   'a consumer starts although every authentication takes 6 s': authenticatesSlowly(6000),
   'a consumer starts although every authentication takes 12 s': authenticatesSlowly(12_000),
