@@ -32,8 +32,9 @@ test(`a group of kafkajs${javaMissing ? '' : ', Java'} and malformed members is 
     protocol: 'cooperative-sticky',
     topics: { [audit]: 5, [orders]: 12 },
     notes: [],
-    verdict: { optimum: true, movesToBest: 0, unassigned: {}, assignedTwice: {}, stray: [] },
+    verdict: { optimum: true, movesToBest: 0, stray: [] },
   })
+  expect(shown!.verdict).toEqual(expect.objectContaining({ unassigned: {}, assignedTwice: {} }))
   const members = group.running.map(member => ({
     memberId: member.memberId,
     clientId: member.name,

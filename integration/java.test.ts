@@ -39,7 +39,8 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     expect(await group.settled()).toMatchObject({ leader: { name }, moved: 4 })
     if (following === 'ours') {
       const outcome = strategy === 'sticky' ? 'eager' : 'unsupported-leader'
-      expect(await second.call('handOver', { timeoutMs: 3_600_000 })).toMatchObject({ outcome, handedOver: {} })
+      const result = await second.call('handOver', { timeoutMs: 3_600_000 })
+      expect(result).toEqual(expect.objectContaining({ outcome, handedOver: {} }))
     }
     await second.stop()
     expect(await group.settled()).toMatchObject({ leader: { name }, moved: 4 })

@@ -67,15 +67,16 @@ test.concurrent.each([
 test('refuses a group with members, one with offsets, and one that it cannot describe', async () => {
   const group = await startGroup({ topics: { 'checked-in-use': 2 } })
   const flags = ['--topic', topic, '--group', group.groupId]
-  const refusal = (status: number, why: string) => ({ status, verdicts: {}, stderr: expect.stringContaining(why) })
+  const refusal = (status: number, why: string) =>
+    expect.objectContaining({ status, verdicts: {}, stderr: expect.stringContaining(why) })
   const [member] = await group.add('a')
   await group.settled()
-  expect(await checkWith('', sharedKafka, ...flags)).toMatchObject(refusal(2, 'has members'))
-  expect(await checkWith('has no DescribeGroups', sharedKafka, ...flags)).toMatchObject(refusal(1, 'left alone'))
+  expect(await checkWith('', sharedKafka, ...flags)).toEqual(refusal(2, 'has members'))
+  expect(await checkWith('has no DescribeGroups', sharedKafka, ...flags)).toEqual(refusal(1, 'left alone'))
   expect(member!.joins).toHaveLength(1)
   await group.everyRecordOnce()
   await member!.stop()
-  expect(await checkWith('', sharedKafka, ...flags)).toMatchObject(refusal(2, 'has offsets'))
+  expect(await checkWith('', sharedKafka, ...flags)).toEqual(refusal(2, 'has offsets'))
 })
 
 test('a missing topic is invalid input', async () => {

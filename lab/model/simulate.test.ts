@@ -11,8 +11,8 @@ test.each([
   ['there-and-back', 'sticky', [4, 4, 4], { moved: 8, least: 8, stopped: 24, peak: 6 }],
   ['fleet', 'cooperative-sticky', [18, 18, 18, 18], { moved: 54, least: 54, stopped: 54 }],
   ['idle', 'range', [3, 3, 0, 0, 0, 0, 0, 0, 0, 3], { moved: 6, least: 8 }],
-  ['own-topics', 'roundrobin', [3, 3, 0, 2], {}],
-  ['own-topics', 'sticky', [2, 2, 2, 2], {}],
+  ['own-topics', 'roundrobin', [3, 3, 0, 2], { moved: 6, least: 2 }],
+  ['own-topics', 'sticky', [2, 2, 2, 2], { moved: 2, least: 2 }],
   ['deploy-surge', 'cooperative-sticky', Array(8).fill(9), { moved: 128, least: 72 }],
   ['deploy-no-surge', 'cooperative-sticky', Array(8).fill(9), { moved: 144, least: 72 }],
 ])('%s with %s ends with the shares %j and the totals %j', (key, name, counts, total) => {

@@ -149,7 +149,8 @@ test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => un
   const leaving = member.handOver.leave(500)
   member.handOver.announce()
   happen(member)
-  expect(await timed(leaving)).toMatchObject([{ outcome, handedOver: outcome === 'complete' ? { t: [0, 1] } : {} }, 0])
+  const [result, ms] = await timed(leaving)
+  expect([result.outcome, result.handedOver, ms]).toEqual([outcome, outcome === 'complete' ? { t: [0, 1] } : {}, 0])
   expect([member.lines.length, member.membership.rejoinReason]).toEqual([1, 'this member is about to stop'])
 })
 

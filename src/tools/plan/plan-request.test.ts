@@ -12,14 +12,15 @@ const B = { memberId: 'B', topics }
 test('the example request in docs/cli.md gets the documented response', () => {
   const page = readFileSync(join(__dirname, '../../../docs/cli.md'), 'utf8')
   const [request, response] = [...page.matchAll(/```json(.*?)```/gs)].map(([, json]) => JSON.parse(json!))
-  expect(planFromJson(request)).toMatchObject({ ...response, planMs: expect.any(Number) })
+  expect(planFromJson(request)).toEqual({ ...response, planMs: expect.any(Number) })
   expect(planFromJson(request)).not.toHaveProperty('reasons')
   expect(planFromJson({ ...request, reasons: true }).reasons).toHaveLength(4)
 })
 
 test('cooperative-sticky withholds what another member still holds, and lists what each member revokes', () => {
   const response = plan('cooperative-sticky', 4, { ...A, owned: { t: [0, 1, 2, 3] } }, { ...B, owned: {} })
-  expect(response).toMatchObject({ assignment: { A: { t: [0, 1] }, B: {} }, kept: 2, moved: 0, minimumMoves: 2 })
+  expect(response.assignment).toEqual({ A: { t: [0, 1] }, B: {} })
+  expect(response).toMatchObject({ kept: 2, moved: 0, minimumMoves: 2 })
   expect([response.withheld, response.revoked]).toEqual([{ B: { t: [2, 3] } }, { A: { t: [2, 3] } }])
 })
 
@@ -58,17 +59,18 @@ const owned = [{ topic: 't', partitions: [2, 3] }]
 const inOwned = encodeSubscription({ topics, ownedPartitions: owned, generationId: 3 })
 const inUserData = encodeSubscription({ topics, userData: encodeStickyUserData(owned, 3) })
 const metadataProblems = [{ memberId: 'A', message: expect.stringMatching(/^ownedPartitions|^generationId|^topics/) }]
+const balance = { min: 2, max: 2 }
 const allToB = { assignment: { A: {}, B: { t: [0, 1, 2, 3] } } }
 
 test.each([
   ['claims in userData', 'sticky', inUserData, { kept: 2 }],
   ['claims in ownedPartitions', 'sticky', inOwned, { kept: 0 }],
   ['claims in ownedPartitions', 'cooperative-sticky', inOwned, { kept: 2, moved: 2 }],
-  ['damaged claims', 'cooperative-sticky', inOwned.subarray(0, -8), { kept: 0, balance: { min: 2 }, metadataProblems }],
+  ['damaged claims', 'cooperative-sticky', inOwned.subarray(0, -8), { kept: 0, balance, metadataProblems }],
   ['damaged topics', 'cooperative-sticky', Uint8Array.of(0, 1, 255, 255, 255), { ...allToB, metadataProblems }],
   ['no bytes', 'sticky', new Uint8Array(), allToB],
 ])('plans a member whose metadata have %s under %s', (_, strategy, bytes, response) => {
-  expect(plan(strategy, 4, sending(bytes), B)).toMatchObject(response)
+  expect(plan(strategy, 4, sending(bytes), B)).toEqual(expect.objectContaining(response))
 })
 
 test('the generation in the metadata decides between conflicting claims', () => {
