@@ -1,4 +1,7 @@
-/** The protocol name of kafkajs' own assigner. A group uses this protocol as long as one member runs plain kafkajs. */
+/**
+ * The protocol name of kafkajs' own assigner. A group uses this protocol while its members share no other, as when one
+ * of them runs plain kafkajs.
+ */
 export const stockName = 'RoundRobinAssigner'
 
 /** The only protocol under which members keep their partitions during a rebalance (KIP-429). */

@@ -19,6 +19,9 @@ export interface FieldsFirstLogger {
 
 export type LogLine = LogFields & { readonly event: string; readonly message: string }
 
+/** Why a group uses kafkajs' own protocol. */
+const stockCause = 'a member runs plain kafkajs or a different assignor'
+
 /** Builds the log line `rebalance`, which the leader writes after a round that moves partitions or ends a rebalance. */
 export function rebalanceLine(
   { generation, strategy }: Pick<RebalanceReport, 'generation' | 'strategy'>,
@@ -35,7 +38,7 @@ export function rebalanceLine(
   const group = { event: 'rebalance', generation, strategy, members, partitions }
   // Members that run plain kafkajs do not report their previous partitions, so moves cannot be counted.
   if (strategy === stockName) {
-    const message = `${cause}: all partitions were paused and reassigned, because a member runs plain kafkajs`
+    const message = `${cause}: all partitions were paused and reassigned, because ${stockCause}`
     return { ...group, ...unlessEmpty({ joined, left }), message }
   }
   const byReason = new Map<string, number>()
@@ -126,7 +129,7 @@ export function assignmentLine(report: RebalanceReport): LogLine | null {
     message:
       `Has ${counted(sizeOf(assigned), 'partition')}: ${parts.filter(Boolean).join(', ')}` +
       (role === 'broker-assigned' ? '; the broker assigns this group (KIP-848), strategies do not apply' : '') +
-      (strategy === stockName ? '; a member runs plain kafkajs, so each rebalance pauses the whole group' : ''),
+      (strategy === stockName ? `; ${stockCause}, so each rebalance pauses the whole group` : ''),
   }
 }
 

@@ -32,7 +32,7 @@ export interface RebalanceReport {
   readonly groupId: string
   readonly memberId: string
   readonly generation: number
-  /** The strategy that the broker chose for the group. It is `RoundRobinAssigner` while a member runs plain kafkajs. */
+  /** The strategy that the broker chose for the group. It is `RoundRobinAssigner` if the members share no other. */
   readonly strategy: string
   readonly protocol: 'eager' | 'cooperative'
   readonly role: Role

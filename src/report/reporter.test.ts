@@ -117,6 +117,16 @@ test('moves are not counted while a member runs stock kafkajs', () => {
   expect(eventsOf(group)).toContain('migration-complete')
 })
 
+test('a deploy of another assignor is not blamed on plain kafkajs alone', () => {
+  const group = new ReportedGroup('roundrobin')
+  // While old and new pods have different assignors, kafkajs' protocol is the only one that all of them offer.
+  group.round([a, b], topics, { protocol: stockName })
+  group.round([a], topics)
+  for (const event of ['rebalance', 'assignment'])
+    expect(linesOf(group, event)[0]!.message).toContain('or a different assignor')
+  expect(linesOf(group, 'migration-complete')[0]!.message).not.toContain('kafkajs')
+})
+
 test('partitions added to a topic do not count as moved', () => {
   const group = pair()
   group.round([a, b], { orders: 16 }, { stableAt: now })

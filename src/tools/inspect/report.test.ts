@@ -141,7 +141,7 @@ test('notes a stock kafkajs group and a malformed assignment, but not an empty o
   fakeCluster({ t: 1 }, groupOf({ a: sent(''), b: sent('0003 7fffffff') }, 'RoundRobinAssigner'))
   expect((await inspectJson()).group!.notes).toEqual([
     'the assignment of b cannot be read: partitions at byte 2: its count or length is larger than the bytes left',
-    'plain kafkajs stops the whole group at each rebalance; predictions assume this package instead',
+    'this protocol stops the whole group at each rebalance; predictions use cooperative-sticky instead',
   ])
 })
 

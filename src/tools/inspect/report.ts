@@ -129,7 +129,7 @@ function notesOn({ state, protocol, members }: LiveGroup): string[] {
       : [],
   )
   if (protocol === stockName)
-    notes.push('plain kafkajs stops the whole group at each rebalance; predictions assume this package instead')
+    notes.push('this protocol stops the whole group at each rebalance; predictions use cooperative-sticky instead')
   else if (members.length > 0 && !strategies.some(each => each === protocol))
     notes.push(`the strategy ${protocol} is not supported; predictions use cooperative-sticky instead`)
   return notes
