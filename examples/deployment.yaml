@@ -17,7 +17,7 @@ spec:
       labels:
         app: orders
     spec:
-      # Must be longer than a preStop hook, the timeoutMs of handOver() (8 s) and the longest handler call together.
+      # Must cover a preStop hook, handOver() (8 s), the longest handler call, onPartitionsRevoked and disconnect().
       terminationGracePeriodSeconds: 30
       containers:
         - name: orders

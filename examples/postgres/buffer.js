@@ -14,7 +14,7 @@ const buffer = new Map() // by topic, partition and offset, so a record that is 
 const offsets = new Map() // what to commit after the next write, by topic and partition
 let bytes = 0
 let flushing
-let hasFailed = false // makes the handler flush too, so that an outage raises the stall alert
+let hasFailed = false // makes the next handler call flush too, so that its errors raise the stall alert
 
 // Starts a flush, or joins the running one. No record is added during a flush, so one flush always empties the buffer.
 function flush() {
