@@ -61,6 +61,7 @@ export function keepAssignment(
   // Under kafkajs' default protocol, an empty assignment may only mean "release everything and rejoin" (see
   // `Rounds.plan`). So the member goes on claiming its previous assignment.
   if (assigned.length > 0 || synced.protocol !== stockName) subscription.rememberAssignment(synced.generation, assigned)
+  leader.roundEnded(synced.protocol)
   if (leaderId !== memberId) leader.follow()
   return {
     ...synced,

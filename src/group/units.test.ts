@@ -1,5 +1,4 @@
 import { expect, test } from '@jest/globals'
-import { plan } from '../planner'
 import { oneLine, readClaim } from '../planner/testing/notation'
 import { ReportedGroup } from './testing/reported-group'
 import { checkSubscription, reportSplitUnit, UnitWarnings } from './units'
@@ -25,24 +24,31 @@ test.each([
   expect(lines).toMatchObject(expected ? [{ level: 'error', fields }] : [])
 })
 
-/** The warnings of a leader that makes these plans, the first of them with claims from another strategy. */
-function warningsFor(groups: string[], coPartitioned: string[][] = [], isTakeOver = true) {
-  const { reporter, lines } = new ReportedGroup('sticky')
-  const warnings = new UnitWarnings(reporter)
-  for (const [i, group] of groups.entries()) {
-    const request = { ...oneLine(group), coPartitioned }
-    warnings.check(request, plan(request), isTakeOver && i === 0)
-  }
-  return lines.map(({ fields }) => `${fields.event} ${fields.counts ?? fields.topics}`)
-}
+test.each([
+  ['t=3 u=3 v=2', [], ['t, u']],
+  ['t=1 u=2 v=1 w=2', [], ['t, v, u, w']],
+  ['t=3 u=2', [], []],
+  ['t=3 u=3', lists, []],
+  ['t=3 u=3 v=3', lists, ['t, u, v']],
+  ['t=3 u=3 v=3 w=3', [...lists, ['v', 'w']], ['t, u, v, w']],
+])(
+  'when a group with the topics %s and coPartitioned %j becomes sticky, its leader warns once of %j',
+  (topics, coPartitioned, named) => {
+    const { reporter, lines } = new ReportedGroup('sticky')
+    const warnings = new UnitWarnings(reporter)
+    for (let i = 0; i < 2; i++) warnings.check({ ...oneLine(`${topics} | A: *:`), coPartitioned }, 'range')
+    expect(lines.map(({ fields }) => [fields.event, fields.topics])).toEqual(
+      named.map(each => ['topics-separated', each]),
+    )
+  },
+)
 
-test('a leader warns once when it separates topics that were together before it took over', () => {
-  const together = 't=3 u=3 | A: *: t-0 u-0 | B: *: t-1 u-1 | C: *: t-2 u-2'
-  const shrunk = 't=3 u=3 | A: *: t-0 u-0 | B: *: t-1 u-1'
-  expect(warningsFor([together])).toEqual([])
-  expect(warningsFor([together, shrunk, shrunk])).toEqual(['topics-separated t, u'])
-  expect(warningsFor([together, shrunk], lists)).toEqual([])
-  expect(warningsFor([together, shrunk], [], false)).toEqual([])
+test('the warning stays short with thousands of topics', () => {
+  const { reporter, lines } = new ReportedGroup('sticky')
+  const topics = Object.fromEntries(Array.from({ length: 3000 }, (_, i) => [`tenant-${i}`, 1 + (i % 100)]))
+  new UnitWarnings(reporter).check({ strategy: 'sticky', topics, members: [] }, 'range')
+  expect(lines[0]!.message).toMatch(/ and \d+ more/)
+  expect(JSON.stringify(lines).length).toBeLessThan(1000)
 })
 
 test('each message names the topics concerned', () => {
@@ -53,7 +59,7 @@ test('each message names the topics concerned', () => {
   const warnings = new UnitWarnings(reporter)
   const check = (group: string, coPartitioned: string[][] = []) => {
     const request = { ...oneLine(group), coPartitioned }
-    warnings.check(request, plan(request), true)
+    warnings.check(request, coPartitioned.length > 0 ? 'sticky' : 'range')
   }
   // The warning comes again only if the counts have been equal in between.
   for (const t of [2, 2, 1, 2]) check(`t=${t} u=1 v=${t} w=1 | A: *:`, [...lists, ['v', 'w']])
@@ -63,12 +69,7 @@ test('each message names the topics concerned', () => {
     /^t-0 is assigned without u-0.+another client/,
     uneven,
     uneven,
-    /numbers of t, u were on one member/,
+    /\(t, u\) can now be separated.+only if your application joins/,
   ]
   expect(lines.map(({ message }) => message)).toEqual(messages.map(each => expect.stringMatching(each)))
-})
-
-test('a topic that was deleted is not separated from the others', () => {
-  const together = 't=2 u=2 | A: *: t-0 u-0 | B: *: t-1 u-1'
-  expect(warningsFor([together, 't=2 | A: *: t-0 | B: *: t-1'])).toEqual([])
 })

@@ -3,12 +3,13 @@
 // (src/planner/sticky/co-partitioning.ts). This file has the related checks that members and the leader make.
 
 import type { Cluster } from '../cluster/cluster'
-import { nameOf } from '../cluster/requests'
+import { groupBy, nameOf } from '../cluster/requests'
 import { invalidOption } from '../option-checks'
-import { listsOf } from '../planner/input/claims'
+import { isSticky } from '../planner'
 import { partitionsOf } from '../planner/input/numbered-group'
-import { readCoPartitioning, topicsTogether } from '../planner/sticky/co-partitioning'
-import type { PartitionList, Plan, PlanRequest } from '../planner/types'
+import { readCoPartitioning } from '../planner/sticky/co-partitioning'
+import type { PartitionList, PlanRequest } from '../planner/types'
+import { list as shortList } from '../report/log-lines'
 import type { Reporter } from '../report/reporter'
 
 type Lists = readonly (readonly string[])[]
@@ -57,20 +58,22 @@ export function reportSplitUnit(
 }
 
 /**
- * On the leader, warns if co-partitioned topics have different partition counts. Also warns if a plan separates topics
- * whose equal partition numbers were on the same members before, but that are not listed in `coPartitioned`.
+ * On the leader, warns if co-partitioned topics have different partition counts. When the group first becomes sticky,
+ * also warns of topics that an application may be joining without `coPartitioned`.
  */
 export class UnitWarnings {
-  /** The sets of topics whose equal partition numbers were on the same members before the first sticky plan. */
-  private inherited: string[][] = []
+  /** Whether this member has seen its group use a sticky protocol. A later change of protocol is a rollback. */
+  private hasBeenSticky = false
 
   constructor(private readonly reporter: Pick<Reporter, 'warnOnce' | 'forget'>) {}
 
-  /**
-   * @param isTakeOver whether the previous assignment was made by a strategy that is not sticky. Such a strategy may
-   * have kept equal partition numbers together without being told to.
-   */
-  check(request: PlanRequest, plan: Plan, isTakeOver: boolean): void {
+  /** Called after each round, on followers too. */
+  roundEnded(protocol: string): void {
+    this.hasBeenSticky ||= isSticky(protocol)
+  }
+
+  /** Called for each sticky plan. `previousProtocol` is that of this member's last round, or else of this round. */
+  check(request: PlanRequest, previousProtocol: string): void {
     const together = readCoPartitioning(request)
     const countOf = (topic: string) => partitionsOf(request.topics, topic)
     const uneven = [...new Set(together.values())].filter(list => new Set(list.map(countOf)).size > 1)
@@ -83,22 +86,18 @@ export class UnitWarnings {
         `Co-partitioned topics have different partition counts (${counts}). Equal numbers stay together and all partitions are read, but equal keys may be in different numbers`,
       )
 
-    if (isTakeOver) {
-      const claims = request.members.map(({ owned, released }) => [...listsOf(owned), ...listsOf(released)])
-      this.inherited = topicsTogether(claims, request.topics)
-    }
-    if (this.inherited.length === 0) return
-    const shares = plan.memberIds.map(id => [...plan.assignment(id), ...plan.withheld(id)])
-    const planned = topicsTogether(shares, request.topics)
-    const separated = this.inherited.find(
-      topics => topics.every(countOf) && !planned.some(list => topics.every(topic => list.includes(topic))),
+    if (this.hasBeenSticky || isSticky(previousProtocol)) return
+    // The previous assignment does not show which topics are usually together. A rolling deploy may have made that
+    // assignment for one pod more than the group normally has.
+    const separable = [...groupBy(Object.keys(request.topics).sort(), countOf).values()].filter(
+      topics => new Set(topics.map(topic => together.get(topic) ?? topic)).size > 1,
     )
-    if (!separated) return
-    this.inherited = []
+    if (separable.length === 0) return
+    const topics = shortList(separable.flat(), 5)
     this.reporter.warnOnce(
       'topics-separated',
-      { topics: separated.join(', ') },
-      `Equal partition numbers of ${separated.join(', ')} were on one member, and this assignment separates them. If your application joins these topics, list them in the option coPartitioned`,
+      { topics },
+      `Topics with equal partition counts (${topics}) can now be separated: equal partition numbers may go to different members. You have to act only if your application joins such topics: list them in the option coPartitioned`,
     )
   }
 }

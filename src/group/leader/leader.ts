@@ -140,7 +140,7 @@ export class Leader {
         logFailure(error, 'round robin is used instead')
         return runInSlices(planBy(request, roundRobin), yieldToEventLoop)
       })
-      if (isSticky(strategy)) this.unitWarnings.check(request, plan, !isSticky(previous.protocol))
+      if (isSticky(strategy)) this.unitWarnings.check(request, previous.protocol)
       const { generation } = round ?? this.coordinator
       const counting = this.owners.after(plan, generation, group.members, current.topics, this.gains.isNew)
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
@@ -183,6 +183,11 @@ export class Leader {
       if (remembersAll || instanceId)
         this.remembered.set(instanceId ?? memberId, { claims: { released: plan.assignment(memberId), generation } })
       else this.remembered.delete(memberId)
+  }
+
+  /** Called after each round, whichever member has led it. */
+  roundEnded(protocol: string): void {
+    this.unitWarnings.roundEnded(protocol)
   }
 
   /** Called when another member is the leader. Forgets this member's last plan, which is outdated from then on. */

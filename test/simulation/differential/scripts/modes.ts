@@ -200,6 +200,22 @@ function promisesIn({ options, warns }: Mode): Record<string, Script> {
       sim.check('warnings', services.flatMap(each => logged(each, 'topics-separated')).length, 1)
     },
 
+    'a first deploy that starts new pods before it stops old ones warns of joined topics, and a rollback does not':
+      async testbed => {
+        const sim = testbed({ partitions: 12 })
+        sim.createTopic('payments', 12)
+        async function deploy(start: () => Promise<Service>) {
+          for (const old of sim.services.slice(-4)) {
+            await start().then(() => sleep(3000))
+            await old.consumer.disconnect().then(() => sleep(3000))
+          }
+          return sim.services.flatMap(each => logged(each, 'topics-separated')).map(({ topics }) => topics)
+        }
+        for (const _ of range(4)) await startStock(sim)
+        sim.check('warnings', await deploy(() => create(sim).start()), ['orders, payments'])
+        sim.check('warningsAfterRollback', await deploy(() => startStock(sim)), ['orders, payments'])
+      },
+
     'the log and the metrics count the fewest moves while members come and go': async testbed => {
       const sim = testbed({ partitions: 12 })
       const services = range(4).map(() => create(sim))
