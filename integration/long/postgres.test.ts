@@ -42,6 +42,16 @@ testRecipe('own-offsets.js', 'a record counts once if its COMMIT times out but s
   await bed.prints(member, /^skipped/)
 })
 
+testRecipe('own-offsets.js', 'a locked table is logged as a stall of the whole consumer, with its error', async bed => {
+  const member = await startWorking(bed)
+  const release = await hold(bed, `LOCK ${bed.table}`)
+  await bed.send()
+  await bed.prints(member, /Error when calling eachMessage/, 2)
+  await bed.prints(member, /the consumer has been stalled for \d+ s: its handler fails: .*timeout/)
+  await release()
+  await bed.expectEachRecordOnce()
+})
+
 /** Copies own-offsets.js to a new folder, as a user would, and lets `code` run at the end of its first saveResult(). */
 function withFirstSave(code: string): string {
   const example = join(root, 'examples/postgres')

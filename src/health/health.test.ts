@@ -18,7 +18,13 @@ function start(obstacleOf: () => Obstacle | null) {
   partitions.assign([{ topic: 'orders', partitions: [3] }], 1)
   membership.enter('consuming')
   const health = new Health({ partitions, coordinator, reporter, inBackground: unguarded }, () => true)
-  const progress = { obstacleOf, retryOf: () => null, longestSilence: { of: 'a handler', ms: 0 } }
+  const progress = {
+    obstacleOf,
+    retryOf: () => null,
+    failureOf: () => null,
+    lastWorkAt: 0,
+    longestSilence: { of: 'a handler', ms: 0 },
+  }
   const commits = { failure: undefined, lastRejection: undefined }
   health.watch({ membership, records: { handledAt: 0 }, progress, commits })
   health.started()
@@ -35,7 +41,7 @@ test('a stalled partition is logged after the session timeout, once per reason, 
   expect(health.status()).toMatchObject({ healthy: true, reason: expect.stringContaining('it has no leader: why') })
   obstacle = { reason: 'its handler fails', progress: 1 }
   jest.advanceTimersByTime(checkEveryMs)
-  expect(messages()[1]).toMatch(/ [67]\d s: its handler fails/)
+  expect(messages()[1]).toMatch(/ [67]\d s \(the first [67]\d s for other reasons\): its handler fails/)
   obstacle = null
   jest.advanceTimersByTime(checkEveryMs)
   expect(health.status()).toMatchObject({ stalledMs: 0, reason: 'consuming' })

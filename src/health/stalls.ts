@@ -8,17 +8,20 @@ import type { Commits } from '../records/commits/commits'
 import type { Obstacle, Progress } from '../records/handling/progress'
 import type { RunState } from '../records/state'
 import { now } from '../timing'
+import { FailingHandler } from './failing-handler'
 import { FailingPartition } from './failing-partition'
 
 /** A shorter delay is normal for a first join, a rebalance or a handler call, and `stalledMs` reports it as 0. */
 export const minStallMs = 10_000
+
+const wholeConsumer = 'the consumer has been stalled'
 
 /** The parts of one `consumer.run()` that are checked for stalls. */
 export interface Watched {
   readonly membership: Membership
   readonly records: Pick<RunState, 'handledAt'>
   readonly commits: Pick<Commits, 'failure' | 'lastRejection'>
-  readonly progress: Pick<Progress, 'obstacleOf' | 'retryOf' | 'longestSilence'>
+  readonly progress: Pick<Progress, 'obstacleOf' | 'retryOf' | 'failureOf' | 'lastWorkAt' | 'longestSilence'>
 }
 
 /** Something that the consumer has to do and cannot: take part in its group, read a partition, or commit. */
@@ -28,6 +31,8 @@ export interface Stall extends Pick<Obstacle, 'reason' | 'error'> {
   readonly partition?: Partition
   /** The stall's length so far. */
   readonly ms: number
+  /** For a partition, the length that the stall had when it got its present `reason`. */
+  readonly earlierMs?: number
 }
 
 /** A stall that grows with the clock, as all do except that of a `FailingPartition`. */
@@ -44,6 +49,9 @@ export class Stalls {
   private ofPartitions = new Map<string, Growing & Obstacle>()
   /** The partitions that have not yet passed a failing record. Their lengths replace those of `ofPartitions`. */
   private failing = new Map<string, FailingPartition>()
+  /** The value of `byPartition` at the previous update. */
+  private previous = new Map<string, Stall>()
+  private readonly handler = new FailingHandler()
   /** The last commit's rejection. It outlasts a restart, after which the next commit may be rejected too. */
   private rejection: CommitRejection | null = null
   /** The coordinator's `lastContact` at the previous update. */
@@ -58,19 +66,38 @@ export class Stalls {
     // The stall of the group stands for the partitions that were lost with it, and for those whose retry it holds up.
     const isCovered = ({ partition }: Stall) =>
       this.ofGroup && partition && (partition.phase === 'gone' || this.failing.has(partition.name))
-    return this.all.filter(stall => !isCovered(stall)).sort((a, b) => b.ms - a.ms)
+    return this.withFailingHandler(this.all.filter(stall => !isCovered(stall)).sort(byLength)).sort(byLength)
+  }
+
+  /** Adds the stall of a `FailingHandler`. Another stall that is about as long keeps its more exact description. */
+  private withFailingHandler(longestFirst: Stall[]): Stall[] {
+    const { since, lastFailure } = this.handler
+    if (since === null) return longestFirst
+    const ms = now() - since
+    const [longest, ...others] = longestFirst
+    if (longest && longest.ms >= Math.max(minStallMs, ms - minStallMs))
+      return [{ ...longest, ms: Math.max(ms, longest.ms) }, ...others]
+    return [{ subject: wholeConsumer, reason: 'its handler fails', error: lastFailure.error, ms }, ...longestFirst]
   }
 
   private get all(): Stall[] {
+    const others = [this.ofGroup, this.ofCommits].filter(stall => stall !== null)
+    return [...this.byPartition.values(), ...others.map(stall => measure(stall, now()))]
+  }
+
+  private get byPartition(): Map<string, Stall> {
     const at = now()
-    const measure = (stall: Growing): Stall => ({ ...stall, ms: at - stall.since })
-    const byName = new Map([...this.ofPartitions].map(([name, stall]) => [name, measure(stall)]))
+    const byName = new Map([...this.ofPartitions].map(([name, stall]) => [name, measure(stall, at)]))
     for (const [name, { partition, cause, ms }] of this.failing) {
       // An old error is the reason only until the present obstacle has become a stall by itself.
       const present = byName.get(name)
       byName.set(name, { ...(present && present.ms >= minStallMs ? present : cause), ...about(partition), ms })
     }
-    return [...byName.values(), ...[this.ofGroup, this.ofCommits].filter(stall => stall !== null).map(measure)]
+    for (const [name, stall] of byName) {
+      const { reason, earlierMs = 0 } = this.previous.get(name) ?? stall
+      byName.set(name, { ...stall, earlierMs: reason === stall.reason ? Math.min(earlierMs, stall.ms) : stall.ms })
+    }
+    return byName
   }
 
   update(run: Watched): void {
@@ -80,6 +107,9 @@ export class Stalls {
     else this.ofGroup = null
     this.updatePartitions(run)
     this.updateFailing(run)
+    this.previous = this.byPartition
+    // Out of its group, the consumer has no partitions. The handler's stall has to outlast that, as it does a crash.
+    if (!this.ofGroup) this.handler.update(this.partitions.held, run.progress)
     this.updateCommits(run)
   }
 
@@ -90,8 +120,9 @@ export class Stalls {
    */
   outOfGroup({ reason, error }: Pick<Obstacle, 'reason' | 'error'>): void {
     for (const failing of this.failing.values()) failing.grow()
-    const since = now() - this.all.reduce((longest, { ms }) => Math.max(longest, ms), 0)
-    this.ofGroup = { subject: 'the consumer has been stalled', reason, error, since }
+    const longestMs = this.all.reduce((longest, { ms }) => Math.max(longest, ms), 0)
+    const since = Math.min(now() - longestMs, this.handler.since ?? now())
+    this.ofGroup = { subject: wholeConsumer, reason, error, since }
   }
 
   /** Why the consumer does not take part in its group; null if it does, as in a cooperative rebalance. */
@@ -156,7 +187,15 @@ export class Stalls {
 
 const about = (partition: Partition) => ({ partition, subject: `${partition.name} has not been read` })
 
-export const describeStall = ({ subject, reason, error, ms }: Stall): string =>
-  [`${subject} for ${seconds(ms)}`, reason, error !== undefined && describeError(error)].filter(Boolean).join(': ')
+const measure = (stall: Growing, at: number): Stall => ({ ...stall, ms: at - stall.since })
+
+const byLength = (a: Stall, b: Stall) => b.ms - a.ms
+
+/** A stall goes on when its reason changes, or an alert would flap. But the new reason is not blamed for all of it. */
+export function describeStall({ subject, reason, error, ms, earlierMs = 0 }: Stall): string {
+  const share = earlierMs > ms / 2 && `(the first ${seconds(earlierMs)} for other reasons)`
+  const length = [`${subject} for ${seconds(ms)}`, share].filter(Boolean).join(' ')
+  return [length, reason, error !== undefined && describeError(error)].filter(Boolean).join(': ')
+}
 
 export const seconds = (ms: number) => `${Math.round(ms / 1000)} s`

@@ -7,7 +7,7 @@ import { type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
 /** The limit of `ConsumerStalled` in examples/monitoring/prometheus/alerts.yml. */
-const pageAtMs = 60_000
+export const pageAtMs = 60_000
 const watchS = 900
 
 type Start = (sim: Testbed) => Promise<Service>

@@ -1,0 +1,40 @@
+import type { Partition } from '../group/partitions'
+import type { Progress } from '../records/handling/progress'
+import { now } from '../timing'
+
+/**
+ * Measures the stall of a consumer whose handler fails in one partition after another. The consumer is stalled from when
+ * two partitions have failed with no progress in between, until any handler makes progress.
+ *
+ * `FailingPartition` is not enough for that, because it begins at a partition's second error. Partitions take turns, so
+ * if each call ends in a timeout, that error comes only after minutes.
+ */
+export class FailingHandler {
+  /** When the stall began, by `now()`; null if there is none. */
+  since: number | null = null
+  /** The latest error. It is kept here, because a restart forgets the error. */
+  lastFailure: { readonly at: number; readonly error?: unknown } = { at: 0 }
+  /** The highest `lastWorkAt` so far. That value falls when a call throws after its progress, and at a restart. */
+  private workedAt = 0
+  /** The names of the partitions that have failed since `workedAt`, and await a retry. */
+  private failed = new Set<string>()
+
+  update(held: readonly Partition[], progress: Pick<Progress, 'lastWorkAt' | 'failureOf' | 'retryOf'>): void {
+    if (progress.lastWorkAt > this.workedAt) {
+      this.workedAt = progress.lastWorkAt
+      this.failed.clear()
+      this.since = null
+    }
+    const before = this.failed
+    this.failed = new Set()
+    for (const partition of held) {
+      const failure = progress.failureOf(partition)
+      if (failure && failure.at > this.lastFailure.at) this.lastFailure = failure
+      const hasFailed = before.has(partition.name) || (failure && failure.at > this.workedAt)
+      if (hasFailed && progress.retryOf(partition)) this.failed.add(partition.name)
+    }
+    if (this.failed.size >= 2) this.since ??= now()
+    // With nothing left to retry, as after a pause, the progress that ends the stall might never come.
+    if (this.failed.size === 0) this.since = null
+  }
+}
