@@ -44,3 +44,13 @@ export function describeValue(value: unknown): string {
   if (typeof value === 'number') return `number ${value}`
   return typeof value === 'string' ? `string ${JSON.stringify(value)}` : typeof value
 }
+
+/**
+ * Reads an environment variable that turns something on or off, ignoring case and surrounding white space. A variable
+ * that is unset or empty is off. Returns null for an unknown value, which the caller must not take for off in silence.
+ */
+export function parseSwitch(value = ''): boolean | null {
+  const word = value.trim().toLowerCase()
+  if (['1', 'true', 'yes', 'on'].includes(word)) return true
+  return ['', '0', 'false', 'no', 'off'].includes(word) ? false : null
+}

@@ -52,7 +52,7 @@ test('the table of options has every option, and it and the sections give the de
   const stormLimits = source('report/storm-watch.ts').matchAll(/(\w+)(?:: \w+)? = ([\d_]+)(?=.*\} = limits)/g)
   const defaults: Record<string, unknown> = {
     ...memberOptions({}, { heartbeatInterval: 3000, sessionTimeout: 30_000 }),
-    plansOnly: requestedFallback({}) !== undefined,
+    plansOnly: requestedFallback({}, console) !== undefined,
     evenTopics: JSON.parse(found(source('planner/index.ts'), /evenTopics = (\w+) \}/g)[0]!),
     stormWatch: Object.fromEntries(
       [...stormLimits].map(([, name, value]) => [name, Number(value!.replaceAll('_', ''))]),

@@ -1,3 +1,4 @@
+import { parseSwitch } from '../option-checks'
 import type { AssignorOptions } from '../options'
 import { environment } from '../permissions'
 import type { Reporter } from '../report/reporter'
@@ -14,10 +15,23 @@ export type Fallback =
   | { readonly reason: 'custom-assigner'; readonly assigner: string }
   | { readonly reason: 'internals'; readonly missing: string }
 
-/** The fallback that the option `plansOnly` or the environment variable asks for, if any. */
-export function requestedFallback({ plansOnly }: AssignorOptions): Fallback | undefined {
+/**
+ * The fallback that the option `plansOnly` or the environment variable asks for, if any. An unknown value of the variable
+ * only causes a warning, because a typing error in an emergency must not end the consumer.
+ */
+export function requestedFallback(
+  { plansOnly }: AssignorOptions,
+  reporter: Pick<Reporter, 'warn'>,
+): Fallback | undefined {
   if (plansOnly) return { reason: 'option' }
-  return /^(1|true)$/i.test(environment(plansOnlyVariable) ?? '') ? { reason: 'environment' } : undefined
+  const isOn = parseSwitch(environment(plansOnlyVariable))
+  if (isOn === null)
+    reporter.warn(
+      'variable-ignored',
+      { variable: plansOnlyVariable },
+      `${plansOnlyVariable} has an unknown value, and is ignored. Set it to 1 to let kafkajs run its own consume loop, or to 0`,
+    )
+  return isOn ? { reason: 'environment' } : undefined
 }
 
 /** Calls `useInternals`. If that throws, returns the fallback for missing kafkajs internals. */

@@ -19,11 +19,18 @@ const identity = { cert: pem, key: pem }
 
 test.each([
   [{ KAFKA_SSL: '1' }, true],
+  [{ KAFKA_SSL: 'true\n' }, true],
   [{ KAFKA_SSL: 'false' }, false],
+  [{ KAFKA_SSL: ' Off ' }, false],
   [{ KAFKA_SSL_CA: file }, { ca: pem }],
   [{ KAFKA_SSL_CERT: file, KAFKA_SSL_KEY: file }, identity],
 ])('reads TLS settings from %j', async (env, ssl) => {
   expect((await connectionSettings({ group: 'g', brokers: 'a' }, env)).client.ssl).toEqual(ssl)
+})
+
+test.each(['require', '"true"', 'SASL_SSL'])('KAFKA_SSL=%s is rejected instead of turning TLS off', async KAFKA_SSL => {
+  const settings = connectionSettings({ group: 'g', brokers: 'a' }, { KAFKA_SSL })
+  await expect(settings).rejects.toThrow(/^KAFKA_SSL: expected true or false$/)
 })
 
 const folder = temporaryDirectory('config')

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { KafkaConfig, SASLOptions } from 'kafkajs'
+import { parseSwitch } from '../option-checks'
 import { integerFlag, invalidFlag, oneOf, UsageError } from './command'
 import { isAddress, loadConfig } from './config-file'
 import { errorName } from './error-names'
@@ -94,6 +95,9 @@ function withPort(broker: string): string {
 }
 
 function sslOf(given: Given, configured: KafkaConfig['ssl']): NonNullable<KafkaConfig['ssl']> {
+  const isOn = parseSwitch(given('ssl', configured))
+  // Taking an unknown value for false would send the SASL password in clear text.
+  if (isOn === null) throw invalidFlag('KAFKA_SSL', 'true or false')
   const ssl = typeof configured === 'object' ? { ...configured } : {}
   for (const field of ['ca', 'cert', 'key'] as const) {
     // If the `--config` module has `ssl: false`, treat every TLS field as configured. Otherwise an environment variable
@@ -108,7 +112,7 @@ function sslOf(given: Given, configured: KafkaConfig['ssl']): NonNullable<KafkaC
   }
   if (!ssl.cert !== !ssl.key) throw new UsageError('--ssl-cert and --ssl-key must be given together')
   if (Object.keys(ssl).length > 0) return ssl
-  return Boolean(configured) || /^(1|true|yes|on)$/i.test(given('ssl', configured) ?? '')
+  return Boolean(configured) || isOn
 }
 
 function saslOf(given: Given, configured: KafkaConfig['sasl']): KafkaConfig['sasl'] {
