@@ -171,6 +171,19 @@ test.each<[HandOverResult['outcome'], (member: ReturnType<typeof running>) => un
 })
 
 test.each([
+  ['in Kubernetes warns once, with the remedy', { KUBERNETES_SERVICE_HOST: 'api' }, {}, 1],
+  ['elsewhere logs nothing', {}, {}, 0],
+  ['logs nothing if hand-overs are turned off', { KUBERNETES_SERVICE_HOST: 'api' }, { takeOverTimeoutMs: 0 }, 0],
+])('handOver() without a version %s', async (_, env, options, count) => {
+  jest.replaceProperty(process, 'env', env)
+  const { handOver, membership, lines } = running(options)
+  Object.assign(membership.options, { version: null })
+  await Promise.all([handOver.leave(1000), handOver.leave(1000)])
+  const warning = { level: 'warn', fields: { event: 'hand-over-no-version' }, message: saying('metadata.name') }
+  expect(lines).toMatchObject(Array(count).fill(warning))
+})
+
+test.each([
   ['disabled', 0, false, 2],
   ['failing', 500, true, 2],
   ['complete', 0, false, 0],

@@ -1,3 +1,4 @@
+import { isInKubernetes } from '../../options'
 import { type PartitionsByTopic, partitionsByTopic } from '../../partition-lists'
 import type { AssignmentExtension } from '../../protocol'
 import type { Reporter, Round } from '../../report/reporter'
@@ -186,6 +187,13 @@ export class HandOver {
     const departure: Departure = { remaining: held, handedOver: [], isAnnounced: false, hasSuccessor: false, end() {} }
     if (held.length === 0) return resultOf('complete', departure)
     const obstacle = timeoutMs === 0 ? 'disabled' : this.obstacle
+    // Only in Kubernetes does a user expect a default version.
+    if (obstacle === 'no-version' && isInKubernetes())
+      this.reporter.warn(
+        'hand-over-no-version',
+        {},
+        'handOver() does not wait for a successor, because the host name gives no default version. If the pod has hostNetwork or hostname, set the variable HOSTNAME from metadata.name. Outside a Deployment, or if its name has over 51 characters, set the option "version" to an id of the deploy',
+      )
     if (obstacle) return resultOf(obstacle, departure)
     const ended = new Promise<HandOverResult['outcome']>(resolve => (departure.end = resolve))
     this.departure = departure
