@@ -21,5 +21,6 @@ COPY --from=build /app/node_modules node_modules
 COPY --from=build /app/dist dist
 COPY examples/orders examples/orders
 USER node
+# Run the image with `docker run --init`. As PID 1, node ignores a SIGTERM until the program has a listener.
 ENTRYPOINT ["node"]
 CMD ["examples/orders/consumer.js"]

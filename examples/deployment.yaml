@@ -19,6 +19,9 @@ spec:
     spec:
       # Must cover a preStop hook, handOver() (8 s), the longest handler call, onPartitionsRevoked and disconnect().
       terminationGracePeriodSeconds: 30
+      # Keeps node from being PID 1, which ignores a SIGTERM until the application has a listener. If the pod's
+      # containers must not see each other's processes, install tini instead: command: [tini, --, node, cache.js]
+      shareProcessNamespace: true
       containers:
         - name: orders
           image: registry.example.com/orders:1
