@@ -40,15 +40,22 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
+let isStarted = false
+
 async function main() {
   await consumer.connect()
   await consumer.subscribe({ topics, fromBeginning: true })
+  isStarted = true
   await consumer.run({ autoCommit: false, eachMessage })
 }
 
 async function stop() {
+  if (!isStarted) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect()
+  // An exit would cut off the log lines that are not written yet.
+  for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+  process.exit()
 }
 process.once('SIGTERM', stop).once('SIGINT', stop)
 

@@ -16,9 +16,12 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
+let isStarted = false
+
 async function main() {
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
+  isStarted = true
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => console.log(topic, partition, String(message.value)),
   })
@@ -27,8 +30,12 @@ async function main() {
 // In a Kubernetes Deployment, or with the option `version`, handOver() keeps consuming until a new process has taken
 // the partitions. Otherwise it returns at once. Close whatever the handler uses only after disconnect().
 async function stop() {
+  if (!isStarted) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect()
+  // An exit would cut off the log lines that are not written yet.
+  for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+  process.exit()
 }
 process.once('SIGTERM', stop).once('SIGINT', stop)
 

@@ -3,10 +3,10 @@
 // Run it with: BROKERS=host:port node examples/pino.js
 const { hostname } = require('node:os')
 const { Kafka, logLevel } = require('kafkajs')
-const { pino } = require('pino')
+const { destination, pino } = require('pino')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
-const logger = pino({ base: { service: 'orders' } })
+const logger = pino({ base: { service: 'orders' } }, destination({ sync: true })) // an exit loses no line
 
 const kafka = new Kafka({
   clientId: `${hostname()}-${process.pid}`,
@@ -30,9 +30,12 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
+let isStarted = false
+
 async function main() {
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
+  isStarted = true
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => {
       logger.info({ topic, partition, offset: message.offset }, 'order')
@@ -41,8 +44,10 @@ async function main() {
 }
 
 async function stop() {
+  if (!isStarted) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect()
+  process.exit()
 }
 process.once('SIGTERM', stop).once('SIGINT', stop)
 

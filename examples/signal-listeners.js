@@ -18,9 +18,15 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) stopAtError(payload.error)
 })
 
+// Until run() is called, the shutdown skips disconnect(), which would wait for a connect() that hangs.
+let isStarted = false
+let isStopping = false
+
 async function consume() {
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })
+  if (isStopping) return consumer.disconnect() // do not join during a shutdown
+  isStarted = true
   await consumer.run({
     async eachMessage({ message }) {
       await pool.query()
@@ -31,9 +37,12 @@ async function consume() {
 
 async function stopAtSignal(signal) {
   try {
+    isStopping = true
     await assignor.handOver()
-    await consumer.disconnect()
+    if (isStarted) await consumer.disconnect()
     await pool.end()
+    // An exit would cut off the log lines that are not written yet.
+    for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
   } finally {
     process.kill(process.pid, signal)
   }

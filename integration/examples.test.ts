@@ -7,7 +7,15 @@ import { compile } from '../test/support/compile'
 import { freePort } from '../test/support/kafka/ports'
 import { installExample, type Program, parseRecord, startExampleTraffic, startProgram } from '../test/support/program'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
-import { expectCleanExit, expectFailureAtCrash, expectHandOver, linesOf, storesOrders } from '../test/support/shutdown'
+import {
+  expectCleanExit,
+  expectFailureAtCrash,
+  expectHandOver,
+  expectStopAtAnyMoment,
+  linesOf,
+  stopsAtAnyMoment,
+  storesOrders,
+} from '../test/support/shutdown'
 import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
@@ -76,6 +84,9 @@ test.each(['exit-on-stall.js', 'minimal.js', 'pino.js', 'metrics.js', 'cache.js'
   file => expectFailureAtCrash(env => start(file, { METRICS_PORT: '0', STORE: temporaryDirectory('crash'), ...env })),
 )
 
+// long/ has this test for the other examples.
+test(`cache.js: ${stopsAtAnyMoment}`, () => expectStopAtAnyMoment(env => start('cache.js', env)))
+
 test('pino.js: the lines of the assignor and of kafkajs are pino records', async () => {
   const program = start('pino.js')
   await settled('with-pino', 1)
@@ -124,6 +135,10 @@ describe('nestjs', () => {
 
   test('microservice: exits with status 1 after a crash without a restart', () =>
     expectFailureAtCrash(env => start('nestjs/dist/main.js', env)))
+
+  test.each(['main.js', 'main.hybrid.js'])(`%s: ${stopsAtAnyMoment}`, main =>
+    expectStopAtAnyMoment(env => start(`nestjs/dist/${main}`, env), { end: 'SIGTERM', hasPool: true }),
+  )
 
   test.each([
     ['microservice', 'main.js'],

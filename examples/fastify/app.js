@@ -12,9 +12,15 @@ const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 // After some errors, such as a SyntaxError, kafkajs does not restart the consumer. Probe assignor.status().healthy.
 const consumer = kafka.consumer({ groupId: 'with-fastify', partitionAssigners: [assignor] })
 
+// Until run() is called, the shutdown skips disconnect(), which would wait for a connect() that hangs.
+let isStarted = false
+let isStopping = false
+
 async function consume() {
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })
+  if (isStopping) return consumer.disconnect() // do not join during a shutdown
+  isStarted = true
   await consumer.run({
     async eachMessage({ message }) {
       await pool.query()
@@ -29,9 +35,15 @@ module.exports = async (app, _options) => {
     return { order: Number(request.params.order), status: 'accepted' }
   })
 
+  // Fastify runs the onClose hooks in reverse order, so this hook comes last.
+  app.addHook('onClose', async () => {
+    // An exit would cut off the log lines that are not written yet.
+    for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+  })
   app.addHook('preClose', async () => {
+    isStopping = true
     await assignor.handOver()
-    await consumer.disconnect()
+    if (isStarted) await consumer.disconnect()
   })
   app.addHook('onClose', () => pool.end())
 

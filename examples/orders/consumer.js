@@ -38,10 +38,17 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-async function main() {
+let isStarted = false
+
+/** `companion` is the second consumer of side-by-side.js. */
+async function main(companion) {
+  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => stop(companion))
   if (METRICS_PORT) metricsServer.listen(Number(METRICS_PORT))
   await consumer.connect()
   await consumer.subscribe({ topics: [topic], fromBeginning: true })
+  await companion?.connect()
+  isStarted = true
+  companion?.run()
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => {
       logger.debug({ event: 'handled', topic, partition, offset: Number(message.offset) }, 'handled')
@@ -49,11 +56,14 @@ async function main() {
   })
 }
 
-async function stop() {
+async function stop(companion) {
+  if (!isStarted) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
+  const companionStopped = companion?.stop()
   await assignor.handOver({ timeoutMs })
   await consumer.disconnect()
-  metricsServer.close()
+  await companionStopped
+  process.exit() // The logger is synchronous, so no line is cut off.
 }
-process.once('SIGTERM', stop).once('SIGINT', stop)
 
-main()
+if (require.main === module) main()
+module.exports = { main }

@@ -1,9 +1,8 @@
 'use strict'
 // Runs consumer.js, and beside it a consumer with kafkajs' default assigner in a group of its own. Every start, stop
 // and crash of the process thus hits both groups alike, and moves.js can compare them.
+const { main } = require('./consumer')
 const { logger, silentKafka, stockGroupId, timeouts, topic } = require('./settings')
-
-require('./consumer')
 
 const stock = silentKafka.consumer({ groupId: stockGroupId, ...timeouts })
 stock.on(stock.events.CRASH, ({ payload: { error, restart } }) => {
@@ -11,12 +10,18 @@ stock.on(stock.events.CRASH, ({ payload: { error, restart } }) => {
   if (!restart) process.exit(1)
 })
 
-async function main() {
-  await stock.connect()
-  await stock.subscribe({ topics: [topic], fromBeginning: true })
-  await stock.run({ eachMessage: async () => {} })
-}
+let joined
 
-for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => stock.disconnect())
-
-main()
+main({
+  async connect() {
+    await stock.connect()
+    await stock.subscribe({ topics: [topic], fromBeginning: true })
+  },
+  run() {
+    joined = stock.run({ eachMessage: async () => {} })
+  },
+  async stop() {
+    await joined // Plain kafkajs does not leave its group if it is stopped during its first join.
+    await stock.disconnect()
+  },
+})

@@ -1,27 +1,45 @@
-/** Runs the shutdown recipes of docs/frameworks.md with the real packages. ../examples.test.ts has that of NestJS. */
+/** Tests how the examples shut down, above all those of docs/frameworks.md. ../examples.test.ts has NestJS. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
 import { installExample, type Program, startExampleTraffic, startProgram } from '../../test/support/program'
+import { root } from '../../test/support/root'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
-import { expectCleanExit, expectFailureAtCrash, expectHandOver, linesOf, storedBy } from '../../test/support/shutdown'
+import {
+  expectCleanExit,
+  expectFailureAtCrash,
+  expectHandOver,
+  expectStopAtAnyMoment,
+  linesOf,
+  stopsAtAnyMoment,
+  storedBy,
+} from '../../test/support/shutdown'
 
 const env = { BROKERS: sharedKafka.brokers.join(','), TOPIC: 'shutdown-orders', PORT: '0' }
 const programs: Program[] = []
 
 beforeAll(async () => {
+  await Promise.all(['terminus', 'fastify'].map(installExample))
   const NODE_OPTIONS = `--require "${compile('test/support/no-idle-polling.ts')}"`
   programs.push(await startExampleTraffic({ ...env, NODE_OPTIONS, PER_SECOND: '12' }))
 })
 afterAll(() => Promise.all(programs.map(program => program.end('SIGKILL'))))
 
+const starterOf = (command: string | string[]) => (more: Record<string, string>) => {
+  programs.push(startProgram(command, { ...env, ...more }))
+  return programs.at(-1)!
+}
+
+function fastifyCommand(): string[] {
+  const folder = join(root, 'examples/fastify')
+  const { scripts } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  return [join(folder, 'node_modules/.bin/fastify'), ...scripts.start.split(' ').slice(1, -1), join(folder, 'app.js')]
+}
+
 /** Deploys a second version of `command` over a first one, and returns both processes. */
 async function deploy(groupId: string, command: string | string[], more: Record<string, string> = {}) {
-  const start = (DEPLOY_ID: string) => {
-    programs.push(startProgram(command, { ...env, ...more, DEPLOY_ID }))
-    return programs.at(-1)!
-  }
+  const start = (DEPLOY_ID: string) => starterOf(command)({ ...more, DEPLOY_ID })
   const old = start('1')
   return { old, next: await expectHandOver(groupId, old, () => start('2')) }
 }
@@ -35,17 +53,12 @@ async function expectStopWithoutSuccessor(groupId: string, program: Program) {
 }
 
 test.concurrent('terminus: a deploy and a scale-in call no handler after the pool has closed', async () => {
-  await installExample('terminus')
   const { next } = await deploy('with-terminus', 'terminus/server.js')
   await expectStopWithoutSuccessor('with-terminus', next)
 })
 
 test.concurrent('Fastify: fastify-cli lets the hand-over end, and the pool closes after the consumer', async () => {
-  const folder = await installExample('fastify')
-  const { scripts } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-  const args = scripts.start.split(' ').slice(1, -1)
-  const command = [join(folder, 'node_modules/.bin/fastify'), ...args, join(folder, 'app.js')]
-  const { old, next } = await deploy('with-fastify', command)
+  const { old, next } = await deploy('with-fastify', fastifyCommand())
   await expectStopWithoutSuccessor('with-fastify', next)
   expect([await old.exited, await next.exited]).toEqual([0, 0])
 })
@@ -68,8 +81,24 @@ test.concurrent('signal-listeners.js: a signal hands the partitions over, and an
 })
 
 test.each(['tracing.js', 'signal-listeners.js'])('%s: exits with status 1 after a crash without a restart', file =>
-  expectFailureAtCrash(more => {
-    programs.push(startProgram(file, { ...env, ...more }))
-    return programs.at(-1)!
-  }),
+  expectFailureAtCrash(starterOf(file)),
+)
+
+test.each([
+  'minimal.js',
+  'join.js',
+  'pino.js',
+  'metrics.js',
+  'exit-on-stall.js',
+  'orders/consumer.js',
+  'orders/side-by-side.js',
+])(`%s: ${stopsAtAnyMoment}`, file => expectStopAtAnyMoment(starterOf(file)))
+
+test.each([
+  { name: 'tracing.js', end: 0 },
+  { name: 'signal-listeners.js', end: 'SIGTERM' },
+  { name: 'terminus/server.js', end: 'SIGTERM' },
+  { name: 'Fastify', end: 0, command: fastifyCommand() },
+])(`$name: ${stopsAtAnyMoment}`, ({ name, end, command }) =>
+  expectStopAtAnyMoment(starterOf(command ?? name), { end, hasPool: true }),
 )

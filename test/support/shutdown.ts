@@ -1,9 +1,11 @@
 /** Checks how the examples end, above all those of docs/frameworks.md, which have a pool. */
 import { expect } from '@jest/globals'
 import { compile } from './compile'
+import type { Moment } from './early-signal'
 import type { Program } from './program'
 import { sharedAdmin } from './shared-kafka'
-import { Unrecoverable, until } from './wait'
+import { createTopics } from './topics'
+import { sleep, Unrecoverable, until } from './wait'
 
 export const linesOf = ({ output }: Program, pattern: RegExp) => output.filter(line => pattern.test(line))
 
@@ -43,6 +45,62 @@ export async function expectFailureAtCrash(start: (env: Record<string, string>) 
   await until('that the process exits', () => program.child.stdout!.readableEnded, { explain: explain(program) })
   expect(await program.exited).toBe(1)
   expect(linesOf(program, /Crash: .*JSON/)).not.toEqual([])
+}
+
+/** For each moment of early-signal.ts, whether the consumer has finished its join, and so logs `left-group`. */
+const hasJoinedAt: Record<Moment, boolean> = {
+  'before connect() has a socket': false,
+  'during a slow connect()': false,
+  'during a connect() that gets no response': false,
+  'during subscribe()': false,
+  'during the first join': false,
+  'after the join, with a full pipe': true,
+}
+
+export const stopsAtAnyMoment = 'a SIGTERM during the start ends the process, leaves no member, and cuts no log off'
+
+/**
+ * Lets `start` run an example once for each moment of early-signal.ts. The process must end with the status or signal
+ * `end`, as in any shutdown.
+ */
+export async function expectStopAtAnyMoment(
+  start: (env: Record<string, string>) => Program,
+  { end = 0 as number | string, hasPool = false } = {},
+): Promise<void> {
+  const OWN_TOPIC = 'early-signal'
+  await createTopics(sharedAdmin, { [OWN_TOPIC]: 1 })
+  const NODE_OPTIONS = `--require "${compile('test/support/early-signal.ts')}"`
+  const ports = { PORT: '0', METRICS_PORT: '0', FIRST_METRICS_PORT: '0' }
+  async function outcomeAt(MOMENT: string) {
+    const program = start({ NODE_OPTIONS, NODE_ENV: 'production', MOMENT, OWN_TOPIC, ...ports })
+    const { child } = program
+    // The reader of the log falls behind, for longer than a shutdown usually takes.
+    child.stdout!.pause()
+    await prints(program, /Sending SIGTERM/)
+    await Promise.race([sleep(1000), program.exited])
+    child.stdout!.resume()
+    await until('that the process exits', () => child.stdout!.readableEnded).catch(() => child.kill('SIGKILL'))
+    await program.exited
+    const { groups } = await sharedAdmin.describeGroups(
+      linesOf(program, /^Own group/).map(line => line.split(': ')[1]!),
+    )
+    return {
+      moment: MOMENT,
+      end: child.signalCode ?? child.exitCode,
+      members: groups.flatMap(({ members }) => members).length,
+      logsLeave: linesOf(program, /left-group/).length > 0,
+      closesPool: linesOf(program, /The pool has closed/).length > 0,
+    }
+  }
+  expect(await Promise.all(Object.keys(hasJoinedAt).map(outcomeAt))).toEqual(
+    Object.entries(hasJoinedAt).map(([moment, logsLeave]) => ({
+      moment,
+      end,
+      members: 0,
+      logsLeave,
+      closesPool: hasPool,
+    })),
+  )
 }
 
 /**

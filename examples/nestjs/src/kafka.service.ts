@@ -6,6 +6,25 @@ import { type Assignor, cooperativeStickyAssignor } from 'kafkajs-sticky-assigno
 
 const logger = new Logger('StickyAssignor')
 
+/** Unlike ServerKafka, does not join the group after close(). */
+class Server extends ServerKafka {
+  private isStarted = false
+  private isStopping = false
+
+  override bindEvents(consumer: Parameters<ServerKafka['bindEvents']>[0]) {
+    const run: typeof consumer.run = config => {
+      this.isStarted = true
+      return this.isStopping ? this.close() : consumer.run(config)
+    }
+    return super.bindEvents({ ...consumer, run })
+  }
+
+  override async close() {
+    this.isStopping = true
+    if (this.isStarted) await super.close()
+  }
+}
+
 /** Creates Nest's Kafka server, and the assignor of the server's consumer. */
 @Injectable()
 export class KafkaService {
@@ -25,7 +44,7 @@ export class KafkaService {
         error: (fields, msg) => logger.error({ msg, ...fields }),
       },
     })
-    this.server = new ServerKafka({
+    this.server = new Server({
       client: {
         // The log lines name each process by its client id, and Nest's default id is the same for all processes.
         clientId: `${hostname()}-${process.pid}`,

@@ -14,4 +14,9 @@ export class RootModule implements OnModuleDestroy {
     // Nest itself would stop the consumer only after all providers have closed.
     await this.kafka.server.close()
   }
+
+  async onApplicationShutdown() {
+    // Flushes the log.
+    for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+  }
 }

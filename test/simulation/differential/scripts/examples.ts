@@ -133,8 +133,11 @@ async function launch(world: World, name: string, code: string): Promise<() => u
       },
     }),
   }
+  const log = { write: (_text: string, _encoding: string, done: () => void) => done() }
   const process = {
     env,
+    stdout: log,
+    stderr: log,
     exit() {},
     once(_signal: string, handler: () => unknown) {
       stop = handler

@@ -1,0 +1,79 @@
+/**
+ * Preloaded into an example, sends the process a SIGTERM at the moment of its start that MOMENT names. The consumers
+ * read the topic OWN_TOPIC in groups of their own, so that they disturb no other test of that example.
+ */
+import { randomUUID } from 'node:crypto'
+import { createRequire } from 'node:module'
+import { Socket } from 'node:net'
+import type { Consumer } from 'kafkajs'
+
+// An example with packages of its own has another copy of kafkajs.
+const load = createRequire(process.argv[1]!)
+const apiKeys = { Metadata: 3, JoinGroup: 11, ApiVersions: 18 }
+let signalled: Promise<unknown> | undefined
+
+/** Sends the signal, only once. Resolves when the example's listener has been called. */
+const signal = () =>
+  (signalled ??= new Promise(resolve => {
+    process.once('SIGTERM', () => setImmediate(resolve))
+    console.error('Sending SIGTERM')
+    process.kill(process.pid, 'SIGTERM')
+  }))
+
+/** Sends the signal at the response to a request of `api` that contains `text`. The client gets it late, or never. */
+function holdResponses(api: keyof typeof apiKeys, { text = /(?:)/, forever = false } = {}) {
+  const { write, emit } = Socket.prototype
+  const held = new WeakSet<Socket>()
+  Socket.prototype.write = function (...args: unknown[]) {
+    if (this.remotePort === Number(process.env.PGPORT)) return Reflect.apply(write, this, args)
+    // A request begins with four bytes for its size, and two for its API key.
+    const [bytes] = args
+    if (Buffer.isBuffer(bytes) && bytes.readInt16BE(4) === apiKeys[api] && text.test(String(bytes))) held.add(this)
+    return Reflect.apply(write, this, args)
+  }
+  Socket.prototype.emit = function (...args: unknown[]) {
+    if (args[0] !== 'data' || !held.has(this)) return Reflect.apply(emit, this, args)
+    void signal().then(() => forever || Reflect.apply(emit, this, args))
+    return true
+  }
+}
+
+const moments = {
+  // As with a slow function for `brokers`: disconnect() finds nothing to close, and connect() succeeds afterwards.
+  'before connect() has a socket'(consumer: Consumer) {
+    const { connect } = consumer
+    const lookup = setInterval(() => {}, 1000)
+    consumer.connect = () =>
+      signal()
+        .then(connect)
+        .finally(() => clearInterval(lookup))
+  },
+  'during a slow connect()': () => holdResponses('ApiVersions'),
+  'during a connect() that gets no response'() {
+    // The shutdown must not wait for the request's timeout, which is as long as a grace period.
+    load('kafkajs/src/network/requestQueue/socketRequest').prototype.timeoutRequest = () => {}
+    holdResponses('ApiVersions', { forever: true })
+  },
+  'during subscribe()': () => holdResponses('Metadata'),
+  // Only a JoinGroup with a member id, which is the client id and a UUID, makes the consumer a member.
+  'during the first join': () => holdResponses('JoinGroup', { text: /-\w{8}-\w{4}-.*sticky/s, forever: true }),
+  'after the join, with a full pipe'(consumer: Consumer) {
+    consumer.on(consumer.events.GROUP_JOIN, () => {
+      console.log('.'.repeat(1_000_000))
+      void signal()
+    })
+  },
+}
+export type Moment = keyof typeof moments
+
+const { Kafka }: typeof import('kafkajs') = load('kafkajs')
+const create = Kafka.prototype.consumer
+Kafka.prototype.consumer = function (config) {
+  const groupId = randomUUID()
+  console.error(`Own group: ${groupId}`)
+  const consumer = create.call(this, { ...config, groupId })
+  const { subscribe } = consumer
+  consumer.subscribe = () => subscribe({ topics: [process.env.OWN_TOPIC!] })
+  if (config.partitionAssigners) moments[process.env.MOMENT as Moment](consumer)
+  return consumer
+}
