@@ -23,19 +23,20 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-let isStarted = false
+let isStarting = false
 
 async function main() {
+  isStarting = true
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
-  isStarted = true
+  isStarting = false
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => console.log(topic, partition, String(message.value)),
   })
 }
 
 async function stop() {
-  if (!isStarted) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
+  if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect()
   // An exit would cut off the log lines that are not written yet.

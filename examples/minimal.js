@@ -16,12 +16,13 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-let isStarted = false
+let isStarting = false
 
 async function main() {
+  isStarting = true
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
-  isStarted = true
+  isStarting = false
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => console.log(topic, partition, String(message.value)),
   })
@@ -30,7 +31,7 @@ async function main() {
 // In a Kubernetes Deployment, or with the option `version`, handOver() keeps consuming until a new process has taken
 // the partitions. Otherwise it returns at once. Close whatever the handler uses only after disconnect().
 async function stop() {
-  if (!isStarted) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
+  if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect()
   // An exit would cut off the log lines that are not written yet.

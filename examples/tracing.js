@@ -29,14 +29,15 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
 })
 
 // Until run() is called, the shutdown skips disconnect(), which would wait for a connect() that hangs.
-let isStarted = false
+let isStarting = false
 let isStopping = false
 
 async function consume() {
+  isStarting = true
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })
   if (isStopping) return consumer.disconnect() // do not join during a shutdown
-  isStarted = true
+  isStarting = false
   await consumer.run({
     async eachMessage({ message }) {
       await pool.query()
@@ -48,7 +49,7 @@ async function consume() {
 async function stop() {
   isStopping = true
   await assignor.handOver()
-  if (isStarted) await consumer.disconnect()
+  if (!isStarting) await consumer.disconnect()
   await pool.end()
   await sdk.shutdown()
   // An exit would cut off the log lines that are not written yet.

@@ -13,14 +13,15 @@ const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 const consumer = kafka.consumer({ groupId: 'with-fastify', partitionAssigners: [assignor] })
 
 // Until run() is called, the shutdown skips disconnect(), which would wait for a connect() that hangs.
-let isStarted = false
+let isStarting = false
 let isStopping = false
 
 async function consume() {
+  isStarting = true
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })
   if (isStopping) return consumer.disconnect() // do not join during a shutdown
-  isStarted = true
+  isStarting = false
   await consumer.run({
     async eachMessage({ message }) {
       await pool.query()
@@ -43,7 +44,7 @@ module.exports = async (app, _options) => {
   app.addHook('preClose', async () => {
     isStopping = true
     await assignor.handOver()
-    if (isStarted) await consumer.disconnect()
+    if (!isStarting) await consumer.disconnect()
   })
   app.addHook('onClose', () => pool.end())
 

@@ -38,16 +38,17 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-let isStarted = false
+let isStarting = false
 
 /** `companion` is the second consumer of side-by-side.js. */
 async function main(companion) {
+  isStarting = true
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => stop(companion))
   if (METRICS_PORT) metricsServer.listen(Number(METRICS_PORT))
   await consumer.connect()
   await consumer.subscribe({ topics: [topic], fromBeginning: true })
   await companion?.connect()
-  isStarted = true
+  isStarting = false
   companion?.run()
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => {
@@ -57,7 +58,7 @@ async function main(companion) {
 }
 
 async function stop(companion) {
-  if (!isStarted) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
+  if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   const companionStopped = companion?.stop()
   await assignor.handOver({ timeoutMs })
   await consumer.disconnect()

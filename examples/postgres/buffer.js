@@ -78,19 +78,20 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-let isStarted = false
+let isStarting = false
 
 async function main() {
+  isStarting = true
   await database.createTables()
   flushRegularly()
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'], fromBeginning: true })
-  isStarted = true
+  isStarting = false
   await consumer.run({ autoCommit: false, eachMessage })
 }
 
 async function stop() {
-  if (!isStarted) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
+  if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect() // calls onPartitionsRevoked, which flushes
   await database.close()

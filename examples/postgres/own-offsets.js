@@ -28,19 +28,20 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-let isStarted = false
+let isStarting = false
 
 async function main() {
+  isStarting = true
   await database.createTables()
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'], fromBeginning: true })
-  isStarted = true
+  isStarting = false
   // autoCommit stays on, so that lag alerts work. It commits a record only after eachMessage has saved the record.
   await consumer.run({ eachMessage })
 }
 
 async function stop() {
-  if (!isStarted) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
+  if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect()
   await database.close()

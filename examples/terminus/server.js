@@ -16,14 +16,15 @@ const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 const consumer = kafka.consumer({ groupId: 'with-terminus', partitionAssigners: [assignor] })
 
 // Until run() is called, the shutdown skips disconnect(), which would wait for a connect() that hangs.
-let isStarted = false
+let isStarting = false
 let isStopping = false
 
 async function consume() {
+  isStarting = true
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })
   if (isStopping) return consumer.disconnect() // do not join during a shutdown
-  isStarted = true
+  isStarting = false
   await consumer.run({
     async eachMessage({ message }) {
       await pool.query()
@@ -44,7 +45,7 @@ createTerminus(server, {
   async beforeShutdown() {
     isStopping = true
     await assignor.handOver()
-    if (isStarted) await consumer.disconnect()
+    if (!isStarting) await consumer.disconnect()
   },
   onSignal: () => pool.end(),
   async onShutdown() {
@@ -54,4 +55,5 @@ createTerminus(server, {
 })
 
 // Listen first: if the server does not listen yet, terminus skips onSignal and exits with status 1.
+// So an open port does not mean that the consumer has joined. A readiness probe needs assignor.status().ready.
 server.listen(Number(process.env.PORT ?? 3000), consume)
