@@ -16,8 +16,8 @@ export class FailingHandler {
   lastFailure: { readonly at: number; readonly error?: unknown } = { at: 0 }
   /** The highest `lastWorkAt` so far. That value falls when a call throws after its progress, and at a restart. */
   private workedAt = 0
-  /** The names of the partitions that have failed since `workedAt`, and await a retry. */
-  private failed = new Set<string>()
+  /** The names of the partitions that have failed since `workedAt`, including those that have moved away. */
+  private readonly failed = new Set<string>()
 
   update(held: readonly Partition[], progress: Pick<Progress, 'lastWorkAt' | 'failureOf' | 'retryOf'>): void {
     if (progress.lastWorkAt > this.workedAt) {
@@ -25,16 +25,15 @@ export class FailingHandler {
       this.failed.clear()
       this.since = null
     }
-    const before = this.failed
-    this.failed = new Set()
     for (const partition of held) {
       const failure = progress.failureOf(partition)
       if (failure && failure.at > this.lastFailure.at) this.lastFailure = failure
-      const hasFailed = before.has(partition.name) || (failure && failure.at > this.workedAt)
-      if (hasFailed && progress.retryOf(partition)) this.failed.add(partition.name)
+      if (!progress.retryOf(partition)) this.failed.delete(partition.name)
+      else if (failure && failure.at > this.workedAt) this.failed.add(partition.name)
     }
-    if (this.failed.size >= 2) this.since ??= now()
     // With nothing left to retry, as after a pause, the progress that ends the stall might never come.
+    if (!held.some(partition => progress.retryOf(partition))) this.failed.clear()
     if (this.failed.size === 0) this.since = null
+    else if (this.failed.size >= 2) this.since ??= now()
   }
 }

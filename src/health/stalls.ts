@@ -31,7 +31,7 @@ export interface Stall extends Pick<Obstacle, 'reason' | 'error'> {
   readonly partition?: Partition
   /** The stall's length so far. */
   readonly ms: number
-  /** For a partition, the length that the stall had when it got its present `reason`. */
+  /** The part of `ms` before this `reason` first appeared. Not positive if the reason is as old as the stall. */
   readonly earlierMs?: number
 }
 
@@ -49,9 +49,9 @@ export class Stalls {
   private ofPartitions = new Map<string, Growing & Obstacle>()
   /** The partitions that have not yet passed a failing record. Their lengths replace those of `ofPartitions`. */
   private failing = new Map<string, FailingPartition>()
-  /** The value of `byPartition` at the previous update. */
-  private previous = new Map<string, Stall>()
   private readonly handler = new FailingHandler()
+  /** When each reason of the present stalls first appeared, by `now()`. */
+  private readonly reasonSince = new Map<string, number>()
   /** The last commit's rejection. It outlasts a restart, after which the next commit may be rejected too. */
   private rejection: CommitRejection | null = null
   /** The coordinator's `lastContact` at the previous update. */
@@ -66,38 +66,33 @@ export class Stalls {
     // The stall of the group stands for the partitions that were lost with it, and for those whose retry it holds up.
     const isCovered = ({ partition }: Stall) =>
       this.ofGroup && partition && (partition.phase === 'gone' || this.failing.has(partition.name))
-    return this.withFailingHandler(this.all.filter(stall => !isCovered(stall)).sort(byLength)).sort(byLength)
+    const at = now()
+    return this.withFailingHandler(this.all.filter(stall => !isCovered(stall)).sort(byLength))
+      .map(stall => ({ ...stall, earlierMs: stall.ms - (at - (this.reasonSince.get(stall.reason) ?? at)) }))
+      .sort(byLength)
   }
 
-  /** Adds the stall of a `FailingHandler`. Another stall that is about as long keeps its more exact description. */
+  /** Adds the stall of a `FailingHandler`. Another stall describes it better if that has an error, or is about as long. */
   private withFailingHandler(longestFirst: Stall[]): Stall[] {
     const { since, lastFailure } = this.handler
     if (since === null) return longestFirst
     const ms = now() - since
     const [longest, ...others] = longestFirst
-    if (longest && longest.ms >= Math.max(minStallMs, ms - minStallMs))
+    if (longest && longest.ms >= minStallMs && (longest.error !== undefined || longest.ms >= ms - minStallMs))
       return [{ ...longest, ms: Math.max(ms, longest.ms) }, ...others]
     return [{ subject: wholeConsumer, reason: 'its handler fails', error: lastFailure.error, ms }, ...longestFirst]
   }
 
   private get all(): Stall[] {
-    const others = [this.ofGroup, this.ofCommits].filter(stall => stall !== null)
-    return [...this.byPartition.values(), ...others.map(stall => measure(stall, now()))]
-  }
-
-  private get byPartition(): Map<string, Stall> {
     const at = now()
-    const byName = new Map([...this.ofPartitions].map(([name, stall]) => [name, measure(stall, at)]))
+    const measure = (stall: Growing): Stall => ({ ...stall, ms: at - stall.since })
+    const byName = new Map([...this.ofPartitions].map(([name, stall]) => [name, measure(stall)]))
     for (const [name, { partition, cause, ms }] of this.failing) {
       // An old error is the reason only until the present obstacle has become a stall by itself.
       const present = byName.get(name)
       byName.set(name, { ...(present && present.ms >= minStallMs ? present : cause), ...about(partition), ms })
     }
-    for (const [name, stall] of byName) {
-      const { reason, earlierMs = 0 } = this.previous.get(name) ?? stall
-      byName.set(name, { ...stall, earlierMs: reason === stall.reason ? Math.min(earlierMs, stall.ms) : stall.ms })
-    }
-    return byName
+    return [...byName.values(), ...[this.ofGroup, this.ofCommits].filter(stall => stall !== null).map(measure)]
   }
 
   update(run: Watched): void {
@@ -107,10 +102,10 @@ export class Stalls {
     else this.ofGroup = null
     this.updatePartitions(run)
     this.updateFailing(run)
-    this.previous = this.byPartition
     // Out of its group, the consumer has no partitions. The handler's stall has to outlast that, as it does a crash.
     if (!this.ofGroup) this.handler.update(this.partitions.held, run.progress)
     this.updateCommits(run)
+    this.updateReasons()
   }
 
   /**
@@ -123,6 +118,16 @@ export class Stalls {
     const longestMs = this.all.reduce((longest, { ms }) => Math.max(longest, ms), 0)
     const since = Math.min(now() - longestMs, this.handler.since ?? now())
     this.ofGroup = { subject: wholeConsumer, reason, error, since }
+    this.updateReasons()
+  }
+
+  private updateReasons(): void {
+    const stalls = this.longestFirst
+    const reasons = new Set(stalls.map(({ reason }) => reason))
+    // A reason can come and go, as in a series of crashes. So it is remembered for as long as anything is stalled.
+    if (!stalls.some(({ ms }) => ms >= minStallMs))
+      for (const reason of this.reasonSince.keys()) if (!reasons.has(reason)) this.reasonSince.delete(reason)
+    for (const reason of reasons) if (!this.reasonSince.has(reason)) this.reasonSince.set(reason, now())
   }
 
   /** Why the consumer does not take part in its group; null if it does, as in a cooperative rebalance. */
@@ -186,8 +191,6 @@ export class Stalls {
 }
 
 const about = (partition: Partition) => ({ partition, subject: `${partition.name} has not been read` })
-
-const measure = (stall: Growing, at: number): Stall => ({ ...stall, ms: at - stall.since })
 
 const byLength = (a: Stall, b: Stall) => b.ms - a.ms
 
