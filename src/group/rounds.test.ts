@@ -1,11 +1,21 @@
 import { expect, jest, test } from '@jest/globals'
 import type { JoinGroupResponse } from '../cluster/requests'
 import type { AssignorOptions } from '../options'
-import { decodeAssignment, stockName } from '../protocol'
+import { decodeAssignment, encodeStickyUserData, stockName } from '../protocol'
 import { HandOver } from './hand-over/hand-over'
 import { readAssignment } from './round-end'
 import { Rounds } from './rounds'
-import { fakeGroup, groupMember, host, joined, kafkaError, metadata, synced, t } from './testing/fake-group'
+import {
+  type FakeGroup,
+  fakeGroup,
+  groupMember,
+  host,
+  joined,
+  kafkaError,
+  metadata,
+  synced,
+  t,
+} from './testing/fake-group'
 import { after, timed } from './testing/fake-timers'
 import { TopicWatch } from './topic-watch'
 
@@ -199,6 +209,43 @@ test.each([
   if (before) await round(synced([]), { groupProtocol: before })
   await round(synced([]), { leaderId: 'a', members })
   expect(lines.filter(({ level }) => level === 'warn').map(({ fields }) => fields.event)).toEqual(events)
+})
+
+const afterEagerRound = { userData: encodeStickyUserData(t(0), 1) }
+
+test.each<[string, boolean, Parameters<typeof groupMember>[1][], (member: FakeGroup) => void]>([
+  ['the other members come from an eager rebalance', true, [afterEagerRound], () => {}],
+  ['the group is new', false, [{}], () => {}],
+  ['only one of the others has lost its partitions', false, [afterEagerRound, { ownedPartitions: t(1) }], () => {}],
+  ['all have restarted after a crash', false, [afterEagerRound], each => each.subscription.rememberAssignment(1, t(1))],
+  [
+    'it is eager itself',
+    false,
+    [afterEagerRound],
+    each => each.subscription.configure(['cooperative-sticky', 'range']),
+  ],
+])('a leader in its first round warns of joined topics if %s: %s', async (_, warns, others, prepare) => {
+  const member = start()
+  prepare(member)
+  member.broker.metadata.mockResolvedValue(metadata({ t: 3, u: 3 }))
+  const members = [{}, ...others].map((fields, i) => groupMember('abc'[i]!, { topics: ['t', 'u'], ...fields }))
+  await member.round(synced([]), { leaderId: 'a', members })
+  expect(member.lines.some(({ fields }) => fields.event === 'topics-separated')).toBe(warns)
+})
+
+test.each([
+  ['cooperative-sticky', true],
+  ['roundrobin', false],
+])("under kafkajs' protocol, a leader with the assignor %s advises coPartitioned: %s", async (strategy, warns) => {
+  const { round, broker, subscription, lines } = start()
+  subscription.configure([strategy])
+  broker.metadata.mockResolvedValue(metadata({ t: 3, u: 3 }))
+  await round(synced([]), {
+    leaderId: 'a',
+    groupProtocol: stockName,
+    members: [groupMember('a', { topics: ['t', 'u'] })],
+  })
+  expect(lines.some(({ fields }) => fields.event === 'topics-separated')).toBe(warns)
 })
 
 test('a leader prefers the racks of the members, and watches all topics of the group', async () => {

@@ -5,6 +5,7 @@
 import type { Cluster } from '../cluster/cluster'
 import { groupBy, nameOf } from '../cluster/requests'
 import { invalidOption } from '../option-checks'
+import { sizeOf } from '../partition-lists'
 import { isSticky } from '../planner'
 import { partitionsOf } from '../planner/input/numbered-group'
 import { readCoPartitioning } from '../planner/sticky/co-partitioning'
@@ -72,8 +73,8 @@ export class UnitWarnings {
     this.hasBeenSticky ||= isSticky(protocol)
   }
 
-  /** Called for each sticky plan. `previousProtocol` is that of this member's last round, or else of this round. */
-  check(request: PlanRequest, previousProtocol: string): void {
+  /** Called for each sticky plan. `previousProtocol` is null if only the members' claims can show it. */
+  check(request: PlanRequest, previousProtocol: string | null): void {
     const together = readCoPartitioning(request)
     const countOf = (topic: string) => partitionsOf(request.topics, topic)
     const uneven = [...new Set(together.values())].filter(list => new Set(list.map(countOf)).size > 1)
@@ -86,7 +87,8 @@ export class UnitWarnings {
         `Co-partitioned topics have different partition counts (${counts}). Equal numbers stay together and all partitions are read, but equal keys may be in different numbers`,
       )
 
-    if (this.hasBeenSticky || isSticky(previousProtocol)) return
+    const isChange = previousProtocol === null ? followsEagerRound(request) : !isSticky(previousProtocol)
+    if (this.hasBeenSticky || !isChange) return
     // The previous assignment does not show which topics are usually together. A rolling deploy may have made that
     // assignment for one pod more than the group normally has.
     const separable = [...groupBy(Object.keys(request.topics).sort(), countOf).values()].filter(
@@ -101,3 +103,7 @@ export class UnitWarnings {
     )
   }
 }
+
+/** Cooperative members have all released their partitions if their last round had another protocol. */
+const followsEagerRound = ({ members }: PlanRequest): boolean =>
+  members.some(({ released = [] }) => sizeOf(released) > 0) && members.every(({ owned = [] }) => sizeOf(owned) === 0)

@@ -23,7 +23,10 @@ function createLeader(failed = new Map<string, number>()) {
     return { found: new Map(available.map(topic => [topic, [[], [], [], []]])), failed }
   }
   const never = { wasAdded: () => false, isNew: () => false }
-  return { leader: new Leader({ read }, { groupId: 'g', generation: 2 }, reporter, never, never), lines }
+  return {
+    leader: new Leader({ read }, { groupId: 'g', generation: 2 }, reporter, never, never, { strategies: ['sticky'] }),
+    lines,
+  }
 }
 
 const orders = (...partitions: number[]) => [{ topic: 'orders', partitions }]

@@ -16,7 +16,7 @@ import type { Reporter } from '../../report/reporter'
 import { now, timers, yieldToEventLoop } from '../../timing'
 import type { Coordinator } from '../coordinator'
 import type { Gains } from '../gains'
-import { toBuffer } from '../subscription'
+import { type Subscription, toBuffer } from '../subscription'
 import { type MetadataSource, type TopicRacks, type TopicStates, withoutRacks } from '../topics'
 import { UnitWarnings } from '../units'
 import { changesSince, type PlannedGroup, plannedGroup } from './changes'
@@ -84,6 +84,7 @@ export class Leader {
     private readonly reporter: Pick<Reporter, 'warn' | 'warnOnce' | 'forget' | 'error'>,
     private readonly cluster: Pick<Cluster, 'wasAdded'>,
     private readonly gains: Pick<Gains, 'isNew'>,
+    private readonly subscription: Pick<Subscription, 'strategies'>,
   ) {
     this.unitWarnings = new UnitWarnings(reporter)
   }
@@ -108,7 +109,7 @@ export class Leader {
   async plan(
     strategy: Strategy,
     members: readonly GroupMember[],
-    previous: { readonly leaderId?: string; readonly protocol: string } = { protocol: strategy },
+    previous: { readonly leaderId?: string; readonly protocol: string | null } = { protocol: strategy },
     round?: { readonly generation: number; readonly via: MetadataSource | undefined },
   ): Promise<GroupPlan | null> {
     const start = timers.now()
@@ -140,7 +141,9 @@ export class Leader {
         logFailure(error, 'round robin is used instead')
         return runInSlices(planBy(request, roundRobin), yieldToEventLoop)
       })
-      if (isSticky(strategy)) this.unitWarnings.check(request, previous.protocol)
+      // Under kafkajs' protocol, even an assignor that rejects `coPartitioned` makes sticky plans.
+      if (isSticky(strategy) && this.subscription.strategies.some(isSticky))
+        this.unitWarnings.check(request, previous.protocol)
       const { generation } = round ?? this.coordinator
       const counting = this.owners.after(plan, generation, group.members, current.topics, this.gains.isNew)
       const { owners, ...ownerChanges } = await runInSlices(counting, yieldToEventLoop)
