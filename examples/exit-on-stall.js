@@ -41,7 +41,8 @@ async function stop() {
   if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await consumer.disconnect()
   // An exit would cut off the log lines that are not written yet.
-  for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+  for (const log of [process.stdout, process.stderr])
+    if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   process.exit()
 }
 process.once('SIGTERM', stop).once('SIGINT', stop)

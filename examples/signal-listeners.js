@@ -43,7 +43,8 @@ async function stopAtSignal(signal) {
     if (!isStarting) await consumer.disconnect()
     await pool.end()
     // An exit would cut off the log lines that are not written yet.
-    for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+    for (const log of [process.stdout, process.stderr])
+      if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   } finally {
     process.kill(process.pid, signal)
   }

@@ -39,7 +39,8 @@ module.exports = async (app, _options) => {
   // Fastify runs the onClose hooks in reverse order, so this hook comes last.
   app.addHook('onClose', async () => {
     // An exit would cut off the log lines that are not written yet.
-    for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+    for (const log of [process.stdout, process.stderr])
+      if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   })
   app.addHook('preClose', async () => {
     isStopping = true

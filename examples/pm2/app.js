@@ -45,7 +45,8 @@ async function stop() {
   await assignor.handOver()
   await consumer.disconnect()
   // An exit would cut off the log lines that are not written yet.
-  for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+  for (const log of [process.stdout, process.stderr])
+    if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   process.exit()
 }
 process.once('SIGINT', stop).once('SIGTERM', stop)

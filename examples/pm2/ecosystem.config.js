@@ -9,7 +9,7 @@ module.exports = {
       // A reload stops an old worker when the new one has sent 'ready', or at the latest after listen_timeout.
       wait_ready: true,
       listen_timeout: 30_000,
-      // The time until SIGKILL: 8 s for handOver(), and the rest for the longest handler call and disconnect().
+      // The time until SIGKILL: 8 s for handOver(), and 7 s for the rest.
       kill_timeout: 15_000,
       // PM2 runs this file at each reload that names it, so each deploy gets a new version.
       env: { DEPLOY_ID: new Date().toISOString() },

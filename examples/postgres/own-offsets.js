@@ -46,7 +46,8 @@ async function stop() {
   await consumer.disconnect()
   await database.close()
   // An exit would cut off the log lines that are not written yet.
-  for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+  for (const log of [process.stdout, process.stderr])
+    if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   process.exit() // A connection to a database that hangs would keep the process alive.
 }
 process.once('SIGTERM', stop).once('SIGINT', stop)

@@ -50,7 +50,8 @@ createTerminus(server, {
   onSignal: () => pool.end(),
   async onShutdown() {
     // An exit would cut off the log lines that are not written yet.
-    for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+    for (const log of [process.stdout, process.stderr])
+      if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   },
 })
 

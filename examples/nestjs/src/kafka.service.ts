@@ -8,12 +8,17 @@ const logger = new Logger('StickyAssignor')
 
 /** Unlike ServerKafka, does not join the group after close(). */
 class Server extends ServerKafka {
-  private isStarted = false
+  private isStarting = false
   private isStopping = false
+
+  override start(callback: () => void) {
+    this.isStarting = true
+    return super.start(callback).finally(() => (this.isStarting = false))
+  }
 
   override bindEvents(consumer: Parameters<ServerKafka['bindEvents']>[0]) {
     const run: typeof consumer.run = config => {
-      this.isStarted = true
+      this.isStarting = false
       return this.isStopping ? this.close() : consumer.run(config)
     }
     return super.bindEvents({ ...consumer, run })
@@ -21,7 +26,7 @@ class Server extends ServerKafka {
 
   override async close() {
     this.isStopping = true
-    if (this.isStarted) await super.close()
+    if (!this.isStarting) await super.close()
   }
 }
 

@@ -16,7 +16,8 @@ export class RootModule implements OnModuleDestroy {
   }
 
   async onApplicationShutdown() {
-    // Flushes the log.
-    for (const log of [process.stdout, process.stderr]) await new Promise(done => log.write('', 'utf8', done))
+    // Flushes the consumer's log lines.
+    for (const log of [process.stdout, process.stderr])
+      if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   }
 }

@@ -133,7 +133,7 @@ async function launch(world: World, name: string, code: string): Promise<() => u
       },
     }),
   }
-  const log = { write: (_text: string, _encoding: string, done: () => void) => done() }
+  const log = { writableLength: 0 }
   const process = {
     env,
     stdout: log,
