@@ -72,7 +72,7 @@ export class Stalls {
       .sort(byLength)
   }
 
-  /** Adds the stall of a `FailingHandler`. Another stall describes it better if that has an error, or is about as long. */
+  /** Adds the stall of a `FailingHandler`. The longest stall describes it, if that has an error or is about as long. */
   private withFailingHandler(longestFirst: Stall[]): Stall[] {
     const { since, lastFailure } = this.handler
     if (since === null) return longestFirst

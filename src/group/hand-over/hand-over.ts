@@ -192,7 +192,7 @@ export class HandOver {
       this.reporter.warn(
         'hand-over-no-version',
         {},
-        'handOver() does not wait for a successor, because the host name gives no default version. If the pod has hostNetwork or hostname, set the variable HOSTNAME from metadata.name. If the name of its Deployment has over 51 characters, set the option "version" to an id of the deploy. In a StatefulSet or Job, do not call handOver()',
+        'handOver() does not wait for a successor, because the host name gives no default version. If the pod has hostNetwork or hostname, set the variable HOSTNAME from metadata.name. In a StatefulSet or Job, do not call handOver(). In other cases, as when a Deployment has a name of over 51 characters, set the option "version" to an id of the deploy',
       )
     if (obstacle) return resultOf(obstacle, departure)
     const ended = new Promise<HandOverResult['outcome']>(resolve => (departure.end = resolve))
