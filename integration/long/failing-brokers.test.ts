@@ -43,6 +43,7 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   const group = await startGroup({ topics: { [topic]: 6 }, traffic: 0 }, kafka)
   await group.add('a')
   await group.settled()
+  await inSync(kafka, topic)
   const frozen = await coordinatorOf(kafka)
   const others = kafka.nodes.filter(node => node !== frozen)
   await createTopics(group.admin, { [alone]: 2 }, [frozen.id, others[0]!.id])
@@ -55,6 +56,8 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   } finally {
     await others[0]!.resume()
   }
+  // With a second replica out of sync, the next coordinator could not store the group, and no rebalance would end.
+  await inSync(kafka, topic)
   await frozen.pause()
   try {
     // Now the coordinator is frozen. It is replaced only when its session expires, so `inspect` gets more time.
