@@ -3,8 +3,8 @@ import type { Progress } from '../records/handling/progress'
 import { now } from '../timing'
 
 /**
- * Measures the stall of a consumer whose handler fails in one partition after another. The consumer is stalled from when
- * two partitions have failed with no progress in between, until any handler makes progress.
+ * Measures the stall of a consumer whose handler fails in one partition after another. The consumer is stalled from
+ * when two partitions have failed with no progress in between, until any handler makes progress.
  *
  * `FailingPartition` is not enough for that, because it begins at a partition's second error. Partitions take turns, so
  * if each call ends in a timeout, that error comes only after minutes.

@@ -68,7 +68,7 @@ export class Stalls {
       this.ofGroup && partition && (partition.phase === 'gone' || this.failing.has(partition.name))
     const at = now()
     return this.withFailingHandler(this.all.filter(stall => !isCovered(stall)).sort(byLength))
-      .map(stall => ({ ...stall, earlierMs: stall.ms - (at - (this.reasonSince.get(stall.reason) ?? at)) }))
+      .map(stall => ({ earlierMs: stall.ms - (at - (this.reasonSince.get(stall.reason) ?? at)), ...stall }))
       .sort(byLength)
   }
 
@@ -85,7 +85,8 @@ export class Stalls {
 
   private get all(): Stall[] {
     const at = now()
-    const measure = (stall: Growing): Stall => ({ ...stall, ms: at - stall.since })
+    // This runs for each partition in a backlog. Node 20 is many times slower if a new field follows the spread.
+    const measure = (stall: Growing): Stall => ({ ms: at - stall.since, ...stall })
     const byName = new Map([...this.ofPartitions].map(([name, stall]) => [name, measure(stall)]))
     for (const [name, { partition, cause, ms }] of this.failing) {
       // An old error is the reason only until the present obstacle has become a stall by itself.
@@ -157,7 +158,7 @@ export class Stalls {
       if (!obstacle) continue
       const last = before.get(partition.name)
       const since = last && last.progress === obstacle.progress ? last.since : now()
-      this.ofPartitions.set(partition.name, { ...obstacle, ...about(partition), since })
+      this.ofPartitions.set(partition.name, { since, ...obstacle, ...about(partition) })
     }
   }
 

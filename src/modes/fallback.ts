@@ -16,8 +16,8 @@ export type Fallback =
   | { readonly reason: 'internals'; readonly missing: string }
 
 /**
- * The fallback that the option `plansOnly` or the environment variable asks for, if any. An unknown value of the variable
- * only causes a warning, because a typing error in an emergency must not end the consumer.
+ * The fallback that the option `plansOnly` or the environment variable asks for, if any. An unknown value of the
+ * variable only causes a warning, because a typing error in an emergency must not end the consumer.
  */
 export function requestedFallback(
   { plansOnly }: AssignorOptions,
