@@ -43,6 +43,19 @@ test.each([
   },
 )
 
+test.each([
+  ['t=3 u=3 v=3', lists, 'the coPartitioned list of t, v'],
+  ['t=3 u=3 v=3 w=3', [...lists, ['v', 'w']], 'the coPartitioned list of t, the coPartitioned list of v'],
+])(
+  'with the topics %s and coPartitioned %j, the warning does not say that a list can be separated',
+  (topics, coPartitioned, names) => {
+    const { reporter, lines } = new ReportedGroup('sticky')
+    new UnitWarnings(reporter).check({ ...oneLine(`${topics} | A: *:`), coPartitioned }, 'range')
+    expect(lines[0]!.message).toContain(`(${names}) can now be separated`)
+    expect(lines[0]!.message).toContain('The topics within a list stay together')
+  },
+)
+
 test('the warning stays short with thousands of topics', () => {
   const { reporter, lines } = new ReportedGroup('sticky')
   const topics = Object.fromEntries(Array.from({ length: 3000 }, (_, i) => [`tenant-${i}`, 1 + (i % 100)]))

@@ -95,11 +95,15 @@ export class UnitWarnings {
       topics => new Set(topics.map(topic => together.get(topic) ?? topic)).size > 1,
     )
     if (separable.length === 0) return
-    const topics = shortList(separable.flat(), 5)
+    const topics = separable.flat()
+    const nameOrList = (topic: string) =>
+      together.has(topic) ? `the coPartitioned list of ${together.get(topic)![0]}` : topic
+    const names = shortList([...new Set(topics.map(nameOrList))], 5)
+    const exception = topics.some(topic => together.has(topic)) ? ' The topics within a list stay together.' : ''
     this.reporter.warnOnce(
       'topics-separated',
-      { topics },
-      `Topics with equal partition counts (${topics}) can now be separated: equal partition numbers may go to different members. You have to act only if your application joins such topics: list them in the option coPartitioned`,
+      { topics: shortList(topics, 5) },
+      `Topics with equal partition counts (${names}) can now be separated: equal partition numbers may go to different members.${exception} You have to act only if your application joins such topics: list them in the option coPartitioned`,
     )
   }
 }
