@@ -36,6 +36,9 @@ export interface Assignor {
    * group instead of waiting. `stop()` and `disconnect()` end the wait. A second call has the same result. If several
    * consumers use this assignor, all of them wait.
    *
+   * After the call, a crashed consumer does not restart. If the consumer has never run, its first `run()` disconnects
+   * instead of joining the group, unless you call `connect()` again before that `run()`.
+   *
    * Rejects only if an option is unknown or invalid, with a StickyAssignorError of code STICKY_ERR_INVALID_OPTION.
    */
   handOver(options?: HandOverOptions): Promise<HandOverResult>

@@ -3,13 +3,12 @@ import { describeError } from '../../errors'
 import type { Group } from '../../group/membership'
 import { listOf, type Partition } from '../../group/partitions'
 import type { BatchSummary, RecordEvents } from '../../records/service'
-import type { Round } from '../../report/reporter'
+import type { Reporter, Round } from '../../report/reporter'
 import type { Runner } from '../internals'
 
 /** The names of kafkajs' consumer events, without the prefix `consumer.`. */
 type EventName =
   | 'connect'
-  | 'crash'
   | 'rebalancing'
   | 'group_join'
   | 'received_unsubscribed_topics'
@@ -20,6 +19,19 @@ type EventName =
   | 'end_batch_process'
   | 'commit_offsets'
 
+/** Calls `emit`. A listener's error is only logged, so that it cannot break a rebalance, a handler or a restart. */
+export function guardListeners(reporter: Reporter, emit: () => void): void {
+  try {
+    emit()
+  } catch (error) {
+    reporter.warnOnce(
+      'listener-failed',
+      { error: describeError(error) },
+      'A listener of a consumer event threw; the consumer goes on',
+    )
+  }
+}
+
 /** Emits the instrumentation events and log lines of a kafkajs consumer, with the payloads and texts of kafkajs. */
 export class Events implements RecordEvents {
   constructor(
@@ -27,17 +39,8 @@ export class Events implements RecordEvents {
     private readonly group: Group,
   ) {}
 
-  /** Emits a consumer event. A listener's error is only logged, so that it cannot break a rebalance or a handler. */
   emit(event: EventName, payload?: object): void {
-    try {
-      this.runner.instrumentationEmitter.emit(`consumer.${event}`, payload)
-    } catch (error) {
-      this.group.reporter.warnOnce(
-        'listener-failed',
-        { error: describeError(error) },
-        'A listener of a consumer event threw; the consumer goes on',
-      )
-    }
+    guardListeners(this.group.reporter, () => this.runner.instrumentationEmitter.emit(`consumer.${event}`, payload))
   }
 
   hasListeners(event: EventName): boolean {

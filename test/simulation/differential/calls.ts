@@ -87,12 +87,14 @@ export async function play(sim: Testbed, plan: Plan, none: Expected = 0) {
 class Caller {
   readonly service: Service
   readonly pending: Call[] = []
-  /** What the service has last asked for. It is `open` where kafkajs may or may not restart the consumer. */
-  wish: 'running' | 'ended' | 'open' = 'ended'
+  /** What the service has last asked for, or `running` if kafkajs has scheduled a restart since. */
+  wish: 'running' | 'ended' = 'ended'
   private steps: Plan['steps']
   private isFailing = false
   /** While STOP is being emitted: the calls that its listeners have made. */
   private callsAtStop: Call[] | undefined
+  /** How many stops kafkajs had finished at the service's last `stop()` or `disconnect()`. */
+  private stopsBefore = -1
 
   constructor(
     private readonly sim: Testbed,
@@ -111,6 +113,8 @@ class Caller {
     this.service.on('CRASH', () => (this.isFailing = false))
     for (const on of triggers)
       if (on !== 'start' && on !== 'restartOnFailure') this.service.on(on, () => this.trigger(on))
+    // kafkajs schedules its restart after the last CRASH listener. Only a stop that ends later cancels the restart.
+    this.service.on('CRASH', ({ restart }) => restart && !this.isStopPending && (this.wish = 'running'))
     void this.act(['run'])
     this.trigger('start')
   }
@@ -143,18 +147,22 @@ class Caller {
   }
 
   private call(call: Call): Promise<void> {
-    const { consumer, lines } = this.service
+    const { consumer } = this.service
     this.callsAtStop?.push(call)
     if (call === 'subscribe') return consumer.subscribe({ topic, fromBeginning: true })
     if (call === 'run') return this.run()
     // kafkajs merges a stop with the one that is emitting STOP, so a run that a listener has just begun goes on.
     if (this.callsAtStop?.includes('run')) return consumer[call]()
-    // In a crash, a stop() from a STOP listener merges with kafkajs' own, and a connect() takes an earlier stop back.
-    const crashes = lines.filter(({ message }) => message.startsWith('Crash: '))
-    if (call === 'connect') {
-      if (this.wish === 'ended' && crashes.length > this.service.emitted('CRASH').length) this.wish = 'open'
-    } else this.wish = call === 'stop' && lines.at(-1) === crashes.at(-1) ? 'open' : 'ended'
+    if (call !== 'connect') [this.wish, this.stopsBefore] = ['ended', this.stops]
     return consumer[call]()
+  }
+
+  private get stops(): number {
+    return this.service.lines.filter(({ message }) => message === 'Stopped').length
+  }
+
+  private get isStopPending(): boolean {
+    return this.stops === this.stopsBefore
   }
 
   private run(): Promise<void> {

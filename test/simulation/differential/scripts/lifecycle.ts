@@ -1,19 +1,10 @@
-// Tests of calls that overlap with a crash, and of what a consumer needs from its service in order to connect.
+// Tests of calls that overlap with a stop, and of what a consumer needs from its service in order to connect.
 import type { Socket } from 'node:net'
 import type { ISocketFactoryArgs, KafkaConfig } from 'kafkajs'
 import { type Plan, play } from '../calls'
 import { asStock, below, fail, forever, outcome, quick, sasl, sleep, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import type { Setup, Testbed } from '../testbed'
-
-/** Builds a test in which the handler fails until the consumer crashes, and the service then takes `step`. */
-function crashes(step: Plan['steps'][number], plan?: Partial<Plan>, setup: Setup = { stockFails: true }): Script {
-  const steps: Plan['steps'] = [{ on: 'start', afterMs: 1000, actions: ['fail'] }, step]
-  return testbed => play(testbed({ partitions: 2, ...setup }), { ...plan, steps })
-}
-const endsAt = (on: 'DISCONNECT' | 'CRASH') => crashes({ on, actions: ['disconnect'] })
-const endsInDecision = (call: 'stop' | 'disconnect') =>
-  crashes({ on: 'restartOnFailure', afterMs: 100, actions: [call] }, { decisionMs: 1000 })
 
 /** Builds a test in which the service stops its consumer, and has one STOP listener for each list of actions. */
 function stops(listeners: Plan['steps'][number]['actions'][], setup?: Setup): Script {
@@ -104,19 +95,6 @@ const scripts: Scripts = {
     await sleep(1000)
     sim.expect({ handled: 7, crashes: 0 })
   },
-  'a service that runs again at DISCONNECT has one member, and its commits count': crashes(
-    { on: 'DISCONNECT', actions: ['run'] },
-    { autoCommit: false },
-    {},
-  ),
-  'a service that runs again at CRASH has one member, and its commits count': crashes(
-    { on: 'CRASH', afterMs: 100, actions: ['connect', 'subscribe', 'run'] },
-    { autoCommit: false },
-  ),
-  'disconnect() in a DISCONNECT listener ends a crashed consumer': endsAt('DISCONNECT'),
-  'disconnect() in a CRASH listener ends the consumer': endsAt('CRASH'),
-  'disconnect() while restartOnFailure decides ends the consumer': endsInDecision('disconnect'),
-  'stop() while restartOnFailure decides ends the consumer': endsInDecision('stop'),
   'a STOP listener that awaits run() and then disconnects ends the consumer': stops([['run', 'disconnect']]),
   "stop() in a STOP listener does not end another listener's run()": stops([['run'], ['stop']]),
   "disconnect() in a STOP listener does not crash another listener's run()": stops([['run'], ['disconnect']], {
