@@ -10,6 +10,9 @@ import { removeOnExit } from './watchdog'
 
 export const run = promisify(execFile)
 
+/** The builds that this process has under way. Two builds of one entry would write into the same staging directory. */
+const building = new Map<string, Promise<string>>()
+
 /**
  * Returns the directory `.cache/NAME`, and calls `build` to fill it if it is missing. `build` writes into a staging
  * directory that is renamed when complete, so neither Ctrl-C nor a parallel run leaves a half-filled cache entry.
@@ -17,6 +20,15 @@ export const run = promisify(execFile)
 export async function cached(name: string, build: (staging: string) => Promise<unknown>): Promise<string> {
   const directory = join(root, '.cache', name)
   if (existsSync(directory)) return directory
+  if (!building.has(name))
+    building.set(
+      name,
+      fill(directory, build).finally(() => building.delete(name)),
+    )
+  return building.get(name)!
+}
+
+async function fill(directory: string, build: (staging: string) => Promise<unknown>): Promise<string> {
   say(`preparing ${directory}`)
   const staging = `${directory}.${process.pid}`
   removeOnExit('directory', staging)
