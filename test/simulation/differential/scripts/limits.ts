@@ -1,7 +1,8 @@
 // Known limits, with the figures that the docs quote. Each is followed by a test of the docs' advice.
+import type { EachMessagePayload } from 'kafkajs'
 import { rebalanceEvents } from '../../driver/events'
 import type { EachBatch } from '../../driver/service'
-import { atMost, type Expected, fail, sleep, topic } from '../helpers'
+import { atMost, type Expected, fail, sleep, stopAll, topic } from '../helpers'
 import { type NewGroup, skippedByNewGroup } from '../new-group'
 import { type Script, type Scripts, withoutStock } from '../script'
 import { stateful } from '../stateful'
@@ -105,6 +106,28 @@ const loads =
     sim.expect({ crashes: 0 })
   }
 
+/** A shutdown sets a flag, after which the handler calls `atFlag` instead of storing its record. */
+const stopsWithFlag =
+  (atFlag: () => unknown, lost: Expected): Script =>
+  async testbed => {
+    const sim = testbed({ partitions: 2 })
+    const stored = new Set<string>()
+    const store = ({ partition, message }: EachMessagePayload) => stored.add(`${partition}@${message.offset}`)
+    let isShuttingDown = false
+    const endTraffic = sim.stream(100)
+    const old = await sim.start(
+      { eachMessage: payload => (isShuttingDown ? atFlag() : store(payload)) },
+      { assignor: { version: '1' } },
+    )
+    await sleep(5000)
+    isShuttingDown = true
+    await stopAll([old], 0)
+    await sim.start({ eachMessage: store })
+    endTraffic()
+    await sleep(10_000)
+    sim.check('lost', sim.sent - stored.size, lost)
+  }
+
 export default {
   // The ceilings are the records that arrive from the first round to the last.
   ...newGroup('a new group', { partitions: 12, initialDelay: 3000 }, { pods: 2, apartMs: 3500, loadMs: 1000 }, 25),
@@ -131,6 +154,10 @@ export default {
     },
   ),
   'limits: eachBatch repeats nothing if it resolves the last offset at its end': worksInParallel('the last record', 0),
+
+  // The ceiling is the records that arrive during the 8 s of handOver(), and a second more.
+  'limits: a handler that returns early in a shutdown loses records': stopsWithFlag(() => {}, worseThanStock(90)),
+  'limits: a handler that throws in a shutdown loses nothing': stopsWithFlag(() => fail('shutting down'), 0),
 
   // At most one call fails for each that succeeds.
   'limits: a load is slow if its timeout is too short for two partitions': loads(
