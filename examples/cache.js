@@ -82,14 +82,10 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-let isStarting = false
-
 async function main() {
-  isStarting = true
   server.listen(Number(process.env.PORT ?? 8080)).unref()
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
-  isStarting = false
   await consumer.run({
     async eachMessage({ partition, message }) {
       const customer = String(message.key)
@@ -104,12 +100,8 @@ async function main() {
 }
 
 async function stop() {
-  if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect()
-  // An exit would cut off the log lines that are not written yet.
-  for (const log of [process.stdout, process.stderr])
-    if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   process.exit()
 }
 process.once('SIGTERM', stop).once('SIGINT', stop)

@@ -30,13 +30,9 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-let isStarting = false
-
 async function main() {
-  isStarting = true
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
-  isStarting = false
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => {
       logger.info({ topic, partition, offset: message.offset }, 'order')
@@ -45,7 +41,6 @@ async function main() {
 }
 
 async function stop() {
-  if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect()
   process.exit()

@@ -18,16 +18,9 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) stopAtError(payload.error)
 })
 
-// Until run() is called, the shutdown skips disconnect(), which would wait for a connect() that hangs.
-let isStarting = false
-let isStopping = false
-
 async function consume() {
-  isStarting = true
   await consumer.connect()
-  await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })
-  if (isStopping) return consumer.disconnect() // do not join during a shutdown
-  isStarting = false
+  await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'], fromBeginning: true })
   await consumer.run({
     async eachMessage({ message }) {
       await pool.query()
@@ -38,13 +31,9 @@ async function consume() {
 
 async function stopAtSignal(signal) {
   try {
-    isStopping = true
     await assignor.handOver()
-    if (!isStarting) await consumer.disconnect()
+    await consumer.disconnect()
     await pool.end()
-    // An exit would cut off the log lines that are not written yet.
-    for (const log of [process.stdout, process.stderr])
-      if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   } finally {
     process.kill(process.pid, signal)
   }

@@ -11,9 +11,9 @@ import {
   expectCleanExit,
   expectFailureAtCrash,
   expectHandOver,
-  expectStopAtAnyMoment,
+  expectStopDuringStart,
   linesOf,
-  stopsAtAnyMoment,
+  stopsDuringStart,
   storesOrders,
 } from '../test/support/shutdown'
 import { createTopics } from '../test/support/topics'
@@ -45,6 +45,22 @@ const settled = (groupId: string, size: number, topics = ['orders']) =>
 const prints = ({ output }: Program, text: RegExp) =>
   until(`a line that matches ${text}`, () => output.some(line => text.test(line)), { explain })
 
+test('several-consumers.js: both consumers hand their partitions over, and neither waits for the other', async () => {
+  const groups = ['orders', 'payments'].map(topic => ({ topic, groupId: `${topic}-reader` }))
+  const old = start('several-consumers.js', { DEPLOY_ID: '1' })
+  for (const { topic } of groups) await prints(old, RegExp(`^${topic} \\{`))
+  const next = start('several-consumers.js', { DEPLOY_ID: '2' })
+  await until('that both new consumers wait', () => linesOf(next, /hand-over-waiting/).length === 2, { explain })
+  // While the successor is frozen, no hand-over can complete.
+  next.child.kill('SIGSTOP')
+  const exited = old.end('SIGTERM')
+  await until('that both old consumers wait', () => linesOf(old, /hand-over-leaving/).length === 2, { explain })
+  next.child.kill('SIGCONT')
+  expect(await exited).toBe(0)
+  expect(linesOf(old, /hand-over-timeout/)).toEqual([])
+  for (const { groupId } of groups) await prints(next, RegExp(`took over 12 partitions.*${groupId}`))
+})
+
 test('join.js: every order meets its payment through an added member, a kill and a deploy', async () => {
   const paidIn = ({ output }: Program) => output.flatMap(line => /^order (\d+) is paid/.exec(line)?.[1] ?? [])
   const paid = () => new Set(consumers.flatMap(paidIn).map(Number))
@@ -66,26 +82,34 @@ test('join.js: every order meets its payment through an added member, a kill and
     expect(await exited).toBe(0)
     await joins(2)
   }
-  // No other example reads the payments.
+  // No later test reads the payments.
   await producers.pop()!.end('SIGKILL')
 })
 
 test('minimal.js: two processes share the topic, and leave on SIGINT', async () => {
   const both = [start('minimal.js'), start('minimal.js')]
-  await settled('minimal', 2)
-  for (const program of both) await prints(program, /^orders \d+ \{"order":\d+\}/)
+  await settled('orders', 2)
+  for (const program of both) await prints(program, /^\d+ \{"order":\d+\}/)
   expect(await Promise.all(both.map(program => program.end('SIGINT')))).toEqual([0, 0])
-  const { groups } = await sharedAdmin.describeGroups(['minimal'])
+  const { groups } = await sharedAdmin.describeGroups(['orders'])
   expect(groups[0]!.state).toBe('Empty')
 })
 
-test.each(['exit-on-stall.js', 'minimal.js', 'pino.js', 'metrics.js', 'cache.js', 'join.js', 'orders/consumer.js'])(
-  '%s: exits with status 1 after a crash without a restart',
-  file => expectFailureAtCrash(env => start(file, { METRICS_PORT: '0', STORE: temporaryDirectory('crash'), ...env })),
+test.each([
+  'exit-on-stall.js',
+  'minimal.js',
+  'pino.js',
+  'metrics.js',
+  'cache.js',
+  'join.js',
+  'several-consumers.js',
+  'orders/consumer.js',
+])('%s: exits with status 1 after a crash without a restart', file =>
+  expectFailureAtCrash(env => start(file, { METRICS_PORT: '0', STORE: temporaryDirectory('crash'), ...env })),
 )
 
 // long/ has this test for the other examples.
-test(`cache.js: ${stopsAtAnyMoment}`, () => expectStopAtAnyMoment(env => start('cache.js', env)))
+test(`cache.js: ${stopsDuringStart}`, () => expectStopDuringStart(env => start('cache.js', env)))
 
 test('pino.js: the lines of the assignor and of kafkajs are pino records', async () => {
   const program = start('pino.js')
@@ -133,11 +157,23 @@ describe('nestjs', () => {
     ])
   })
 
+  test('short form: a second process takes only its share, and both leave at SIGTERM', async () => {
+    const first = start('nestjs/dist/main.short.js')
+    await storesOrders(first)
+    const second = start('nestjs/dist/main.short.js')
+    await storesOrders(second)
+    // The topics orders and orders.status have 12 and 2 partitions.
+    const moved = () => [first, second].some(each => linesOf(each, /joined: moved 7 of 14 partitions/).length > 0)
+    await until('the log line of the rebalance', moved, { explain })
+    await Promise.all([first, second].map(program => program.end('SIGTERM')))
+    expect((await sharedAdmin.describeGroups(['orders-server'])).groups[0]!.members).toEqual([])
+  })
+
   test('microservice: exits with status 1 after a crash without a restart', () =>
     expectFailureAtCrash(env => start('nestjs/dist/main.js', env)))
 
-  test.each(['main.js', 'main.hybrid.js'])(`%s: ${stopsAtAnyMoment}`, main =>
-    expectStopAtAnyMoment(env => start(`nestjs/dist/${main}`, env), { end: 'SIGTERM', hasPool: true }),
+  test.each(['main.js', 'main.hybrid.js'])(`%s: ${stopsDuringStart}`, main =>
+    expectStopDuringStart(env => start(`nestjs/dist/${main}`, env)),
   )
 
   test.each([

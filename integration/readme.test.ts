@@ -8,7 +8,7 @@ import { codeBlocks } from '../test/support/pages'
 import { type Program, startExampleTraffic, startProgram } from '../test/support/program'
 import { root } from '../test/support/root'
 import { sharedAdmin, sharedKafka } from '../test/support/shared-kafka'
-import { expectFailureAtCrash, expectStopAtAnyMoment, stopsAtAnyMoment } from '../test/support/shutdown'
+import { expectFailureAtCrash, expectStopDuringStart, stopsDuringStart } from '../test/support/shutdown'
 import { until } from '../test/support/wait'
 import { temporaryDirectory } from '../test/support/watchdog'
 
@@ -87,4 +87,4 @@ test('the example exits with status 1 after a crash without a restart', async ()
   await expectFailureAtCrash(env => start('readme-crash', env))
 })
 
-test(stopsAtAnyMoment, () => expectStopAtAnyMoment(env => start('readme', env)))
+test(stopsDuringStart, () => expectStopDuringStart(env => start('readme', env)))

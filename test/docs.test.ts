@@ -243,6 +243,14 @@ test('every source file that docs/maintainers/architecture.md names exists', () 
   expect(named.filter(name => !files.some(file => file.endsWith(`/${name}`)))).toEqual([])
 })
 
+test("examples/minimal.js is the README's example, with require() and BROKERS", () => {
+  const { code } = codeBlocks.find(({ page, language }) => page === 'README.md' && language === 'ts')!
+  const expected = code
+    .replace(/^import (.+) from (.+)/gm, 'const $1 = require($2)')
+    .replace("['localhost:9092']", "(process.env.BROKERS ?? '127.0.0.1:9092').split(',')")
+  expect(read('examples/minimal.js').replace(/^\/\/.*\n/, '')).toBe(expected)
+})
+
 const withoutTimes = (text: string) => text.replace(/\d+\.\d s/g, '…')
 
 test('the README shows the line that a rebalance logs', () => {

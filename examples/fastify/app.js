@@ -12,16 +12,9 @@ const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 // After some errors, such as a SyntaxError, kafkajs does not restart the consumer. Probe assignor.status().healthy.
 const consumer = kafka.consumer({ groupId: 'with-fastify', partitionAssigners: [assignor] })
 
-// Until run() is called, the shutdown skips disconnect(), which would wait for a connect() that hangs.
-let isStarting = false
-let isStopping = false
-
 async function consume() {
-  isStarting = true
   await consumer.connect()
-  await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })
-  if (isStopping) return consumer.disconnect() // do not join during a shutdown
-  isStarting = false
+  await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'], fromBeginning: true })
   await consumer.run({
     async eachMessage({ message }) {
       await pool.query()
@@ -36,16 +29,9 @@ module.exports = async (app, _options) => {
     return { order: Number(request.params.order), status: 'accepted' }
   })
 
-  // Fastify runs the onClose hooks in reverse order, so this hook comes last.
-  app.addHook('onClose', async () => {
-    // An exit would cut off the log lines that are not written yet.
-    for (const log of [process.stdout, process.stderr])
-      if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
-  })
   app.addHook('preClose', async () => {
-    isStopping = true
     await assignor.handOver()
-    if (!isStarting) await consumer.disconnect()
+    await consumer.disconnect()
   })
   app.addHook('onClose', () => pool.end())
 

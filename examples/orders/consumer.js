@@ -38,18 +38,10 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-let isStarting = false
-
-/** `companion` is the second consumer of side-by-side.js. */
-async function main(companion) {
-  isStarting = true
-  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => stop(companion))
+async function main() {
   if (METRICS_PORT) metricsServer.listen(Number(METRICS_PORT))
   await consumer.connect()
   await consumer.subscribe({ topics: [topic], fromBeginning: true })
-  await companion?.connect()
-  isStarting = false
-  companion?.run()
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => {
       logger.debug({ event: 'handled', topic, partition, offset: Number(message.offset) }, 'handled')
@@ -57,14 +49,16 @@ async function main(companion) {
   })
 }
 
-async function stop(companion) {
-  if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
-  const companionStopped = companion?.stop()
-  await assignor.handOver({ timeoutMs })
-  await consumer.disconnect()
-  await companionStopped
-  process.exit() // The logger is synchronous, so no line is cut off.
-}
+/** Consumers of side-by-side.js, which have to stop before the process exits. */
+exports.companions = []
 
-if (require.main === module) main()
-module.exports = { main }
+async function stop() {
+  await Promise.all([
+    assignor.handOver({ timeoutMs }).then(() => consumer.disconnect()),
+    ...exports.companions.map(companion => companion.disconnect()),
+  ])
+  process.exit()
+}
+process.once('SIGTERM', stop).once('SIGINT', stop)
+
+main()

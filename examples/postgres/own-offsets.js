@@ -28,26 +28,18 @@ consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
-let isStarting = false
-
 async function main() {
-  isStarting = true
   await database.createTables()
   await consumer.connect()
   await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'], fromBeginning: true })
-  isStarting = false
   // autoCommit stays on, so that lag alerts work. It commits a record only after eachMessage has saved the record.
   await consumer.run({ eachMessage })
 }
 
 async function stop() {
-  if (isStarting) process.exit() // Otherwise main() would go on, and join the group during the shutdown.
   await assignor.handOver()
   await consumer.disconnect()
   await database.close()
-  // An exit would cut off the log lines that are not written yet.
-  for (const log of [process.stdout, process.stderr])
-    if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
   process.exit() // A connection to a database that hangs would keep the process alive.
 }
 process.once('SIGTERM', stop).once('SIGINT', stop)

@@ -15,16 +15,9 @@ const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
 // After some errors, such as a SyntaxError, kafkajs does not restart the consumer. Probe assignor.status().healthy.
 const consumer = kafka.consumer({ groupId: 'with-terminus', partitionAssigners: [assignor] })
 
-// Until run() is called, the shutdown skips disconnect(), which would wait for a connect() that hangs.
-let isStarting = false
-let isStopping = false
-
 async function consume() {
-  isStarting = true
   await consumer.connect()
-  await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'] })
-  if (isStopping) return consumer.disconnect() // do not join during a shutdown
-  isStarting = false
+  await consumer.subscribe({ topics: [process.env.TOPIC ?? 'orders'], fromBeginning: true })
   await consumer.run({
     async eachMessage({ message }) {
       await pool.query()
@@ -43,16 +36,10 @@ const server = createServer(app)
 createTerminus(server, {
   signals: ['SIGTERM', 'SIGINT'],
   async beforeShutdown() {
-    isStopping = true
     await assignor.handOver()
-    if (!isStarting) await consumer.disconnect()
+    await consumer.disconnect()
   },
   onSignal: () => pool.end(),
-  async onShutdown() {
-    // An exit would cut off the log lines that are not written yet.
-    for (const log of [process.stdout, process.stderr])
-      if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
-  },
 })
 
 // Listen first: if the server does not listen yet, terminus skips onSignal and exits with status 1.

@@ -11,7 +11,7 @@ import { freePort } from '../../test/support/kafka/ports'
 import { type Program, startExampleTraffic, startProgram } from '../../test/support/program'
 import { root } from '../../test/support/root'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
-import { expectStopAtAnyMoment, stopsAtAnyMoment } from '../../test/support/shutdown'
+import { expectStopDuringStart, stopsDuringStart } from '../../test/support/shutdown'
 import { until } from '../../test/support/wait'
 import { childEnv, removeOnExit, temporaryDirectory } from '../../test/support/watchdog'
 
@@ -145,4 +145,4 @@ test('a reload with slow starts moves each partition once, loses nothing, and ke
   expect(explain()).not.toContain('hand-over-timeout')
 })
 
-test(stopsAtAnyMoment, () => expectStopAtAnyMoment(env => startProgram('pm2/app.js', { ...settings, ...env })))
+test(stopsDuringStart, () => expectStopDuringStart(env => startProgram('pm2/app.js', { ...settings, ...env })))

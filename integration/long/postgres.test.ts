@@ -6,7 +6,7 @@ import { BLOCKED, hold, recipes, startWorking, testRecipe } from '../../test/sup
 import type { Program } from '../../test/support/program'
 import { startProxies } from '../../test/support/proxy'
 import { root } from '../../test/support/root'
-import { expectStopAtAnyMoment, linesOf, stopsAtAnyMoment } from '../../test/support/shutdown'
+import { expectStopDuringStart, linesOf, stopsDuringStart } from '../../test/support/shutdown'
 import { temporaryDirectory } from '../../test/support/watchdog'
 
 const writesOf = (member: Program) => linesOf(member, /^wrote/).map(line => Number(line.split(' ')[1]))
@@ -163,7 +163,7 @@ testRecipe(
 )
 
 for (const recipe of recipes) {
-  testRecipe(recipe, stopsAtAnyMoment, bed => expectStopAtAnyMoment(bed.start))
+  testRecipe(recipe, stopsDuringStart, bed => expectStopDuringStart(bed.start))
 
   testRecipe(recipe, 'a SIGTERM during the start does not wait for a database that hangs', async bed => {
     await hold(bed, `CREATE TABLE ${bed.table} ()`)

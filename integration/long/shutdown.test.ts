@@ -10,9 +10,9 @@ import {
   expectCleanExit,
   expectFailureAtCrash,
   expectHandOver,
-  expectStopAtAnyMoment,
+  expectStopDuringStart,
   linesOf,
-  stopsAtAnyMoment,
+  stopsDuringStart,
   storedBy,
 } from '../../test/support/shutdown'
 
@@ -92,13 +92,10 @@ test.each([
   'exit-on-stall.js',
   'orders/consumer.js',
   'orders/side-by-side.js',
-])(`%s: ${stopsAtAnyMoment}`, file => expectStopAtAnyMoment(starterOf(file)))
+  'several-consumers.js',
+  'tracing.js',
+  'signal-listeners.js',
+  'terminus/server.js',
+])(`%s: ${stopsDuringStart}`, file => expectStopDuringStart(starterOf(file)))
 
-test.each([
-  { name: 'tracing.js', end: 0 },
-  { name: 'signal-listeners.js', end: 'SIGTERM' },
-  { name: 'terminus/server.js', end: 'SIGTERM' },
-  { name: 'Fastify', end: 0, command: fastifyCommand() },
-])(`$name: ${stopsAtAnyMoment}`, ({ name, end, command }) =>
-  expectStopAtAnyMoment(starterOf(command ?? name), { end, hasPool: true }),
-)
+test(`Fastify: ${stopsDuringStart}`, () => expectStopDuringStart(starterOf(fastifyCommand())))

@@ -5,7 +5,6 @@
 import { randomUUID } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { Socket } from 'node:net'
-import type { Consumer } from 'kafkajs'
 
 // An example with packages of its own has another copy of kafkajs.
 const load = createRequire(process.argv[1]!)
@@ -39,41 +38,21 @@ function holdResponses(api: keyof typeof apiKeys, { text = /(?:)/, forever = fal
 }
 
 const moments = {
-  // As with a slow function for `brokers`: disconnect() finds nothing to close, and connect() succeeds afterwards.
-  'before connect() has a socket'(consumer: Consumer) {
-    const { connect } = consumer
-    const lookup = setInterval(() => {}, 1000)
-    consumer.connect = () =>
-      signal()
-        .then(connect)
-        .finally(() => clearInterval(lookup))
-  },
   'during a slow connect()': () => holdResponses('ApiVersions'),
-  'during a connect() that gets no response'() {
-    // The shutdown must not wait for the request's timeout, which is as long as a grace period.
-    load('kafkajs/src/network/requestQueue/socketRequest').prototype.timeoutRequest = () => {}
-    holdResponses('ApiVersions', { forever: true })
-  },
   'during subscribe()': () => holdResponses('Metadata'),
   // Only a JoinGroup with a member id, which is the client id and a UUID, makes the consumer a member.
   'during the first join': () => holdResponses('JoinGroup', { text: /-\w{8}-\w{4}-.*sticky/s, forever: true }),
-  'after the join, with a full pipe'(consumer: Consumer) {
-    consumer.on(consumer.events.GROUP_JOIN, () => {
-      console.log('.'.repeat(1_000_000))
-      void signal()
-    })
-  },
 }
 export type Moment = keyof typeof moments
+moments[process.env.MOMENT as Moment]()
 
 const { Kafka }: typeof import('kafkajs') = load('kafkajs')
 const create = Kafka.prototype.consumer
 Kafka.prototype.consumer = function (config) {
   const groupId = randomUUID()
-  console.error(`Own group: ${groupId}`)
+  if (config.partitionAssigners) console.error(`Own group: ${groupId}`)
   const consumer = create.call(this, { ...config, groupId })
   const { subscribe } = consumer
   consumer.subscribe = () => subscribe({ topics: [process.env.OWN_TOPIC!] })
-  if (config.partitionAssigners) moments[process.env.MOMENT as Moment](consumer)
   return consumer
 }

@@ -5,7 +5,7 @@ import type { Moment } from './early-signal'
 import type { Program } from './program'
 import { sharedAdmin } from './shared-kafka'
 import { createTopics } from './topics'
-import { sleep, Unrecoverable, until } from './wait'
+import { Unrecoverable, until } from './wait'
 
 export const linesOf = ({ output }: Program, pattern: RegExp) => output.filter(line => pattern.test(line))
 
@@ -25,6 +25,12 @@ function untilOutput(program: Program, what: string, condition: () => boolean) {
 const prints = (program: Program, pattern: RegExp) =>
   untilOutput(program, `a line that matches ${pattern}`, () => linesOf(program, pattern).length > 0)
 
+/** Waits until `program` has exited and its output is read. Returns its exit status. */
+async function exits(program: Program) {
+  await until('that the process exits', () => program.child.stdout!.readableEnded, { explain: explain(program) })
+  return program.exited
+}
+
 /** Waits until `program` has stored `count` more orders. */
 export async function storesOrders(program: Program, count = 1): Promise<void> {
   const wanted = storedBy(program) + count
@@ -33,8 +39,7 @@ export async function storesOrders(program: Program, count = 1): Promise<void> {
 
 /** Waits until `program` has exited. It must have closed its pool, and must not have called a handler after that. */
 export async function expectCleanExit(program: Program): Promise<void> {
-  await until('that the process exits', () => program.child.stdout!.readableEnded, { explain: explain(program) })
-  await program.exited
+  await exits(program)
   expect(linesOf(program, /Cannot use the pool/)).toEqual([])
   expect(linesOf(program, /The pool has closed/)).toHaveLength(1)
 }
@@ -42,65 +47,30 @@ export async function expectCleanExit(program: Program): Promise<void> {
 /** Lets `start` run an example with a handler that crashes the consumer for good. The process must exit with 1. */
 export async function expectFailureAtCrash(start: (env: Record<string, string>) => Program): Promise<void> {
   const program = start({ NODE_OPTIONS: `--require "${compile('test/support/failing-handler.ts')}"`, PORT: '0' })
-  await until('that the process exits', () => program.child.stdout!.readableEnded, { explain: explain(program) })
-  expect(await program.exited).toBe(1)
+  expect(await exits(program)).toBe(1)
   expect(linesOf(program, /Crash: .*JSON/)).not.toEqual([])
 }
 
-/** For each moment of early-signal.ts, whether the consumer has finished its join, and so logs `left-group`. */
-const hasJoinedAt: Record<Moment, boolean> = {
-  'before connect() has a socket': false,
-  'during a slow connect()': false,
-  'during a connect() that gets no response': false,
-  'during subscribe()': false,
-  'during the first join': false,
-  'after the join, with a full pipe': true,
-}
+const moments: Moment[] = ['during a slow connect()', 'during subscribe()', 'during the first join']
 
-export const stopsAtAnyMoment = 'a SIGTERM during the start ends the process, leaves no member, and cuts no log off'
+export const stopsDuringStart = 'a SIGTERM during the start ends the process, and leaves no member'
 
-/**
- * Lets `start` run an example once for each moment of early-signal.ts. The process must end with the status or signal
- * `end`, as in any shutdown.
- */
-export async function expectStopAtAnyMoment(
-  start: (env: Record<string, string>) => Program,
-  { end = 0 as number | string, hasPool = false } = {},
-): Promise<void> {
+/** Lets `start` run an example once for each moment of early-signal.ts. Any exit status will do. */
+export async function expectStopDuringStart(start: (env: Record<string, string>) => Program): Promise<void> {
   const OWN_TOPIC = 'early-signal'
   await createTopics(sharedAdmin, { [OWN_TOPIC]: 1 })
   const NODE_OPTIONS = `--require "${compile('test/support/early-signal.ts')}"`
   const ports = { PORT: '0', METRICS_PORT: '0', FIRST_METRICS_PORT: '0' }
-  async function outcomeAt(MOMENT: string) {
+  async function outcomeAt(MOMENT: Moment) {
     const program = start({ NODE_OPTIONS, NODE_ENV: 'production', MOMENT, OWN_TOPIC, ...ports })
-    const { child } = program
-    // The reader of the log falls behind, for longer than a shutdown usually takes.
-    child.stdout!.pause()
     await prints(program, /Sending SIGTERM/)
-    await Promise.race([sleep(1000), program.exited])
-    child.stdout!.resume()
-    await until('that the process exits', () => child.stdout!.readableEnded).catch(() => child.kill('SIGKILL'))
-    await program.exited
-    const { groups } = await sharedAdmin.describeGroups(
-      linesOf(program, /^Own group/).map(line => line.split(': ')[1]!),
-    )
-    return {
-      moment: MOMENT,
-      end: child.signalCode ?? child.exitCode,
-      members: groups.flatMap(({ members }) => members).length,
-      logsLeave: linesOf(program, /left-group/).length > 0,
-      closesPool: linesOf(program, /The pool has closed/).length > 0,
-    }
+    await exits(program)
+    const groupIds = linesOf(program, /^Own group/).map(line => line.split(': ')[1]!)
+    expect(groupIds).not.toEqual([])
+    const { groups } = await sharedAdmin.describeGroups(groupIds)
+    return { moment: MOMENT, members: groups.flatMap(({ members }) => members).length }
   }
-  expect(await Promise.all(Object.keys(hasJoinedAt).map(outcomeAt))).toEqual(
-    Object.entries(hasJoinedAt).map(([moment, logsLeave]) => ({
-      moment,
-      end,
-      members: 0,
-      logsLeave,
-      closesPool: hasPool,
-    })),
-  )
+  expect(await Promise.all(moments.map(outcomeAt))).toEqual(moments.map(moment => ({ moment, members: 0 })))
 }
 
 /**

@@ -6,30 +6,6 @@ import { type Assignor, cooperativeStickyAssignor } from 'kafkajs-sticky-assigno
 
 const logger = new Logger('StickyAssignor')
 
-/** Unlike ServerKafka, does not join the group after close(). */
-class Server extends ServerKafka {
-  private isStarting = false
-  private isStopping = false
-
-  override start(callback: () => void) {
-    this.isStarting = true
-    return super.start(callback).finally(() => (this.isStarting = false))
-  }
-
-  override bindEvents(consumer: Parameters<ServerKafka['bindEvents']>[0]) {
-    const run: typeof consumer.run = config => {
-      this.isStarting = false
-      return this.isStopping ? this.close() : consumer.run(config)
-    }
-    return super.bindEvents({ ...consumer, run })
-  }
-
-  override async close() {
-    this.isStopping = true
-    if (!this.isStarting) await super.close()
-  }
-}
-
 /** Creates Nest's Kafka server, and the assignor of the server's consumer. */
 @Injectable()
 export class KafkaService {
@@ -49,7 +25,7 @@ export class KafkaService {
         error: (fields, msg) => logger.error({ msg, ...fields }),
       },
     })
-    this.server = new Server({
+    this.server = new ServerKafka({
       client: {
         // The log lines name each process by its client id, and Nest's default id is the same for all processes.
         clientId: `${hostname()}-${process.pid}`,

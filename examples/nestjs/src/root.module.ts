@@ -14,10 +14,4 @@ export class RootModule implements OnModuleDestroy {
     // Nest itself would stop the consumer only after all providers have closed.
     await this.kafka.server.close()
   }
-
-  async onApplicationShutdown() {
-    // Flushes the consumer's log lines.
-    for (const log of [process.stdout, process.stderr])
-      if (log.writableLength > 0) await new Promise(done => log.write('', 'utf8', done))
-  }
 }

@@ -133,11 +133,8 @@ async function launch(world: World, name: string, code: string): Promise<() => u
       },
     }),
   }
-  const log = { writableLength: 0 }
   const process = {
     env,
-    stdout: log,
-    stderr: log,
     exit() {},
     once(_signal: string, handler: () => unknown) {
       stop = handler
