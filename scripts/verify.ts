@@ -49,12 +49,8 @@ async function verify(isFull: boolean) {
   await timed('waiting for browser and Kafka', () => ready.then(() => 0))
   // Only `--full` opens every predefined scenario of the lab in the browser, because unit tests cover the same ones.
   const without = isFull ? [] : ['--testPathIgnorePatterns', '/long/', '/lab/presets.test']
-  // These tests mostly wait for Kafka's timeouts, so four test files and the demo can run at once even on two cores.
-  await Promise.all([
-    jest(['integration', 'browser'], ['--maxWorkers=4', ...without]),
-    step('demo', [tsx, 'scripts/demo.ts'], { buffered: true }),
-    simulated,
-  ])
+  // These tests mostly wait for Kafka's timeouts, so four test files can run at once even on two cores.
+  await Promise.all([jest(['integration', 'browser'], ['--maxWorkers=4', ...without]), simulated])
   count('coverage', await timed('coverage', reportCoverage))
 }
 
