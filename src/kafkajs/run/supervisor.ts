@@ -7,18 +7,15 @@ import { wrap } from '../steps'
 import { guardListeners } from './events'
 import type { Run } from './run'
 
-/** Stands for a start that `handOver()` has cancelled. The application never sees this error. */
+/** Leads kafkajs' `onCrash` to a disconnect without a restart. The application never sees this error. */
 const cancelled = new Error('The start is cancelled')
 
 interface Crash {
   readonly error: unknown
-  /** True once kafkajs has emitted CRASH. Before that, no `stop()` can prevent a restart. */
-  isDecided: boolean
-  /**
-   * Who has stopped the consumer last. kafkajs itself stops it once after a crash, and that stop is the last one that
-   * counts when kafkajs schedules a restart.
-   */
-  stoppedBy: 'kafkajs' | 'application' | null
+  /** What kafkajs has decided; null until the CRASH listeners have been called. */
+  willRestart: boolean | null
+  /** The stops and disconnects since the crash. kafkajs makes one of each, and the application the rest. */
+  calls: number
 }
 
 /**
@@ -30,7 +27,7 @@ interface Crash {
 export class RunSupervisor {
   /** The newest run, which may have ended; null before the first. */
   latest: Run | null = null
-  /** The crash of the newest run; null if that run has not crashed. */
+  /** The crash of the newest run; null if there is none, or if a stop has cancelled its restart. */
   private crash: Crash | null = null
   /** True if the consumer has disconnected since the newest run began. */
   private hasDisconnected = false
@@ -58,7 +55,7 @@ export class RunSupervisor {
   /** Whether the consumer is expected to run: a run is live, or has crashed and the application has not ended it. */
   get shouldRun(): boolean {
     const { crash } = this
-    const isEnded = this.hasHandedOver || (crash?.isDecided && crash.stoppedBy === 'application')
+    const isEnded = this.hasHandedOver || (crash?.willRestart === false && crash.calls > 2)
     return this.live !== null || (crash !== null && !isEnded)
   }
 
@@ -70,6 +67,7 @@ export class RunSupervisor {
     this.crashHandlers.add(runner.onCrash)
     if (this.live) return Promise.resolve(this.live.takeOverCalls(runner))
     const isCancelled = this.hasHandedOver && (isRestart || !this.latest)
+    // Even a cancelled `run()` clears the flag. Otherwise a DISCONNECT listener that calls `run()` would loop forever.
     this.hasHandedOver &&= isRestart
     if (isCancelled) return this.cancel(runner)
     const run = create()
@@ -83,7 +81,7 @@ export class RunSupervisor {
 
   /** Lets kafkajs log the newest run's crash, disconnect, emit CRASH and schedule the restart. */
   async crashed(runner: Runner, error: unknown): Promise<void> {
-    this.crash = { error, isDecided: false, stoppedBy: null }
+    this.crash = { error, willRestart: null, calls: 0 }
     await runner.onCrash(error).catch(thrown => {
       if (thrown !== cancelled) throw thrown
     })
@@ -101,6 +99,7 @@ export class RunSupervisor {
       return connect()
     },
     disconnect: disconnect => {
+      if (this.crash) this.crash.calls++
       this.hasDisconnected = true
       return disconnect()
     },
@@ -110,7 +109,7 @@ export class RunSupervisor {
   /**
    * Disconnects the consumer instead of starting it. This has to be kafkajs' own `disconnect()`, or kafkajs would take
    * the consumer for running, and ignore the next `run()`. Only `onCrash` leads to that method, so `watch()` hides the
-   * log line and the CRASH event that `onCrash` adds.
+   * log line and the CRASH event that `onCrash` adds. STOP and DISCONNECT are emitted as usual.
    */
   private cancel(runner: Runner): Promise<void> {
     this.watch(runner)
@@ -130,7 +129,7 @@ export class RunSupervisor {
     wrap(this.logger, 'info', [
       (info, message, fields) => {
         // After a crash kafkajs has no runner, and its `stop()` only logs this line.
-        if (this.crash && message === 'Stopped') this.crash.stoppedBy = this.crash.stoppedBy ? 'application' : 'kafkajs'
+        if (message === 'Stopped') this.stopped()
         info(message, fields)
       },
     ])
@@ -143,17 +142,23 @@ export class RunSupervisor {
     ])
   }
 
-  /** kafkajs schedules its restart as soon as this method has returned. Throwing prevents that. */
+  /** A stop cancels a restart only if kafkajs has scheduled the restart already. */
+  private stopped(): void {
+    if (this.crash?.willRestart) this.crash = null
+    else if (this.crash) this.crash.calls++
+  }
+
+  /** Emits CRASH. kafkajs schedules its restart as soon as this method has returned. */
   private emitCrash({ error, restart }: CrashEvent, emit: () => void): void {
     if (error === cancelled) return
     // While `restartOnFailure` was deciding, the application may have started a newer run.
     const crash = this.crash?.error === error ? this.crash : null
+    // The listeners may read `status()`, so it has to show the crash by then.
     if (crash) this.onCrash(error, restart)
     guardListeners(this.reporter, emit)
-    if (crash) crash.isDecided = true
-    if (!restart) return
-    if (crash) crash.stoppedBy = 'kafkajs'
-    if (!this.hasHandedOver) return
+    if (crash) crash.willRestart = restart
+    if (!restart || !this.hasHandedOver) return
+    // `start()` would cancel this restart too, but its timer would outlast a `disconnect()` that has already been made.
     this.warnOfCancel()
     throw cancelled
   }

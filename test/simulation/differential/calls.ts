@@ -93,8 +93,8 @@ class Caller {
   private isFailing = false
   /** While STOP is being emitted: the calls that its listeners have made. */
   private callsAtStop: Call[] | undefined
-  /** How many stops kafkajs had finished at the service's last `stop()` or `disconnect()`. */
-  private stopsBefore = -1
+  /** How many crashes kafkajs had logged when the wish last changed to `ended`. */
+  private crashesBefore = 0
 
   constructor(
     private readonly sim: Testbed,
@@ -113,8 +113,8 @@ class Caller {
     this.service.on('CRASH', () => (this.isFailing = false))
     for (const on of triggers)
       if (on !== 'start' && on !== 'restartOnFailure') this.service.on(on, () => this.trigger(on))
-    // kafkajs schedules its restart after the last CRASH listener. Only a stop that ends later cancels the restart.
-    this.service.on('CRASH', ({ restart }) => restart && !this.isStopPending && (this.wish = 'running'))
+    // kafkajs schedules its restart after the last CRASH listener.
+    this.service.on('CRASH', ({ restart }) => restart && this.hasStoppedInVain && (this.wish = 'running'))
     void this.act(['run'])
     this.trigger('start')
   }
@@ -153,16 +153,20 @@ class Caller {
     if (call === 'run') return this.run()
     // kafkajs merges a stop with the one that is emitting STOP, so a run that a listener has just begun goes on.
     if (this.callsAtStop?.includes('run')) return consumer[call]()
-    if (call !== 'connect') [this.wish, this.stopsBefore] = ['ended', this.stops]
+    if (call === 'connect') return consumer.connect()
+    if (this.wish === 'running') this.crashesBefore = this.logged(/^Crash: /).length
+    this.wish = 'ended'
     return consumer[call]()
   }
 
-  private get stops(): number {
-    return this.service.lines.filter(({ message }) => message === 'Stopped').length
+  /** At CRASH: whether the service's stops have all begun after that crash, and have ended by now. */
+  private get hasStoppedInVain(): boolean {
+    const isStopped = this.logged(/^(Starting|Stopped)$/).at(-1) === 'Stopped'
+    return isStopped && this.crashesBefore >= this.service.emitted('CRASH').length
   }
 
-  private get isStopPending(): boolean {
-    return this.stops === this.stopsBefore
+  private logged(pattern: RegExp): string[] {
+    return this.service.lines.map(({ message }) => message).filter(message => pattern.test(message))
   }
 
   private run(): Promise<void> {
