@@ -7,7 +7,7 @@ const assignor = cooperativeStickyAssignor()
 const kafka = new Kafka({ clientId: hostname(), brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
 const consumer = kafka.consumer({ groupId: 'orders', partitionAssigners: [assignor] })
 
-// If you already have a shutdown, put these steps at its start. Do not add a second listener.
+// If you already have a shutdown, begin it with these two awaits. Do not add a second listener.
 async function stop() {
   await assignor.handOver()
   await consumer.disconnect()

@@ -30,4 +30,4 @@ async function start({ topic, consumer }) {
 }
 
 // Start all consumers at once: handOver() cancels a start only if connect() has been called.
-Promise.all(readers.map(start))
+for (const reader of readers) start(reader)

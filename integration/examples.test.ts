@@ -172,7 +172,7 @@ describe('nestjs', () => {
   test('microservice: exits with status 1 after a crash without a restart', () =>
     expectFailureAtCrash(env => start('nestjs/dist/main.js', env)))
 
-  test.each(['main.js', 'main.hybrid.js'])(`%s: ${stopsDuringStart}`, main =>
+  test.each(['main.short.js', 'main.js', 'main.hybrid.js'])(`%s: ${stopsDuringStart}`, main =>
     expectStopDuringStart(env => start(`nestjs/dist/${main}`, env)),
   )
 

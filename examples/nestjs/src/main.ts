@@ -9,7 +9,7 @@ async function bootstrap() {
     inject: [KafkaService],
     useFactory: (kafka: KafkaService) => ({ strategy: kafka.server }),
   })
-  // After some crashes, kafkajs does not restart the consumer.
+  // After a crash, `healthy` is false if kafkajs does not restart the consumer, or the broker has denied access.
   const { assignor, server } = app.get(KafkaService)
   server.status.subscribe(status => {
     if (status === 'crashed' && !assignor.status().healthy) process.exit(1)
