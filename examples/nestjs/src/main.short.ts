@@ -7,6 +7,7 @@ import { cooperativeStickyAssignor } from 'kafkajs-sticky-assignor'
 import { OrdersController } from './orders.controller.js'
 import { Pool } from './pool.js'
 
+// This stand-in pool closes in onModuleDestroy, so the last handler calls throw, and their records are delivered again.
 @Module({ controllers: [OrdersController], providers: [Pool] })
 class AppModule {}
 
