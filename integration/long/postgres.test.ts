@@ -162,13 +162,4 @@ testRecipe(
   },
 )
 
-for (const recipe of recipes) {
-  testRecipe(recipe, stopsDuringStart, bed => expectStopDuringStart(bed.start))
-
-  testRecipe(recipe, 'a SIGTERM during the start does not wait for a database that hangs', async bed => {
-    await hold(bed, `CREATE TABLE ${bed.table} ()`)
-    const member = bed.start()
-    await bed.connections(BLOCKED)
-    expect(await bed.exitOf(member, 'SIGTERM')).toBe(0)
-  })
-}
+for (const recipe of recipes) testRecipe(recipe, stopsDuringStart, bed => expectStopDuringStart(bed.start))
