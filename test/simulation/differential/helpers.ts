@@ -30,6 +30,13 @@ export const oneByOne =
     }
   }
 
+/** The service's `status()` at the end of each of the next seconds. */
+export async function statusEachSecond(service: Service, seconds: number) {
+  const statuses = []
+  for (const _ of range(seconds)) statuses.push(await sleep(1000).then(() => service.status!))
+  return statuses
+}
+
 /** Starts three members one after another while records arrive. */
 export async function joinsInTraffic(sim: { stream(ms: number): () => void }, start: () => Promise<unknown>) {
   const end = sim.stream(20)

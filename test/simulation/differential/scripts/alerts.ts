@@ -2,7 +2,7 @@
 // without a break, and the reason says why.
 import { rebalanceEvents } from '../../driver/events'
 import type { RunOptions, Service, ServiceOptions } from '../../driver/service'
-import { at, below, fail, forever, range, sleep, topic } from '../helpers'
+import { at, below, fail, forever, range, sleep, statusEachSecond, topic } from '../helpers'
 import { type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
@@ -14,9 +14,7 @@ type Start = (sim: Testbed) => Promise<Service>
 
 /** Starts a service, and returns its `stalledMs` at each second. Every stall must name its cause. */
 async function watch(sim: Testbed, start: Start, cause: RegExp): Promise<number[]> {
-  const service = await start(sim)
-  const statuses = []
-  for (const _ of range(watchS)) statuses.push(await sleep(1000).then(() => service.status!))
+  const statuses = await statusEachSecond(await start(sim), watchS)
   const unexplained = statuses.find(({ stalledMs, reason }) => stalledMs > 0 && !cause.test(reason))
   sim.check('unexplained', unexplained?.reason ?? 'none', 'none')
   return statuses.map(({ stalledMs }) => stalledMs)
