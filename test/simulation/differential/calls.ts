@@ -95,6 +95,10 @@ class Caller {
   private callsAtStop: Call[] | undefined
   /** How many crashes kafkajs had logged when the wish last changed to `ended`. */
   private crashesBefore = 0
+  /** How many starts kafkajs had logged at the last STOP. */
+  private startsAtStop = 0
+  /** When the coordinator last went down after it had been available. */
+  private outageBeganAt = 0
 
   constructor(
     private readonly sim: Testbed,
@@ -111,6 +115,7 @@ class Caller {
 
   start(): void {
     this.service.on('CRASH', () => (this.isFailing = false))
+    this.service.on('STOP', () => (this.startsAtStop = this.logged(/^Starting$/).length))
     for (const on of triggers)
       if (on !== 'start' && on !== 'restartOnFailure') this.service.on(on, () => this.trigger(on))
     // kafkajs schedules its restart after the last CRASH listener.
@@ -142,8 +147,18 @@ class Caller {
         this.pending.push(action)
         await outcome(this.call(action))
         this.pending.splice(this.pending.indexOf(action), 1)
-      } else if (this.sim.cluster.broker(1).up) await this.sim.outage(3000)
+      } else if (this.sim.cluster.broker(1).up) await this.outage()
     }
+  }
+
+  /** A new coordinator has to load the group, so two outages can add up to more than the member's session. */
+  private async outage(): Promise<void> {
+    const { sim, service } = this
+    if (!sim.group.loading) this.outageBeganAt = sim.now
+    await sim.outage(3000)
+    // The session counts from the last heartbeat before the outage.
+    if (sim.cluster.movedAt! - this.outageBeganAt > quick.sessionTimeout - quick.heartbeatInterval)
+      sim.recorder.add({ type: 'expelled', member: service.name, excuse: 'session ends in an outage' })
   }
 
   private call(call: Call): Promise<void> {
@@ -161,7 +176,8 @@ class Caller {
 
   /** At CRASH: whether the service's stops have all begun after that crash, and have ended by now. */
   private get hasStoppedInVain(): boolean {
-    const isStopped = this.logged(/^(Starting|Stopped)$/).at(-1) === 'Stopped'
+    // A run that began after the last STOP is still stopping, and the end of that stop will cancel the restart.
+    const isStopped = this.logged(/^Starting$/).length === this.startsAtStop
     return isStopped && this.crashesBefore >= this.service.emitted('CRASH').length
   }
 
