@@ -69,7 +69,7 @@ export class PartitionState {
 
   /** The earliest time of the partition's next offset lookup, by `now()`; 0 if nothing has delayed it. */
   get lookupDueAt(): number {
-    return Math.max(this.backoff.retryAt, this.cursor.awaitsSeekUntil)
+    return Math.max(this.backoff.retryAt, this.cursor.rewindDueAt)
   }
 
   /** The first handled record that the service has yet to commit, if any. Transactional commits do not count. */

@@ -26,7 +26,7 @@ type FetchState =
   /** Needs the `LogBounds`, because the log may have changed (`bounds`), or after OFFSET_OUT_OF_RANGE (`range`). */
   | { readonly name: 'awaiting-validation'; readonly lookup: 'bounds' | 'range'; position: bigint }
   /** Needs the group's committed offset, to deliver the uncommitted records again (see `Rewinds`). */
-  | { readonly name: 'awaiting-rewind'; readonly lookup: 'rewind'; position: bigint; readonly awaitsSeekUntil: number }
+  | { readonly name: 'awaiting-rewind'; readonly lookup: 'rewind'; position: bigint; readonly dueAt: number }
 
 export type Lookup = NonNullable<FetchState['lookup']>
 
@@ -94,9 +94,9 @@ export class Cursor {
     return this.state.name === 'awaiting-validation'
   }
 
-  /** Until when, by `now()`, the lookup is delayed because the service is expected to call `seek()`; else 0. */
-  get awaitsSeekUntil(): number {
-    return this.state.name === 'awaiting-rewind' ? this.state.awaitsSeekUntil : 0
+  /** The earliest time of a rewind's lookup, by `now()`; 0 if that lookup is not delayed, or no rewind is under way. */
+  get rewindDueAt(): number {
+    return this.state.name === 'awaiting-rewind' ? this.state.dueAt : 0
   }
 
   /** Whether the position is known, and greater than `offset`. */
@@ -258,10 +258,11 @@ export class Cursor {
 
   /**
    * Starts a rewind, because a REBALANCING or GROUP_JOIN listener may have discarded the uncommitted records. The
-   * lookup of the committed offset is delayed until `awaitsSeekUntil`, in case the listener still seeks.
+   * lookup of the committed offset is delayed until `dueAt`, in case the listener still seeks, or the coordinator has
+   * yet to show a transaction's offset.
    */
-  rewindNeeded(awaitsSeekUntil: number): void {
-    this.enter({ name: 'awaiting-rewind', lookup: 'rewind', position: this.knownPosition, awaitsSeekUntil })
+  rewindNeeded(dueAt: number): void {
+    this.enter({ name: 'awaiting-rewind', lookup: 'rewind', position: this.knownPosition, dueAt })
   }
 
   /** Ends the rewind. The records from `offset` on are delivered again; if `offset` is null, the position stays. */

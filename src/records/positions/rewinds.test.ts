@@ -1,8 +1,9 @@
 import { expect, test } from '@jest/globals'
-import { pass } from '../../group/testing/fake-timers'
+import type { Phase } from '../../group/partitions'
+import { pass, timed } from '../../group/testing/fake-timers'
 import { now } from '../../timing'
 import { commit, durationOf, type FakeRun, fakeRun, type Options } from '../testing/fake-run'
-import { listenerMs, ownOffsetMs, pollMs, Rewinds } from './rewinds'
+import { listenerMs, markerMs, ownOffsetMs, pollMs, Rewinds } from './rewinds'
 
 /** A handler has returned from the first five records of `a`, which are not committed. */
 function start(options?: Options) {
@@ -58,6 +59,57 @@ test.each([
   a.committed.stored(BigInt(committed))
   const [startedAt, ms] = [now(), await durationOf(rewinds.around(async () => {}))]
   expect([a.lookupDueAt, a.buffer.fetchOffset]).toEqual([waits ? startedAt + ms + ownOffsetMs : 0, 5n])
+})
+
+/** Makes the rewind of `a`, whose lookups the coordinator answers with `shown()`. Returns the ms that those take. */
+async function rewind({ rewinds, a }: ReturnType<typeof start>, shown: () => bigint | null) {
+  await timed(rewinds.around(async () => {}))
+  const began = now()
+  while (a.cursor.lookup === 'rewind') {
+    await pass(Math.max(0, a.lookupDueAt - now()))
+    rewinds.committedFound(a, shown())
+  }
+  return now() - began
+}
+
+test.each<[string, bigint | null, number, number, bigint]>([
+  ['at once', 0n, 0, 0, 3n],
+  ['late', 0n, 45, 45, 3n],
+  ['late, in place of none', null, 45, 45, 3n],
+  ['late, in place of a higher one', 9n, 45, 45, 3n],
+  ['never, as after an abort', 0n, Number.POSITIVE_INFINITY, markerMs, 0n],
+])("a rewind waits for a transaction's offset that the coordinator shows %s", async (_, old, showsMs, ms, position) => {
+  const fake = start()
+  fake.a.committed.sentInTransaction(3n)
+  let askedAt: number | undefined
+  expectSoonAfter(await rewind(fake, () => (now() - (askedAt ??= now()) >= showsMs ? 3n : old)), ms)
+  expect(fake.a.cursor.position).toBe(position)
+})
+
+test('only the first rewind waits for an aborted transaction', async () => {
+  const fake = start()
+  fake.a.committed.sentInTransaction(3n)
+  await rewind(fake, () => 0n)
+  fake.commits.resolve(fake.a, 5n)
+  expect([await rewind(fake, () => 0n), fake.a.cursor.position]).toEqual([0, 0n])
+})
+
+test.each<[string, Phase, bigint | null, bigint, bigint]>([
+  ['after onPartitionsAssigned', 'active', null, 9n, 5n],
+  ['in onPartitionsAssigned', 'waiting', null, 9n, 0n],
+  ['in onPartitionsAssigned, and another client has committed', 'waiting', null, 4n, 4n],
+  ['in onPartitionsAssigned, and has aborted a transaction', 'waiting', 3n, 9n, 0n],
+  ['in onPartitionsAssigned, and has sent that offset again', 'waiting', 9n, 9n, 5n],
+])("a rewind below the group's old offset, if the service has sought %s", async (_, phase, sent, shown, position) => {
+  const fake = start()
+  const { a, seeks } = fake
+  a.partition.phase = phase
+  seeks.request(a.name, 0n)
+  a.partition.phase = 'active'
+  a.committed.foundAtAssignment(9n)
+  if (sent !== null) a.committed.sentInTransaction(sent)
+  await rewind(fake, () => shown)
+  expect(a.cursor.position).toBe(position)
 })
 
 test('uncommittedOffsets() lists a partition that is to be rewound only during the REBALANCING event', async () => {

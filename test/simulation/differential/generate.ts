@@ -32,8 +32,11 @@ export function generate(seed: number) {
   const partitions = Object.entries(topics).flatMap(([topic, length]) =>
     Array.from({ length }, (_, id) => ({ topic, id, ...contents(random, kinds) })),
   )
+  // A rewind right after a transaction races with its markers. That takes a second member, a listener and a handler that
+  // is still busy, so a transactional service gets each of them more often.
+  const isTransactional = commits === 'transaction'
   const second = commits !== 'never' &&
-    random.chance(0.25) && { afterMs: random.int(1, 2000), replaces: random.chance(0.4) }
+    random.chance(isTransactional ? 0.75 : 0.25) && { afterMs: random.int(1, 2000), replaces: random.chance(0.4) }
   // What the handler can do at a chosen record. It never seeks if another consumer joins later (`second`): the
   // rebalance would undo an uncommitted seek, so the expected records would depend on timing.
   const actions = ['throw', 'pause', 'pause and throw', 'slow', ...(second ? [] : ['seek', 'seek'])]
@@ -41,7 +44,7 @@ export function generate(seed: number) {
     assigner: random.chance(0.25) ? random.pick(eager) : ('cooperative' as const),
     cluster: { brokers: random.pick([1, 1, 2, 3]), latency: random.pick([0.3, 1, 10]), partitions: topics.orders },
     ...{ topics, partitions, handler, commits, second },
-    handlerMs: random.pick([0, 1, 5, 30, 120]),
+    handlerMs: random.pick(isTransactional ? [0, 5, 120, 120, 300] : [0, 1, 5, 30, 120]),
     consumer: {
       fromBeginning: random.chance(0.6),
       readUncommitted: random.chance(0.15),
@@ -86,7 +89,7 @@ export function generate(seed: number) {
     /** Stock kafkajs has no partition callbacks, so only the package's run has these. */
     callbacks: someCallbacks(random, 1500),
     /** Each listener of a rebalance event blocks its process for that long. */
-    listeners: someListeners(random, 20),
+    listeners: someListeners(random, 20, isTransactional ? 0.6 : undefined),
     /** From the handler's `afterRecords`-th record on, it fails at every record for `ms`: its database is away. */
     outage: random.chance(0.15) && { afterRecords: random.int(0, 20), ms: random.int(20, 700) },
   }

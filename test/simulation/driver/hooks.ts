@@ -16,4 +16,5 @@ function some<Name extends string>(random: Random, names: readonly Name[], proba
 export const someCallbacks = (random: Random, longestMs: number): CallbackDurations =>
   some(random, ['assigned', 'revoked', 'lost'], 0.5, longestMs)
 
-export const someListeners = (random: Random, longestMs: number) => some(random, rebalanceEvents, 0.35, longestMs)
+export const someListeners = (random: Random, longestMs: number, probability = 0.35) =>
+  some(random, rebalanceEvents, probability, longestMs)

@@ -63,6 +63,9 @@ export class Simulation {
     this.clock = clock
     this.network = new Network(clock, createRandom(mix(seed, 4)), latency, this.transcript)
     this.group = new Coordinator({ clock, random: createRandom(mix(seed, 5)), log, initialDelay })
+    // Kafka answers EndTxn before it writes the markers. They take one trip to the group's coordinator, and two more to
+    // be replicated. That can be longer than a consumer needs for an OffsetFetch, but no partition moves so soon.
+    this.group.offsets.markerMs = 3 * latency[0]
     this.cluster = new Cluster(clock, createRandom(mix(seed, 6)), this.network, this.group, log, size)
     for (const broker of this.cluster.brokers) broker.accept = link => connect(this.cluster, broker, link)
     this.recorder = new Recorder(this.cluster)

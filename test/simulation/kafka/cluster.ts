@@ -49,7 +49,7 @@ export class Cluster {
   /** The Fetch requests long-polling at a broker: they wait until enough records arrive or their `maxWait` is over. */
   readonly delayedFetches = new Set<PendingFetch>()
   private version = 0
-  /** By transactional id: the offsets that an open transaction has sent. They take effect when it commits. */
+  /** By transactional id: the offsets that an open transaction has sent. They take effect after it commits. */
   readonly transactions = new Map<string, TopicOffsets[]>()
   /** Tests set an error code here so brokers reject that kind of request. `group` means all coordinator requests. */
   refusals = { fetch: 0, commit: 0, join: 0, heartbeat: 0, group: 0, authentication: 0 }

@@ -6,6 +6,8 @@ export type TopicOffsets = { topic: string; partitions: { partition: number; off
 export class Offsets {
   /** Until this virtual time OffsetFetch responses omit a random half of the requested partitions. Scenarios set it. */
   incompleteUntil = -1
+  /** How long after a transaction's commit its markers are written. Until then, OffsetFetch gets the older offsets. */
+  markerMs = 0
   /** Is told where a new reader would start now. Without `memberId`, no member has committed that offset. */
   onChange?: (record: RecordAt, memberId?: string) => void
   /** Is told each committed offset that a member has asked for. */
@@ -26,6 +28,11 @@ export class Offsets {
         this.commits.get(key)!.push({ topic, partition, offset, at: this.clock.now })
         this.onChange?.({ topic, partition, offset }, memberId)
       }
+  }
+
+  /** Stores the offsets of a committed transaction, once its markers are written. */
+  commitTransaction(topics: TopicOffsets[], memberId: string) {
+    this.clock.at(this.clock.now + this.markerMs, null, 34, () => this.commit(topics, memberId))
   }
 
   /** Undoes each partition's last commit if it is under `ms` old, as if the coordinator died before replicating it. */

@@ -175,7 +175,7 @@ export const handlers: { [Name in ApiName]: (request: Request<Name>, context: Co
   EndTxn({ id, commits }, { cluster: { transactions, group }, log, respond }) {
     const topics = transactions.get(id) ?? []
     log(`${commits ? 'commits' : 'aborts'} ${JSON.stringify(topics)}`)
-    if (commits) group.offsets.commit(topics, id)
+    if (commits) group.offsets.commitTransaction(topics, id)
     transactions.delete(id)
     respond({})
   },

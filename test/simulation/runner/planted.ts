@@ -1,6 +1,7 @@
-// Bugs that random scenarios have to find. `--planted` puts each into a copy of the build, and so tests the checks.
+// Bugs that random runs have to find. `--planted` puts each into a copy of the build, and so tests the checks.
 import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { rules } from '../../support/checker'
 import { root } from '../../support/root'
 
 /** Replaces the one match of a pattern in the built files. */
@@ -9,8 +10,8 @@ export interface Edit {
   replacement: string
 }
 
-/** Each bug has to cause a violation of that `kind`. */
-export const plantedBugs: Record<string, Edit & { kind: string }> = {
+/** Each bug has to cause a violation of that `kind`: in a scenario, or with `inServices` in a differential test. */
+export const plantedBugs: Record<string, Edit & { kind: string; inServices?: true }> = {
   'the session is ignored': {
     pattern: /get hasLease\(\) \{/,
     replacement: '$& return true;',
@@ -40,6 +41,12 @@ export const plantedBugs: Record<string, Edit & { kind: string }> = {
     pattern: /function isWithheld\(.*\) \{/,
     replacement: '$& return false;',
     kind: 'twoOwners',
+  },
+  'a rewind does not wait for the markers of a transaction': {
+    pattern: /awaitsTransaction\(shown\) \{/,
+    replacement: '$& return false;',
+    kind: rules.repeatedWithoutCause,
+    inServices: true,
   },
   'no request borrows a connection': {
     pattern: /lenderFor\(sender\) \{/,

@@ -129,7 +129,7 @@ export class Handlers {
     if (!entry || sim.memberOf(entry.id) !== this.member) return
     for (const { topic, partitions } of topics)
       for (const { partition, offset } of partitions) {
-        sim.group.offsets.commit([{ topic, partitions: [{ partition, offset: Number(offset) }] }], entry.id)
+        sim.group.offsets.commitTransaction([{ topic, partitions: [{ partition, offset: Number(offset) }] }], entry.id)
         if (sim.config.transactions !== 'elsewhere')
           sharedOffsets[topic] = { ...sharedOffsets[topic], [partition]: offset }
       }
