@@ -20,6 +20,7 @@ const variants = {
   readme: example,
   'readme-laptop': example,
   'readme-crash': example,
+  'readme-rethrow': example.replace('process.exit(1)', 'throw payload.error'),
   'readme-plans-only': example.replace('Assignor()', 'Assignor({ plansOnly: true })'),
 }
 
@@ -85,6 +86,11 @@ test("the example also runs with plansOnly in a Deployment's pod", async () => {
 test('the example exits with status 1 after a crash without a restart', async () => {
   await startTraffic('readme-crash')
   await expectFailureAtCrash(env => start('readme-crash', env))
+})
+
+test('a CRASH listener that throws, in place of the exit, ends the process too', async () => {
+  await startTraffic('readme-rethrow')
+  await expectFailureAtCrash(env => start('readme-rethrow', env))
 })
 
 test(stopsDuringStart, () => expectStopDuringStart(env => start('readme', env)))

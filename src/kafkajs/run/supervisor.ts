@@ -148,15 +148,22 @@ export class RunSupervisor {
     else if (this.crash) this.crash.calls++
   }
 
-  /** Emits CRASH. kafkajs schedules its restart as soon as this method has returned. */
+  /**
+   * Emits CRASH. kafkajs schedules its restart as soon as this method has returned, so a listener's error would prevent
+   * the restart, and is only logged. Without a restart the error gets out, as in kafkajs, where it ends the process.
+   */
   private emitCrash({ error, restart }: CrashEvent, emit: () => void): void {
     if (error === cancelled) return
     // While `restartOnFailure` was deciding, the application may have started a newer run.
     const crash = this.crash?.error === error ? this.crash : null
     // The listeners may read `status()`, so it has to show the crash by then.
     if (crash) this.onCrash(error, restart)
-    guardListeners(this.reporter, emit)
-    if (crash) crash.willRestart = restart
+    try {
+      if (restart) guardListeners(this.reporter, emit)
+      else emit()
+    } finally {
+      if (crash) crash.willRestart = restart
+    }
     if (!restart || !this.hasHandedOver) return
     // `start()` would cancel this restart too, but its timer would outlast a `disconnect()` that has already been made.
     this.warnOfCancel()
