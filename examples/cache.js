@@ -9,28 +9,38 @@ const { join } = require('node:path')
 const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
-// Stands for a database that all members share: a file for each partition, with a row for each order.
-const fileOf = partition => join(process.env.STORE ?? tmpdir(), `orders-${partition}.rows`)
+// Stands for a database that all members share: a file for each partition, with a row for each order. A real table
+// would have the primary key (partition, offset). Delete the files if you start again with a new topic.
+const fileOf = partition => join(process.env.STORE ?? tmpdir(), `orders-${partition}.jsonl`)
 const database = {
-  insert: (partition, customer) => appendFile(fileOf(partition), `${customer}\n`),
-  async rowsFrom(partition, first, signal) {
+  insert: (partition, row) => appendFile(fileOf(partition), `${JSON.stringify(row)}\n`),
+  async rowsFrom(partition, offset, signal) {
     const text = await readFile(fileOf(partition), { encoding: 'utf8', flag: 'a+', signal })
-    return text.split('\n').slice(first, -1)
+    const lines = text.split('\n').slice(0, -1)
+    return lines.map(line => JSON.parse(line)).filter(row => row.offset >= offset)
   },
 }
 
 /** The cached part of one partition. */
 class Orders {
-  rows = 0
+  count = 0
+  nextOffset = 0
   byCustomer = new Map()
 
-  add(customer) {
-    this.rows++
+  // Kafka delivers a record again after a crash, so its offset tells whether the order is new.
+  has(offset) {
+    return offset < this.nextOffset
+  }
+
+  add({ offset, customer }) {
+    if (this.has(offset)) return
+    this.nextOffset = offset + 1
+    this.count++
     this.byCustomer.set(customer, (this.byCustomer.get(customer) ?? 0) + 1)
   }
 
   async catchUp(partition, signal) {
-    for (const customer of await database.rowsFrom(partition, this.rows, signal)) this.add(customer)
+    for (const row of await database.rowsFrom(partition, this.nextOffset, signal)) this.add(row)
     return this
   }
 }
@@ -89,11 +99,13 @@ async function main() {
   await consumer.run({
     async eachMessage({ partition, message }) {
       const customer = String(message.key)
+      const offset = Number(message.offset)
       const orders = owned.get(partition)
-      await database.insert(partition, customer)
-      orders.add(customer)
+      if (orders.has(offset)) return console.log(`Offset ${offset} of partition ${partition} is already counted`)
+      await database.insert(partition, { offset, customer })
+      orders.add({ offset, customer })
       console.log(
-        `${customer} has ${orders.byCustomer.get(customer)} of the ${orders.rows} orders up to offset ${message.offset}`,
+        `${customer} has ${orders.byCustomer.get(customer)} of the ${orders.count} orders up to offset ${offset}`,
       )
     },
   })

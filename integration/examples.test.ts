@@ -119,6 +119,15 @@ test('pino.js: the lines of the assignor and of kafkajs are pino records', async
   expect(program.output.filter(line => parseRecord(line) === undefined)).toEqual([])
 })
 
+/** Waits until cache.js has counted an order of each of the 12 partitions. Each count must match its offset. */
+async function expectExactCounts({ output }: Program) {
+  const counts = () => [...output.join('\n').matchAll(/customer-(\d+) has \d+ of the (\d+) orders up to offset (\d+)/g)]
+  // The producer sends a customer's orders to the partition with the customer's number, modulo 12.
+  const partitions = () => new Set(counts().map(([, customer]) => Number(customer) % 12))
+  await until('that each partition has a new order', () => partitions().size === 12, { explain })
+  expect(counts().flatMap(([line, , count, offset]) => (Number(count) === Number(offset) + 1 ? [] : line))).toEqual([])
+}
+
 test('cache.js: a new pod is ready while it waits, and its cache has the orders that came after the warm-up', async () => {
   const STORE = temporaryDirectory('cache')
   const pod = async (HOSTNAME: string) => {
@@ -134,9 +143,18 @@ test('cache.js: a new pod is ready while it waits, and its cache has the orders 
   expect(await next.live()).toMatchObject({ partitions: 0, healthy: true, ready: true })
   expect(await old.end('SIGTERM')).toBe(0)
   await prints(next, /took over 12 partitions/)
-  const counts = () => [...next.output.join('\n').matchAll(/the (\d+) orders up to offset (\d+)/g)]
-  await until('that the new pod handles records', () => counts().length >= 24, { explain })
-  expect(counts().filter(([, rows, offset]) => Number(rows) !== Number(offset) + 1)).toEqual([])
+  await expectExactCounts(next)
+})
+
+test('cache.js: an order that is delivered again after kill -9 is counted once', async () => {
+  const NODE_OPTIONS = `--require "${compile('test/support/kill-in-handler.ts')}"`
+  const env = { NODE_OPTIONS, GROUP_ID: 'killed-cache', STORE: temporaryDirectory('killed-cache'), PORT: '0' }
+  const killed = start('cache.js', { ...env, KILL_AFTER: '5' })
+  await killed.exited
+  expect(killed.child.signalCode).toBe('SIGKILL')
+  const restarted = start('cache.js', env)
+  await expectExactCounts(restarted)
+  await prints(restarted, /is already counted/)
 })
 
 test('metrics.js: serves the metrics, and ends on SIGTERM', async () => {
@@ -186,7 +204,7 @@ describe('nestjs', () => {
     const PORT = String(await freePort())
     const first = startApp({ PORT })
     await storesOrders(first)
-    const client = start('nestjs/dist/client.js', { GROUP_ID })
+    const client = start('nestjs/dist/client.js', { GROUP_ID, TIMEOUT_MS: '600000' })
     await prints(client, /Request 10 answered/)
     for (const path of kind === 'hybrid' ? ['orders/1', 'ready', 'healthy'] : [])
       expect([path, (await fetch(`http://127.0.0.1:${PORT}/${path}`)).status]).toEqual([path, 200])
@@ -203,5 +221,10 @@ describe('nestjs', () => {
     }
     await until('a reply to every request', () => unanswered().length === 0, { explain: () => `${unanswered()}` })
     expect(requests('failed')).toEqual([])
+  })
+
+  test('client: a request fails at its timeout if no reply comes', async () => {
+    const client = start('nestjs/dist/client.js', { GROUP_ID: 'nestjs-timeout', TIMEOUT_MS: '100' })
+    await prints(client, /Request 0 failed: Timeout/)
   })
 })

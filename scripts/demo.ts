@@ -17,7 +17,7 @@ const steps: [title: string, change: (group: GroupDriver) => Promise<unknown>][]
   ['A, B and C start', group => group.add('A', 'B', 'C')],
   ['D is added', group => group.add('D')],
   ['B is killed', group => group.member('B').kill()],
-  ['Deploy: E, F and G replace A, C and D, one by one', deploy],
+  ['Deploy: E, F and G replace A, C and D, one by one; this package uses handOver()', deploy],
 ]
 
 /** As Kubernetes does with `maxUnavailable: 0`: a new consumer joins, and only then an old one gets SIGTERM. */

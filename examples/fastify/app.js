@@ -9,8 +9,11 @@ const { pool } = require('../pool')
 const assignor = cooperativeStickyAssignor({ version: process.env.DEPLOY_ID })
 const brokers = (process.env.BROKERS ?? '127.0.0.1:9092').split(',')
 const kafka = new Kafka({ clientId: `${hostname()}-${process.pid}`, brokers })
-// After some errors, such as a SyntaxError, kafkajs does not restart the consumer. Probe assignor.status().healthy.
 const consumer = kafka.consumer({ groupId: 'with-fastify', partitionAssigners: [assignor] })
+
+consumer.on(consumer.events.CRASH, ({ payload }) => {
+  if (!payload.restart) process.exit(1) // kafkajs has given up
+})
 
 async function consume() {
   await consumer.connect()

@@ -80,9 +80,13 @@ test.concurrent('signal-listeners.js: a signal hands the partitions over, and an
   expect(linesOf(next, /Waiting for a successor/)).toEqual([])
 })
 
-test.each(['tracing.js', 'signal-listeners.js'])('%s: exits with status 1 after a crash without a restart', file =>
+const exitsAtCrash = 'exits with status 1 after a crash without a restart'
+
+test.each(['tracing.js', 'signal-listeners.js', 'terminus/server.js'])(`%s: ${exitsAtCrash}`, file =>
   expectFailureAtCrash(starterOf(file)),
 )
+
+test(`Fastify: ${exitsAtCrash}`, () => expectFailureAtCrash(starterOf(fastifyCommand())))
 
 test.each([
   'minimal.js',

@@ -1,5 +1,9 @@
 // Sends 20 requests a second to the application's @MessagePattern, and prints what becomes of each request.
 import { ClientKafka } from '@nestjs/microservices'
+import { timeout } from 'rxjs'
+
+// A reply can be lost when the server stops. Without a timeout, its request would wait forever.
+const timeoutMs = Number(process.env.TIMEOUT_MS ?? 30_000)
 
 async function main() {
   // No partitionAssigners here: a client that waits for replies needs Nest's own assigner.
@@ -14,7 +18,8 @@ async function main() {
   setInterval(() => {
     const order = sent++
     console.log(`Request ${order} sent`)
-    client.send('orders.status', { order }).subscribe({
+    const reply = client.send('orders.status', { order }).pipe(timeout(timeoutMs))
+    reply.subscribe({
       next: () => console.log(`Request ${order} answered`),
       error: error => console.log(`Request ${order} failed: ${error.message}`),
     })
