@@ -94,6 +94,16 @@ test('only the first rewind waits for an aborted transaction', async () => {
   expect([await rewind(fake, () => 0n), fake.a.cursor.position]).toEqual([0, 0n])
 })
 
+test('a rewind does not wait for a transaction that a manual commit has followed', async () => {
+  const sent = [2n]
+  const fake = start({ takeTransactionOffset: () => sent.pop() })
+  void commit(fake, 3)
+  await pass()
+  respond(fake)
+  await pass()
+  expect([await rewind(fake, () => 3n), fake.a.cursor.position]).toEqual([0, 3n])
+})
+
 test.each<[string, Phase, bigint | null, bigint, bigint]>([
   ['after onPartitionsAssigned', 'active', null, 9n, 5n],
   ['in onPartitionsAssigned', 'waiting', null, 9n, 0n],

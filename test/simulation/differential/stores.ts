@@ -1,5 +1,5 @@
 // What the scripts need whose services store their records, and are judged by what their database holds in the end.
-import type { EachMessagePayload } from 'kafkajs'
+import type { EachBatchPayload, EachMessagePayload } from 'kafkajs'
 import { rebalanceEvents } from '../driver/events'
 import type { Service, ServiceOptions } from '../driver/service'
 import { at, sleep, topic } from './helpers'
@@ -10,6 +10,8 @@ export const rowOf = ({ partition, message }: EachMessagePayload): Row => ({
   partition,
   offset: Number(message.offset),
 })
+export const rowsOf = ({ batch: { partition, messages } }: EachBatchPayload) =>
+  messages.map(({ offset }) => ({ partition, offset: Number(offset) }))
 /** The offsets to commit when these rows are stored. */
 export const offsetsAfter = (...rows: Row[]) => [
   ...new Map(rows.map(({ partition, offset }) => [partition, at(offset + 1, partition)])).values(),

@@ -1,20 +1,25 @@
 // What docs/guarantees.md and docs/differences.md say of services that stock kafkajs rescues by accident, and of the
 // checklist. Each mistake is followed by its remedies.
-import type { EachBatchPayload } from 'kafkajs'
 import type { AssignorOptions, PartitionsEvent } from '../../../../src'
 import type { EachBatch, EachMessage, Service } from '../../driver/service'
 import { after, at, below, type Expected, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
-import { Database, judgedByDatabase, logsJoins, offsetsAfter, type Row, rowOf, withoutListeners } from '../stores'
+import {
+  Database,
+  judgedByDatabase,
+  logsJoins,
+  offsetsAfter,
+  type Row,
+  rowOf,
+  rowsOf,
+  withoutListeners,
+} from '../stores'
 import type { Setup, Testbed } from '../testbed'
 
 const onlyOurs = (ours: number, stock: number) => stock === 0 && ours > 0
 const aboveStock = (ours: number, stock: number) => ours > stock
 /** Stock kafkajs may have any figure. */
 const none = below(1)
-
-const rowsOf = ({ batch: { partition, messages } }: EachBatchPayload) =>
-  messages.map(({ offset }) => ({ partition, offset: Number(offset) }))
 
 function prepare(testbed: Parameters<Script>[0], setup: Setup) {
   const sim = testbed({ breaks: judgedByDatabase, ...setup })

@@ -1,5 +1,5 @@
 // Tests of how far a rewind goes: the redelivery after REBALANCING and GROUP_JOIN, beside seeks and transactions.
-import type { Assigner, EachMessage, RunOptions, Service } from '../../driver/service'
+import type { Assigner, EachBatch, EachMessage, RunOptions, Service } from '../../driver/service'
 import { at, atMost, below, quick, range, sleep, sum, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import {
@@ -9,6 +9,7 @@ import {
   offsetsAfter,
   type Row,
   rowOf,
+  rowsOf,
   type Seeking,
   seekingService,
   withoutListeners,
@@ -157,6 +158,27 @@ const restoresWithoutCommits: Script = async testbed => {
   sim.check('lost', database.lost, 0)
   sim.check('repeated', database.repeated, (ours, stock) => stock === 0 && ours >= 200)
 }
+
+/** Each partition is restored in one batch, which ends at the group's old offset. The handler commits what is listed. */
+const restoresInOneBatch =
+  (style: 'manual commits' | 'transactions'): Script =>
+  async testbed => {
+    const { sim, database } = prepare(testbed, { records: 200 }, 200)
+    const start = () => {
+      const service = logsJoins(seekingService(sim, database.nextOffset, quick))
+      const eachBatch: EachBatch = async payload => {
+        database.write(...rowsOf(payload))
+        payload.resolveOffset(payload.batch.lastOffset())
+        const offsets = payload.uncommittedOffsets()
+        await (style === 'transactions' ? service.transact(offsets) : payload.commitOffsetsIfNecessary(offsets))
+      }
+      return service.start({ autoCommit: false, eachBatch })
+    }
+    await start()
+    await sleep(15_000)
+    await visits(3, start)
+    expectNoWorse(sim, database)
+  }
 
 // ---- A listener discards records
 
@@ -312,6 +334,10 @@ const scripts: Scripts = {
     'no commits',
     { assignor: { serviceKeepsUncommittedRecords: true } },
   ),
+  'rewind: a restore in the callback happens once, if uncommittedOffsets() are committed':
+    restoresInOneBatch('manual commits'),
+  'rewind: a restore in the callback happens once, if uncommittedOffsets() go into a transaction':
+    restoresInOneBatch('transactions'),
   'rewind: a restore in the callback is repeated, with no commits and a listener': restoresWithoutCommits,
 
   'rewind: an eager sink that has sought back loses nothing': discards({ assigner: 'sticky' }),
