@@ -1,7 +1,7 @@
 'use strict'
 // A service that caches each customer's number of orders. In a deploy, the new process fills its cache while the old
-// one still consumes. It serves the probes of deployment.yaml. Run it with: BROKERS=host:port PORT=8080 node
-// examples/cache.js
+// one still consumes. It serves the probes of deployment.yaml.
+// Run it with: BROKERS=host:port PORT=8080 node examples/cache.js
 const { appendFile, readFile } = require('node:fs/promises')
 const { createServer } = require('node:http')
 const { hostname, tmpdir } = require('node:os')
