@@ -14,7 +14,7 @@ export const excuses = {
     'a running call cannot be stopped, and a member that is fenced or forgotten cannot know that at once',
   'stock leader': 'in a rollback, a stock member that becomes the leader gives away partitions that others still hold',
   'repeat after a removal': 'a member that was killed or removed could not commit its last records',
-  'session ends in an outage': 'a member that stops gives its last commit up if the coordinator is away for a session',
+  'stop in an outage': 'a member that stops while its coordinator is away may give its last commit up',
   'service without commits': 'the service commits on a timer, or never',
   rewind: 'after a crash or a rebalance, a member may go back to the committed offset',
   jump: 'a seek, or a reset of the committed offset, passes over records or repeats them',

@@ -71,7 +71,7 @@ export async function play(sim: Testbed, plan: Plan, none: Expected = 0) {
   await sleep(20_000)
 
   const ends = range(2).map(id => Math.max(-1, ...sim.handled.filter(r => r.partition === id).map(r => r.offset + 1)))
-  const { wish } = caller
+  const wish = caller.finalWish
   sim.check('unread', wish === 'running' ? sim.unhandled : 0, none)
   sim.check('uncommitted', wish === 'running' ? ends.filter((end, id) => end > sim.committed[id]!).length : 0, none)
   sim.check('unwanted', wish === 'ended' ? sim.handled.length - handledBefore + sim.members : 0, none)
@@ -88,7 +88,7 @@ class Caller {
   readonly service: Service
   readonly pending: Call[] = []
   /** What the service has last asked for, or `running` if kafkajs has scheduled a restart since. */
-  wish: 'running' | 'ended' = 'ended'
+  private wish: 'running' | 'ended' = 'ended'
   private steps: Plan['steps']
   private isFailing = false
   /** While STOP is being emitted: the calls that its listeners have made. */
@@ -97,8 +97,9 @@ class Caller {
   private crashesBefore = 0
   /** How many starts kafkajs had logged at the last STOP. */
   private startsAtStop = 0
-  /** When the coordinator last went down after it had been available. */
-  private outageBeganAt = 0
+  /** True if kafkajs has scheduled two restarts at once. It keeps only the later timer, so no stop cancels the first. */
+  private hasOrphanedRestart = false
+  private outageBeganAt = Number.NEGATIVE_INFINITY
 
   constructor(
     private readonly sim: Testbed,
@@ -115,11 +116,10 @@ class Caller {
 
   start(): void {
     this.service.on('CRASH', () => (this.isFailing = false))
-    this.service.on('STOP', () => (this.startsAtStop = this.logged(/^Starting$/).length))
+    this.service.on('STOP', () => this.stopped())
     for (const on of triggers)
       if (on !== 'start' && on !== 'restartOnFailure') this.service.on(on, () => this.trigger(on))
-    // kafkajs schedules its restart after the last CRASH listener.
-    this.service.on('CRASH', ({ restart }) => restart && this.hasStoppedInVain && (this.wish = 'running'))
+    this.service.on('CRASH', ({ restart }) => restart && this.restarting())
     void this.act(['run'])
     this.trigger('start')
   }
@@ -147,18 +147,34 @@ class Caller {
         this.pending.push(action)
         await outcome(this.call(action))
         this.pending.splice(this.pending.indexOf(action), 1)
-      } else if (this.sim.cluster.broker(1).up) await this.outage()
+      } else if (this.sim.cluster.broker(1).up) {
+        this.outageBeganAt = this.sim.now
+        await this.sim.outage(3000)
+      }
     }
   }
 
-  /** A new coordinator has to load the group, so two outages can add up to more than the member's session. */
-  private async outage(): Promise<void> {
-    const { sim, service } = this
-    if (!sim.group.loading) this.outageBeganAt = sim.now
-    await sim.outage(3000)
-    // The session counts from the last heartbeat before the outage.
-    if (sim.cluster.movedAt! - this.outageBeganAt > quick.sessionTimeout - quick.heartbeatInterval)
-      sim.recorder.add({ type: 'expelled', member: service.name, excuse: 'session ends in an outage' })
+  /** docs/guarantees.md admits that a stop in an outage gives its last commit up. That holds until a commit succeeds. */
+  private stopped(): void {
+    const { recorder } = this.sim
+    this.startsAtStop = this.logged(/^Starting$/).length
+    const committedAt = recorder.log.findLast(({ type }) => type === 'commit')?.at ?? 0
+    if (committedAt < this.outageBeganAt)
+      recorder.add({ type: 'expelled', member: this.service.name, excuse: 'stop in an outage' })
+  }
+
+  /** Called after the last CRASH listener of a crash with a restart. kafkajs schedules that restart next. */
+  private restarting(): void {
+    this.hasOrphanedRestart ||= this.logged(/^(Restarting|Starting$|Stopped$)/)
+      .at(-1)!
+      .startsWith('Restarting')
+    if (this.hasStoppedInVain) this.wish = 'running'
+  }
+
+  /** What the service may expect once all its calls and kafkajs' restarts are over. */
+  get finalWish(): 'running' | 'ended' {
+    const hasStarted = this.logged(/^(Starting|Stopped)$/).at(-1) === 'Starting'
+    return this.hasOrphanedRestart && hasStarted ? 'running' : this.wish
   }
 
   private call(call: Call): Promise<void> {

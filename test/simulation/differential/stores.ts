@@ -46,14 +46,19 @@ export class Database {
 }
 
 const counted = 'the checker sees handler calls, and the script counts what is stored'
-/** The `breaks` of a script that counts lost and repeated records in its `Database`. */
-export const judgedByDatabase: NonNullable<Setup['breaks']> = {
+const judgedByDatabase: NonNullable<Setup['breaks']> = {
   lost: counted,
   skipped: counted,
   foreignCommit: counted,
   repeatedWithoutCause: counted,
   repeatedAfterCommit: counted,
   commitWentBack: counted,
+}
+
+/** Creates the testbed of a script that counts lost and repeated records in a `Database`, in place of the checker. */
+export function withDatabase(testbed: (setup: Setup) => Testbed, setup: Setup) {
+  const sim = testbed({ breaks: judgedByDatabase, ...setup })
+  return { sim, database: new Database(sim) }
 }
 
 export const withoutListeners = (sim: Testbed, options?: ServiceOptions) => sim.service(options, rebalanceEvents)

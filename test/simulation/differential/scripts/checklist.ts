@@ -4,27 +4,13 @@ import type { AssignorOptions, PartitionsEvent } from '../../../../src'
 import type { EachBatch, EachMessage, Service } from '../../driver/service'
 import { after, at, below, type Expected, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
-import {
-  Database,
-  judgedByDatabase,
-  logsJoins,
-  offsetsAfter,
-  type Row,
-  rowOf,
-  rowsOf,
-  withoutListeners,
-} from '../stores'
-import type { Setup, Testbed } from '../testbed'
+import { logsJoins, offsetsAfter, type Row, rowOf, rowsOf, withDatabase, withoutListeners } from '../stores'
+import type { Testbed } from '../testbed'
 
 const onlyOurs = (ours: number, stock: number) => stock === 0 && ours > 0
 const aboveStock = (ours: number, stock: number) => ours > stock
 /** Stock kafkajs may have any figure. */
 const none = below(1)
-
-function prepare(testbed: Parameters<Script>[0], setup: Setup) {
-  const sim = testbed({ breaks: judgedByDatabase, ...setup })
-  return { sim, database: new Database(sim) }
-}
 
 /** Sends one more record to each partition, whose commit covers all that were passed over. */
 async function settle(sim: Testbed) {
@@ -46,7 +32,7 @@ const seeksBack: Reaction = (_, { consumer }, { partition, offset }) =>
 const commitsOnSuccess =
   (react: Reaction, lost: Expected): Script =>
   async testbed => {
-    const { sim, database } = prepare(testbed, { partitions: 6 })
+    const { sim, database } = withDatabase(testbed, { partitions: 6 })
     const start = () => {
       const service = withoutListeners(sim)
       const eachMessage: EachMessage = async payload => {
@@ -72,7 +58,7 @@ const commitsOnSuccess =
 const pausesAtAnError =
   (react: Reaction, lost: Expected): Script =>
   async testbed => {
-    const { sim, database } = prepare(testbed, { partitions: 6 })
+    const { sim, database } = withDatabase(testbed, { partitions: 6 })
     const service = withoutListeners(sim)
     const eachBatch: EachBatch = async payload => {
       try {
@@ -91,7 +77,7 @@ const pausesAtAnError =
 
 /** The handler throws twice, and gives a record up at its third failure. The database is down for 10 s. */
 const givesUp: Script = async testbed => {
-  const { sim, database } = prepare(testbed, { partitions: 6 })
+  const { sim, database } = withDatabase(testbed, { partitions: 6 })
   const failures = new Map<string, number>()
   await withoutListeners(sim).start({
     eachMessage(payload) {
@@ -112,7 +98,7 @@ const givesUp: Script = async testbed => {
 
 /** The handler starts a second of work, and does not await it. The process exits after `disconnect()`. */
 const doesNotAwait: Script = async testbed => {
-  const { sim, database } = prepare(testbed, { partitions: 6 })
+  const { sim, database } = withDatabase(testbed, { partitions: 6 })
   const eachMessage: EachMessage = payload => void sleep(1000).then(() => database.write(rowOf(payload)))
   const { consumer } = await withoutListeners(sim).start({ eachMessage })
   await sleep(2000)
@@ -125,7 +111,7 @@ const doesNotAwait: Script = async testbed => {
 /** The records are buffered for 10 s. `onPartitionsRevoked` discards those that `isDiscarded`. A second pod joins. */
 const discardsWhenRevoked = (isDiscarded: (row: Row, revoked: readonly number[]) => boolean, lost: number) =>
   withoutStock(async testbed => {
-    const { sim, database } = prepare(testbed, { partitions: 2, records: 50 })
+    const { sim, database } = withDatabase(testbed, { partitions: 2, records: 50 })
     const start = () => {
       let buffer: Row[] = []
       const onPartitionsRevoked = ({ partitions }: PartitionsEvent) => {
@@ -147,7 +133,7 @@ const discardsWhenRevoked = (isDiscarded: (row: Row, revoked: readonly number[])
 
 /** An overloaded pod reads `orders`, which is quick to handle and kept for 20 s, and a slow topic with a backlog. */
 const fallsBehindRetention: Script = async testbed => {
-  const { sim } = prepare(testbed, { partitions: 1 })
+  const { sim } = withDatabase(testbed, { partitions: 1 })
   sim.createTopic('reports', 4)
   for (const id of range(4)) for (const _ of range(100)) sim.cluster.produce('reports', id, 5, { size: 2000 })
   const stored = new Set<number>()
@@ -165,7 +151,7 @@ const fallsBehindRetention: Script = async testbed => {
 
 /** A failover loses the last confirmed writes, whose offsets are not committed. The handler then throws for 20 s. */
 const failsOver: Script = async testbed => {
-  const { sim, database } = prepare(testbed, { partitions: 1, records: 30 })
+  const { sim, database } = withDatabase(testbed, { partitions: 1, records: 30 })
   const service = withoutListeners(sim)
   const eachMessage: EachMessage = async payload => {
     database.write(rowOf(payload))
@@ -188,7 +174,7 @@ const keepsRecords: AssignorOptions = { serviceKeepsUncommittedRecords: true }
 const slowBatch =
   ({ resolves = false, assignor = {} }, repeated: Expected): Script =>
   async testbed => {
-    const { sim, database } = prepare(testbed, { partitions: 2 })
+    const { sim, database } = withDatabase(testbed, { partitions: 2 })
     const eachBatch: EachBatch = async payload => {
       for (const row of rowsOf(payload)) {
         await sleep(100).then(() => database.write(row))
@@ -209,7 +195,7 @@ const slowBatch =
 
 /** A pod with a backlog is cut off until Kafka removes it. Stock handles nothing while its commit hangs. */
 const isCutOff: Script = async testbed => {
-  const { sim } = prepare(testbed, { partitions: 6 })
+  const { sim } = withDatabase(testbed, { partitions: 6 })
   const run = { eachMessage: () => sleep(20) }
   const start = (host: string) => sim.spawn(withoutListeners(sim, { maxBytesPerPartition: 11_000 }), run, host)
   const [cut] = [await start('a'), await start('b')]
@@ -224,7 +210,7 @@ const isCutOff: Script = async testbed => {
 /** A transaction takes 100 records, or ends in `onPartitionsRevoked`. A listener logs. A pod joins, and both stop. */
 const spansCalls = ({ aborts = false, assignor = {} }, repeated: Expected) =>
   withoutStock(async testbed => {
-    const { sim, database } = prepare(testbed, { partitions: 4 })
+    const { sim, database } = withDatabase(testbed, { partitions: 4 })
     const start = () => {
       const open: Row[] = []
       let ended = Promise.resolve()

@@ -4,7 +4,6 @@ import { at, atMost, below, quick, range, sleep, sum, topic } from '../helpers'
 import type { Script, Scripts } from '../script'
 import {
   Database,
-  judgedByDatabase,
   logsJoins,
   offsetsAfter,
   type Row,
@@ -12,6 +11,7 @@ import {
   rowsOf,
   type Seeking,
   seekingService,
+  withDatabase,
   withoutListeners,
 } from '../stores'
 import type { Setup, Testbed } from '../testbed'
@@ -33,9 +33,9 @@ const styles = [...committing, 'no commits'] as const
 
 /** Two partitions with `records` each. With `groupOffset`, the group has committed that offset in both. */
 function prepare(testbed: Parameters<Script>[0], setup: Setup, groupOffset?: number) {
-  const sim = testbed({ partitions: 2, breaks: judgedByDatabase, ...setup })
+  const { sim, database } = withDatabase(testbed, { partitions: 2, ...setup })
   if (groupOffset !== undefined) for (const id of range(2)) sim.commit(id, groupOffset)
-  return { sim, database: new Database(sim) }
+  return { sim, database }
 }
 
 function expectNoWorse(sim: Testbed, { lost, repeated }: Database) {
