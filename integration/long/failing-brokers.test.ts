@@ -48,20 +48,10 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   const others = kafka.nodes.filter(node => node !== frozen)
   await createTopics(group.admin, { [alone]: 2 }, [frozen.id, others[0]!.id])
   const flags = (nodes: KafkaNode[]) => ['--brokers', nodes.map(({ address }) => address).join(',')]
-  // Freeze a broker that is not the coordinator, and list it first in `--brokers`. The cluster has not noticed yet.
-  await others[0]!.pause()
-  try {
-    const { group: shown } = await inspect(group, ...flags([others[0]!, frozen, others[1]!]))
-    expect(shown).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
-  } finally {
-    await others[0]!.resume()
-  }
-  // With a second replica out of sync, the next coordinator could not store the group, and no rebalance would end.
-  await inSync(kafka, topic)
   await frozen.pause()
   try {
-    // Now the coordinator is frozen. It is replaced only when its session expires, so `inspect` gets more time.
-    const first = await inspect(group, ...flags([...others, frozen]), '--timeout', '30000')
+    // The frozen coordinator is replaced only when its session expires, so `inspect` gets more time.
+    const first = await inspect(group, ...flags([...others, frozen]), '--timeout', '60000')
     expect(first.group).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
     const shown = await inspect(group, ...flags([frozen, ...others]), '--add', `1=${alone}`)
     expect(shown.group).toMatchObject({
@@ -76,6 +66,18 @@ test('inspect shows a group while a broker is frozen, and another topic has a pa
   }
   await inSync(kafka, alone)
   await group.deleteTopic(alone)
+
+  // Freeze a broker that is not the coordinator, and list it first in `--brokers`. The cluster has not noticed yet.
+  // It has to be the same broker: that one may not have caught up yet, although its own metadata say so, and with a
+  // second replica missing the coordinator could not store the group.
+  await frozen.pause()
+  try {
+    const { group: shown } = await inspect(group, ...flags([frozen, ...others]))
+    expect(shown).toMatchObject({ state: 'Stable', members: [{ clientId: 'a' }] })
+  } finally {
+    await frozen.resume()
+  }
+  await inSync(kafka, topic)
 })
 
 test("the coordinator's broker dies and comes back: every partition keeps its owner", async () => {
