@@ -257,15 +257,15 @@ export class Cursor {
   // ---- Rewind. `Rewinds` chooses the offset.
 
   /**
-   * Starts a rewind, because a REBALANCING or GROUP_JOIN listener may have discarded the uncommitted records. The
-   * lookup of the committed offset is delayed until `dueAt`, in case the listener still seeks, or the coordinator has
-   * yet to show a transaction's offset.
+   * Starts a rewind, because a REBALANCING or GROUP_JOIN listener may have discarded the uncommitted records, or a
+   * transaction was interrupted. The lookup of the committed offset is delayed until `dueAt`, in case the listener
+   * still seeks, or the coordinator has yet to show a transaction's offset.
    */
   rewindNeeded(dueAt: number): void {
     this.enter({ name: 'awaiting-rewind', lookup: 'rewind', position: this.knownPosition, dueAt })
   }
 
-  /** Ends the rewind. The records from `offset` on are delivered again; if `offset` is null, the position stays. */
+  /** Ends the rewind. The records from `offset` on are delivered next; if `offset` is null, the position stays. */
   rewound(offset: bigint | null): void {
     this.expect('awaiting-rewind')
     if (offset === null) this.resume()

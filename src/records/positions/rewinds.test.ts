@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals'
+import { describe, expect, test } from '@jest/globals'
 import type { Phase } from '../../group/partitions'
 import { pass, timed } from '../../group/testing/fake-timers'
 import { now } from '../../timing'
@@ -62,8 +62,12 @@ test.each([
 })
 
 /** Makes the rewind of `a`, whose lookups the coordinator answers with `shown()`. Returns the ms that those take. */
-async function rewind({ rewinds, a }: ReturnType<typeof start>, shown: () => bigint | null) {
-  await timed(rewinds.around(async () => {}))
+async function rewind(fake: ReturnType<typeof start>, shown: () => bigint | null) {
+  await timed(fake.rewinds.around(async () => {}))
+  return answerLookups(fake, shown)
+}
+
+async function answerLookups({ rewinds, a }: ReturnType<typeof start>, shown: () => bigint | null) {
   const began = now()
   while (a.cursor.lookup === 'rewind') {
     await pass(Math.max(0, a.lookupDueAt - now()))
@@ -120,6 +124,48 @@ test.each<[string, Phase, bigint | null, bigint, bigint]>([
   if (sent !== null) a.committed.sentInTransaction(sent)
   await rewind(fake, () => shown)
   expect(a.cursor.position).toBe(position)
+})
+
+/** A second call gets the records from 5 to 9, sends `sent` in a transaction, resolves, and is interrupted. */
+function interrupt({ a, commits, rewinds }: ReturnType<typeof start>, sent: bigint, resolved: bigint) {
+  a.committed.delivering(5n, 10n)
+  a.committed.sentInTransaction(sent)
+  commits.resolve(a, resolved)
+  rewinds.interrupted(a, 5n, 'threw')
+}
+
+describe.each([true, false])('with autoCommit: %p', autoCommit => {
+  test.each<[string, bigint, bigint, bigint]>([
+    ['back, if it was resolved and aborted', 10n, 5n, 5n],
+    ['forward, if it was committed but not resolved', 5n, 10n, 10n],
+    ['nowhere, if the coordinator shows more than was sent', 5n, 12n, 5n],
+  ])('an interrupted transaction takes its partition %s', async (_, resolved, shown, position) => {
+    const fake = start({ autoCommit })
+    interrupt(fake, 10n, resolved)
+    await answerLookups(fake, () => shown)
+    expect(fake.a.cursor.position).toBe(position)
+  })
+
+  test.each([
+    [5n, 10n],
+    [5n, 20n],
+    [10n, 20n],
+  ])('an aborted replay at %p does not jump to %p, the offset from before the seek', async (resolved, old) => {
+    const fake = start({ autoCommit })
+    fake.a.committed.soughtFrom(old)
+    interrupt(fake, 10n, resolved)
+    await answerLookups(fake, () => old)
+    expect(fake.a.cursor.position).toBe(5n)
+  })
+})
+
+test('no auto commit covers the records of an interrupted transaction', async () => {
+  const fake = start({ autoCommit: true })
+  interrupt(fake, 10n, 10n)
+  fake.commits.autoCommit()
+  await answerLookups(fake, () => 5n)
+  fake.commits.autoCommit()
+  expect(fake.commits.isPending(fake.a)).toBe(false)
 })
 
 test('uncommittedOffsets() lists a partition that is to be rewound only during the REBALANCING event', async () => {

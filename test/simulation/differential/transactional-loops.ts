@@ -1,0 +1,153 @@
+// Consume-transform-produce loops whose steps come in any order. A record counts once its transaction has committed.
+import type { EachBatchPayload, Producer } from 'kafkajs'
+import type { Service } from '../driver/service'
+import { createRandom, mix, type Random } from '../runtime/random'
+import { range, sleep, topic } from './helpers'
+import type { Script } from './script'
+import { type Database, offsetsAfter, type Row, rowsOf, withDatabase, withoutListeners } from './stores'
+
+const steps = ['work', 'resolve', 'send', 'heartbeat', 'commit'] as const
+type Step = (typeof steps)[number]
+
+export interface Loop {
+  /** The steps of one transaction. If a step fails, the handler aborts. */
+  order: readonly Step[]
+  work(payload: EachBatchPayload): Promise<unknown>
+  /** What a transaction covers. The default is 'batch'. */
+  per?: 'batch' | 'record'
+  /** Sends `uncommittedOffsets()`, instead of the offset after the transaction's own records. */
+  sendsUncommitted?: boolean
+  /** The default is false. */
+  autoCommit?: boolean
+  concurrency?: number
+  /** Is awaited after a failed step and the abort, before the handler throws. */
+  onFailure?(): unknown
+}
+
+export async function connectProducer({ kafka, name, sim }: Service, id = 0): Promise<Producer> {
+  const createPartitioner = sim.modules.kafkajs.Partitioners.DefaultPartitioner
+  const producer = kafka.producer({ transactionalId: `${name}-${id}`, createPartitioner })
+  await producer.connect()
+  return producer
+}
+
+/** Starts `service` with one producer for each partition. `output` gets the records of each committed transaction. */
+export async function startLoop(service: Service, output: Pick<Database, 'write'>, loop: Loop): Promise<Service> {
+  const producers = await Promise.all(service.sim.cluster.partitions.map(({ id }) => connectProducer(service, id)))
+
+  async function transact(payload: EachBatchPayload, rows: Row[]) {
+    const transaction = await producers[payload.batch.partition]!.transaction()
+    const offsets = () =>
+      loop.sendsUncommitted ? payload.uncommittedOffsets() : { topics: [{ topic, partitions: offsetsAfter(...rows) }] }
+    const actions: Record<Step, () => unknown> = {
+      work: () => loop.work(payload),
+      resolve: () => payload.resolveOffset(String(rows.at(-1)!.offset)),
+      send: () => transaction.sendOffsets({ consumerGroupId: 'group', ...offsets() }),
+      heartbeat: payload.heartbeat,
+      commit: () => transaction.commit().then(() => output.write(...rows)),
+    }
+    try {
+      for (const step of loop.order) await actions[step]()
+    } catch (error) {
+      if (transaction.isActive()) await transaction.abort()
+      await loop.onFailure?.()
+      throw error
+    }
+  }
+
+  return service.start({
+    autoCommit: loop.autoCommit ?? false,
+    partitionsConsumedConcurrently: loop.concurrency ?? 1,
+    async eachBatch(payload) {
+      const rows = rowsOf(payload)
+      for (const covered of loop.per === 'record' ? rows.map(row => [row]) : [rows]) await transact(payload, covered)
+    },
+  })
+}
+
+type Drawn = Required<Omit<Loop, 'work' | 'onFailure'>>
+
+const isInOrder = ({ order }: Drawn, ...some: Step[]) =>
+  order.filter(step => some.includes(step)).join() === some.join()
+
+/** Whether a loop commits only finished records, also with stock kafkajs. */
+function isCorrect(loop: Drawn): boolean {
+  if (isInOrder(loop, 'commit', 'work') || isInOrder(loop, 'commit', 'send')) return false
+  if (loop.sendsUncommitted && isInOrder(loop, 'send', 'resolve')) return false
+  // After a handler error, autoCommit commits every resolved offset that no transaction has sent.
+  if (loop.autoCommit && isInOrder(loop, 'resolve', 'heartbeat', 'send')) return false
+  // The handler of another partition would commit the resolved offset while this transaction is open.
+  const commitsOthers = loop.concurrency > 1 && (loop.autoCommit || loop.sendsUncommitted)
+  return !(commitsOthers && isInOrder(loop, 'resolve', 'commit'))
+}
+
+/**
+ * Whether an interruption repeats one record, as in stock kafkajs and as docs/differences.md says: `autoCommit` writes
+ * the last resolved offset over the offset of the transaction that has just committed.
+ */
+const overwritesItsCommit = (loop: Drawn) =>
+  loop.autoCommit && loop.per === 'record' && isInOrder(loop, 'commit', 'heartbeat', 'resolve')
+
+function drawLoop(random: Random): Drawn {
+  const left = [...steps]
+  const loop = {
+    order: steps.map(() => left.splice(random.int(0, left.length - 1), 1)[0]!),
+    per: random.pick(['batch', 'batch', 'record'] as const),
+    sendsUncommitted: random.chance(0.4),
+    autoCommit: random.chance(0.5),
+    concurrency: random.pick([1, 1, 4]),
+  }
+  // Between 'resolve' and 'commit', the position and the committed offset disagree. So a heartbeat is drawn
+  // there more often.
+  const isExposed = loop.order.filter(step => step !== 'work' && step !== 'send')[1] === 'heartbeat'
+  return isCorrect(loop) && (isExposed || random.chance(0.3)) ? loop : drawLoop(random)
+}
+
+/** A random correct loop in steady traffic. Three times, a second member joins, and one of the two leaves. */
+export const randomLoop =
+  (seed: number): Script =>
+  async testbed => {
+    const random = createRandom(mix(seed, 21))
+    const loop = drawLoop(random)
+    const spec = {
+      assigner: random.pick(['cooperative', 'cooperative', 'cooperative', 'sticky'] as const),
+      partitions: random.int(2, 4),
+      // A call of more than 3 s is interrupted if rebalance events wait for it.
+      workMs: random.pick(loop.per === 'batch' ? [200, 1000, 5000, 8000] : [200, 700, 1500]),
+      abortMs: random.pick([0, 0, 2000]),
+      revokedMs: random.pick([0, 0, 200]),
+      listener: random.chance(0.6) && random.pick(['REBALANCING', 'GROUP_JOIN'] as const),
+      visits: range(3).map(() => ({
+        joinMs: random.int(1000, 9000),
+        leaveMs: random.logUniform(100, 10_000),
+        leaver: random.int(0, 1),
+      })),
+    }
+    const { assigner, partitions, workMs, revokedMs, listener } = spec
+    const { sim, database } = withDatabase(testbed, { assigner, partitions, records: 6 })
+    sim.trace?.(JSON.stringify({ ...loop, ...spec }))
+    const work = () => sleep(workMs * random.between(0.75, 1.25))
+    let interruptions = 0
+    const onFailure = () => sleep(spec.abortMs).then(() => interruptions++)
+    const start = () => {
+      const service = withoutListeners(sim, {
+        assignor: revokedMs ? { onPartitionsRevoked: () => sleep(revokedMs) } : {},
+      })
+      if (listener) service.on(listener, () => {})
+      return startLoop(service, database, { ...loop, work, onFailure })
+    }
+
+    const end = sim.stream(loop.per === 'batch' ? workMs / 2 : 3 * workMs, 3)
+    const members = [await start()]
+    for (const { joinMs, leaveMs, leaver } of spec.visits) {
+      members.push(await sleep(joinMs).then(start))
+      await sleep(leaveMs).then(() => members.splice(leaver, 1)[0]!.consumer.disconnect())
+    }
+    await sleep(3000).then(end)
+    await sim.until(() => database.lost === 0, 180_000)
+    // Repeats can still be under way.
+    await sleep(partitions * (1000 + workMs))
+    // These are predicates, so that nothing is expected of stock kafkajs.
+    sim.check('lost', database.lost, lost => lost === 0)
+    sim.check('repeated', database.repeated, repeated => repeated <= (overwritesItsCommit(loop) ? interruptions : 0))
+  }
