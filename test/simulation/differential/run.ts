@@ -10,6 +10,7 @@ import { runPhases } from './phases'
 import { type Finding, judge, type Script, type Scripts, show, withoutStock } from './script'
 import { scripts } from './scripts/index'
 import { Testbed } from './testbed'
+import { randomLoop } from './transactional-loops'
 
 /**
  * An even seed gives a careless start, and an odd one calls in any order. Nothing is expected of stock kafkajs in the
@@ -18,6 +19,13 @@ import { Testbed } from './testbed'
 const callsOf = (seed: number): Scripts[string] =>
   seed % 2 === 0 ? randomStart(seed) : withoutStock(randomCalls(seed))
 
+/** Every fifth random service is a transactional loop. The others come from `generate()`, and have no `play`. */
+function scriptOf({ seed, script, calls }: DifferentialTask): { name: string; play?: Scripts[string] } {
+  if (script) return { name: script, play: scripts[script]! }
+  if (calls) return { name: 'the order of calls', play: callsOf(seed) }
+  return seed % 5 === 0 ? { name: 'the transactional loop', play: randomLoop(seed) } : { name: 'the service' }
+}
+
 interface Options extends Outputs {
   /** Runs only the package's side, of which the transcript is, and does not judge it. */
   onlyTranscript?: boolean
@@ -25,9 +33,9 @@ interface Options extends Outputs {
 
 /** Runs the test `script` (see scripts/). Without it, `seed` gives a random order of `calls`, or a random service. */
 export async function runDifferential(task: DifferentialTask, modules: Modules, options: Options): Promise<Result> {
-  const { seed, script, calls } = task
+  const { seed } = task
   const { trace, entries, onlyTranscript } = options
-  const name = script ?? (calls ? 'the order of calls' : 'the service')
+  const { name, play } = scriptOf(task)
   const sims: Testbed[] = []
   const findings: Finding[] = []
 
@@ -55,8 +63,7 @@ export async function runDifferential(task: DifferentialTask, modules: Modules, 
     return false
   }
 
-  if (script || calls) {
-    const play = script ? scripts[script]! : callsOf(seed)
+  if (play) {
     if (!play.isWithoutStock) await run('stock', play)
     await run('the package', play)
     if (findings.length === 0 && !onlyTranscript) {

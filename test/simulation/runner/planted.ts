@@ -48,6 +48,12 @@ export const plantedBugs: Record<string, Edit & { kind: string; inServices?: tru
     kind: rules.repeatedWithoutCause,
     inServices: true,
   },
+  'an interrupted transaction goes on at its position': {
+    pattern: /get isInDoubt\(\) \{/,
+    replacement: '$& return false;',
+    kind: 'the transactional loop',
+    inServices: true,
+  },
   'no request borrows a connection': {
     pattern: /lenderFor\(sender\) \{/,
     replacement: '$& return undefined;',
