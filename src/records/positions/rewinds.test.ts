@@ -152,7 +152,7 @@ describe.each([true, false])('with autoCommit: %p', autoCommit => {
     [10n, 20n],
   ])('an aborted replay at %p does not jump to %p, the offset from before the seek', async (resolved, old) => {
     const fake = start({ autoCommit })
-    fake.a.committed.soughtFrom(old)
+    fake.a.committed.sought()
     interrupt(fake, 10n, resolved)
     await answerLookups(fake, () => old)
     expect(fake.a.cursor.position).toBe(5n)
