@@ -91,6 +91,7 @@ test(`Fastify: ${exitsAtCrash}`, () => expectFailureAtCrash(starterOf(fastifyCom
 test.each([
   'minimal.js',
   'join.js',
+  'transactions.js',
   'pino.js',
   'metrics.js',
   'exit-on-stall.js',
