@@ -2,13 +2,12 @@
 // checklist. Each mistake is followed by its remedies.
 import type { AssignorOptions, PartitionsEvent } from '../../../../src'
 import type { EachBatch, EachMessage, Service } from '../../driver/service'
-import { after, at, below, type Expected, range, sleep, topic } from '../helpers'
+import { aboveStock, after, at, below, type Expected, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import { logsJoins, offsetsAfter, type Row, rowOf, rowsOf, withDatabase, withoutListeners } from '../stores'
 import type { Testbed } from '../testbed'
 
 const onlyOurs = (ours: number, stock: number) => stock === 0 && ours > 0
-const aboveStock = (ours: number, stock: number) => ours > stock
 /** Stock kafkajs may have any figure. */
 const none = below(1)
 

@@ -1,12 +1,11 @@
 // The examples whose figures docs/maintainers/offsets.md quotes. Each is followed by a test of the advice that
 // docs/differences.md gives.
 import type { EachBatch, EachMessage, Service, ServiceOptions } from '../../driver/service'
-import { at, atLeast, atMost, type Expected, fail, forever, range, sleep, topic } from '../helpers'
+import { aboveStock, at, atLeast, atMost, type Expected, fail, forever, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
 import type { Setup, Testbed } from '../testbed'
 
 const belowStock = (ours: number, stock: number) => ours < stock
-const aboveStock = (ours: number, stock: number) => ours > stock
 const version = (name: string) => ({ assignor: { version: name } })
 
 /** `eachBatch` returns at once, and its topic or partition stays paused during a second of background work. */
