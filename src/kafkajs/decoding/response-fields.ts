@@ -1,4 +1,7 @@
-/** Returns functions that read the fields of a response, one after another. They throw if the bytes end too soon. */
+/**
+ * Returns functions that read the fields of a response, one after another. If the bytes end too soon, reading a number
+ * or a length throws a RangeError, whereas `slice` and `string` return the bytes that are there.
+ */
 export function fieldsOf(bytes: Buffer) {
   let at = 0
   /** Advances the read position by a field of `size` bytes, and returns the position at which that field begins. */
