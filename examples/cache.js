@@ -1,7 +1,7 @@
 'use strict'
 // A service that caches each customer's number of orders. In a deploy, the new process fills its cache while the old
 // one still consumes. It serves the probes of deployment.yaml.
-// Run it with: BROKERS=host:port PORT=8080 node examples/cache.js
+// Run it with: BROKERS=host:port STORE=folder PORT=8080 node examples/cache.js
 const { appendFile, readFile } = require('node:fs/promises')
 const { createServer } = require('node:http')
 const { hostname, tmpdir } = require('node:os')
@@ -10,7 +10,7 @@ const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
 // Stands for a database that all members share: a file for each partition, with a row for each order. A real table
-// would have the primary key (partition, offset). Delete the files if you start again with a new topic.
+// would have the primary key (partition, offset). A new topic needs a new folder STORE, as `npm run kafka` prints it.
 const fileOf = partition => join(process.env.STORE ?? tmpdir(), `orders-${partition}.jsonl`)
 const database = {
   insert: (partition, row) => appendFile(fileOf(partition), `${JSON.stringify(row)}\n`),

@@ -1,10 +1,10 @@
-/** `npm run kafka` leaves no process, directory, container or network behind, however it exits. */
+/** `npm run kafka` can be run again: it leaves no process, directory, container or network behind, however it exits. */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
-import { startProgram } from '../../test/support/program'
+import { type Program, startProgram } from '../../test/support/program'
 import { Unrecoverable, until } from '../../test/support/wait'
 
 const serve = compile('scripts/kafka.ts')
@@ -15,16 +15,21 @@ const linesOf = (command: string, ...args: string[]): string[] =>
 /** Whether the process is still running. A zombie (state Z in `ps`) has exited already, so it counts as not running. */
 const isAlive = (pid: string) => linesOf('ps', '-o', 'stat=', '-p', pid).some(state => !state.startsWith('Z'))
 
+async function startServing(KAFKA_BROKER: string) {
+  const program = startProgram(serve, { KAFKA_BROKER })
+  const [, BROKERS, STORE] = await until('that Kafka starts', () => {
+    if (program.child.exitCode !== null) throw new Unrecoverable(program.output.join('\n'))
+    return /export BROKERS=(\S+) STORE=(\S+)/.exec(program.output.join('\n')) ?? undefined
+  })
+  return { ...program, env: { BROKERS: BROKERS!, STORE: STORE! } }
+}
+
 test.each([
   ['process', 'SIGINT'],
   ['process', 'SIGKILL'],
   ...(process.env.KAFKA_BROKER === 'container' ? [['container', 'SIGKILL']] : []),
 ])('nothing is left of a %s Kafka after %s', async (kind, signal) => {
-  const { child, end, output } = startProgram(serve, { KAFKA_BROKER: kind })
-  await until('that Kafka starts', () => {
-    if (child.exitCode !== null) throw new Unrecoverable(output.join('\n'))
-    return output.some(line => line.includes('export BROKERS'))
-  })
+  const { child, end, env } = await startServing(kind!)
   const children = linesOf('pgrep', '-P', String(child.pid))
   // `npm run kafka` starts at least three children: two producers and the clean-up process of test/support/watchdog.ts.
   expect(children.length).toBeGreaterThanOrEqual(3)
@@ -37,6 +42,25 @@ test.each([
 
   await end(signal as NodeJS.Signals)
   await until('that everything is removed', () => !children.some(isAlive) && resources().length === 0)
+  await until('that the store is removed', () => !existsSync(env.STORE))
+})
+
+test('a second Kafka says that port 9092 is in use, and cache.js counts its orders anew', async () => {
+  const programs: Program[] = []
+  async function serveAndCount() {
+    const kafka = await startServing('process')
+    const cache = startProgram('cache.js', { ...kafka.env, PORT: '0' })
+    programs.push(cache, kafka)
+    await until('that an order is counted', () => cache.output.some(line => line.includes('orders up to')))
+    expect(cache.output.join('\n')).not.toContain('already counted')
+    return kafka.output.join('\n')
+  }
+  try {
+    expect(await serveAndCount()).toMatch(/BROKERS=127.0.0.1:9092 |Port 9092 is in use/)
+    expect(await serveAndCount()).toContain('Port 9092 is in use')
+  } finally {
+    await Promise.all(programs.map(program => program.end('SIGKILL')))
+  }
 })
 
 test('without a container engine and Java, it exits with a message that says what to install', () => {

@@ -49,7 +49,7 @@ export async function startContainerKafka(image: string, options: KafkaOptions):
   const controllers = hosts.map(host => `${host}:9093`)
 
   async function startNode(host: string, id: number): Promise<KafkaNode> {
-    const port = await freePort()
+    const port = options.ports?.[id - 1] ?? (await freePort())
     const environment = toEnvironment({
       ...commonProperties(id, options),
       ...kraftProperties(id, controllers),

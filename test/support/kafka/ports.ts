@@ -12,8 +12,14 @@ export async function freePort(): Promise<number> {
     const port = 15_000 + Math.floor(Math.random() * 17_000)
     if (taken.has(port)) continue
     taken.add(port)
-    const server = createServer().listen(port, '127.0.0.1')
-    const isFree = await once(server, 'listening').catch(() => false)
-    if (isFree) return once(server.close(), 'close').then(() => port)
+    if (await isFree(port)) return port
   }
+}
+
+/** Whether a server can listen on this port of 127.0.0.1. */
+export async function isFree(port: number): Promise<boolean> {
+  const server = createServer().listen(port, '127.0.0.1')
+  if (!(await once(server, 'listening').catch(() => false))) return false
+  await once(server.close(), 'close')
+  return true
 }

@@ -26,7 +26,7 @@ export async function startProcessKafka(options: KafkaOptions): Promise<RunningK
   const zooKeeper = version && needsZooKeeper(version) ? zooKeeperServer(jvm, directory, quorumPorts[0]!) : undefined
 
   async function createNode(quorumPort: number, id: number): Promise<KafkaNode> {
-    const address = `127.0.0.1:${await freePort()}`
+    const address = `127.0.0.1:${options.ports?.[id - 1] ?? (await freePort())}`
     const quorum = zooKeeper
       ? { 'broker.id': id, 'zookeeper.connect': `127.0.0.1:${quorumPort}` }
       : kraftProperties(id, controllers)

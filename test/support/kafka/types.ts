@@ -10,6 +10,8 @@ export interface KafkaOptions {
   announce?: boolean
   /** The Kafka release to run instead of the default 4.3.1. It needs `asProcesses`. */
   version?: string
+  /** The port of each node on 127.0.0.1, in the order of the node ids. By default, free ports are chosen. */
+  ports?: number[]
   /** The `broker.rack` property of each node, in the order of the node ids. */
   racks?: string[]
   /** Further broker properties, by their names in server.properties. */
