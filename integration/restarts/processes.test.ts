@@ -1,5 +1,5 @@
 /** Members that share a host. Their sessions outlast every wait, so a test that waits for a session timeout fails. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { appendFileSync, readdirSync, readFileSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import type { MemberProcess } from '../../test/support/member-process'
@@ -19,10 +19,15 @@ async function kill(
   const stateFiles = () =>
     readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter(name => name.endsWith('.note'))
   const isWritten = (content: string) => content.includes(`"memberId":"${member.name}-`) && content.includes(text)
-  await until(`a state file with ${text}`, () =>
-    stateFiles().some(name => isWritten(readFileSync(join(directory, name), 'utf8'))),
+  const stateFile = await until(`a state file with ${text}`, () =>
+    stateFiles().find(name => isWritten(readFileSync(join(directory, name), 'utf8'))),
   )
   await member.kill()
+  // A kill during a later write leaves an unfinished file, which a starting member deletes only once the file is stale.
+  // So that the moment of the kill does not matter, every kill leaves such a file, and the file is stale at once.
+  const unfinished = join(directory, stateFile.replace(/note$/, 'new'))
+  appendFileSync(unfinished, '')
+  utimesSync(unfinished, 0, 0)
 }
 
 test('two killed members come back one after the other, each to the partitions of one, and stop without a trace', async () => {
