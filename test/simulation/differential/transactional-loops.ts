@@ -1,5 +1,5 @@
 // Consume-transform-produce loops whose steps come in any order. A record counts once its transaction has committed.
-import type { EachBatchPayload, Producer } from 'kafkajs'
+import type { EachBatchPayload } from 'kafkajs'
 import type { Service } from '../driver/service'
 import { createRandom, mix, type Random } from '../runtime/random'
 import { range, sleep, topic } from './helpers'
@@ -24,16 +24,9 @@ export interface Loop {
   onFailure?(): unknown
 }
 
-export async function connectProducer({ kafka, name, sim }: Service, id = 0): Promise<Producer> {
-  const createPartitioner = sim.modules.kafkajs.Partitioners.DefaultPartitioner
-  const producer = kafka.producer({ transactionalId: `${name}-${id}`, createPartitioner })
-  await producer.connect()
-  return producer
-}
-
 /** Starts `service` with one producer for each partition. `output` gets the records of each committed transaction. */
 export async function startLoop(service: Service, output: Pick<Database, 'write'>, loop: Loop): Promise<Service> {
-  const producers = await Promise.all(service.sim.cluster.partitions.map(({ id }) => connectProducer(service, id)))
+  const producers = await Promise.all(service.sim.cluster.partitions.map(({ id }) => service.producer(String(id))))
 
   async function transact(payload: EachBatchPayload, rows: Row[]) {
     const transaction = await producers[payload.batch.partition]!.transaction()
