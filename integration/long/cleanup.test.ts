@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test } from '@jest/globals'
 import { compile } from '../../test/support/compile'
+import { isFree } from '../../test/support/kafka/ports'
 import { type Program, startProgram } from '../../test/support/program'
 import { Unrecoverable, until } from '../../test/support/wait'
 
@@ -56,7 +57,8 @@ test('a second Kafka says that port 9092 is in use, and cache.js counts its orde
     return kafka.output.join('\n')
   }
   try {
-    expect(await serveAndCount()).toMatch(/BROKERS=127.0.0.1:9092 |Port 9092 is in use/)
+    const expected = (await isFree(9092)) ? 'BROKERS=127.0.0.1:9092 ' : 'Port 9092 is in use'
+    expect(await serveAndCount()).toContain(expected)
     expect(await serveAndCount()).toContain('Port 9092 is in use')
   } finally {
     await Promise.all(programs.map(program => program.end('SIGKILL')))
