@@ -1,5 +1,6 @@
 'use strict'
 // Writes an invoice for each order. A batch's invoices and its offset are committed in one Kafka transaction.
+// kafkajs logs an error and retries if a transaction begins while the broker is still finishing the previous one.
 // Run it with: BROKERS=host:port node examples/transactions.js
 const { hostname } = require('node:os')
 const { Kafka, Partitioners } = require('kafkajs')
