@@ -1,29 +1,63 @@
 'use strict'
-// Writes an invoice for each order. A batch's invoices and its offset are committed in one Kafka transaction.
-// kafkajs logs an error and retries if a transaction begins while the broker is still finishing the previous one.
-// Run it with: BROKERS=host:port node examples/transactions.js
+// Writes exactly one invoice for each order. A batch's invoices and its offset are committed in one Kafka transaction.
+// docs/recipes.md explains the rules, and what they cost. Run it with: BROKERS=host:port node examples/transactions.js
 const { hostname } = require('node:os')
-const { Kafka, Partitioners } = require('kafkajs')
+const { Kafka } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
 const groupId = 'invoicing'
 const clientId = `${hostname()}-${process.pid}`
-const assignor = cooperativeStickyAssignor()
 const kafka = new Kafka({ clientId, brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
-const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor] })
-const producer = kafka.producer({
-  transactionalId: `${groupId}-${clientId}`,
-  idempotent: true,
-  maxInFlightRequests: 1,
-  createPartitioner: Partitioners.DefaultPartitioner,
+const producers = new Map() // one for each assigned partition
+
+function createProducer(partition) {
+  // Write to one partition, also in a retry: kafkajs can lose or repeat records when it retries a send() to several.
+  function partitioner({ message, partitionMetadata }) {
+    message.partition ??= partition % partitionMetadata.length
+    return message.partition
+  }
+  return kafka.producer({
+    transactionalId: `${groupId}-orders-${partition}`,
+    idempotent: true,
+    maxInFlightRequests: 1,
+    createPartitioner: () => partitioner,
+  })
+}
+
+async function openProducers({ partitions }) {
+  for (const partition of partitions.orders) {
+    if (!producers.has(partition)) producers.set(partition, createProducer(partition))
+  }
+  for (const partition of partitions.orders) {
+    const producer = producers.get(partition)
+    if (!producer) continue // The partition has moved meanwhile, and its new owner must not be fenced.
+    await producer.connect()
+    // A producer's first transaction fences the partition's previous owner, and ends that owner's open transaction.
+    const transaction = await producer.transaction()
+    await transaction.abort()
+  }
+}
+
+async function closeProducers({ partitions }) {
+  const closing = partitions.orders.map(partition => producers.get(partition))
+  for (const partition of partitions.orders) producers.delete(partition)
+  await Promise.all(closing.map(producer => producer.disconnect()))
+}
+
+const assignor = cooperativeStickyAssignor({
+  onPartitionsAssigned: openProducers,
+  onPartitionsRevoked: closeProducers,
+  onPartitionsLost: closeProducers,
+  serviceKeepsUncommittedRecords: true, // or else a GROUP_JOIN listener could make the consumer repeat a batch
 })
+const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor] })
 
 const toInvoice = ({ key, value }) => ({ key, value: JSON.stringify({ invoiceFor: JSON.parse(value).order }) })
 
-async function eachBatch({ batch, resolveOffset, heartbeat }) {
+async function eachBatch({ batch }) {
   const { topic, partition, messages } = batch
   const partitions = [{ partition, offset: String(BigInt(batch.lastOffset()) + 1n) }]
-  const transaction = await producer.transaction()
+  const transaction = await producers.get(partition).transaction()
   try {
     await transaction.send({ topic: 'invoices', messages: messages.map(toInvoice) })
     await transaction.sendOffsets({ consumerGroupId: groupId, topics: [{ topic, partitions }] })
@@ -32,18 +66,15 @@ async function eachBatch({ batch, resolveOffset, heartbeat }) {
     throw error
   }
   await transaction.commit()
-  resolveOffset(batch.lastOffset())
   console.log(`Invoiced partition ${partition}, offsets ${messages[0].offset} to ${batch.lastOffset()}`)
-  await heartbeat()
 }
 
-// kafkajs does not restart the consumer after some errors, such as the SyntaxError of JSON.parse().
+// kafkajs does not restart the consumer after some errors, as when a producer has been fenced.
 consumer.on(consumer.events.CRASH, ({ payload }) => {
   if (!payload.restart) process.exit(1)
 })
 
 async function main() {
-  await producer.connect()
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
   await consumer.run({ autoCommit: false, eachBatch })
@@ -52,7 +83,6 @@ async function main() {
 async function stop() {
   await assignor.handOver()
   await consumer.disconnect()
-  await producer.disconnect()
   process.exit()
 }
 process.once('SIGTERM', stop).once('SIGINT', stop)

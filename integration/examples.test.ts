@@ -1,7 +1,7 @@
 /** Runs the programs of `examples/` against a real broker, and checks what they print. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals'
 
-import { clientOf, stableOwners } from '../test/support/broker-view'
+import { stableOwners } from '../test/support/broker-view'
 import { run } from '../test/support/cache'
 import { compile } from '../test/support/compile'
 import { freePort } from '../test/support/kafka/ports'
@@ -84,43 +84,6 @@ test('join.js: every order meets its payment through an added member, a kill and
   }
   // No later test reads the payments.
   await producers.pop()!.end('SIGKILL')
-})
-
-test('transactions.js: every order gets its invoice while a member comes and goes', async () => {
-  await createTopics(sharedAdmin, { invoices: 1 })
-  const invoiced: number[] = []
-  const reader = clientOf(sharedKafka).consumer({ groupId: 'invoice-reader', maxWaitTimeInMs: 200 })
-  await reader.connect()
-  await reader.subscribe({ topic: 'invoices', fromBeginning: true })
-  await reader.run({
-    eachMessage: async ({ message }) => void invoiced.push(JSON.parse(`${message.value}`).invoiceFor),
-  })
-  /** Waits for a group of `size`, and then until all orders have an invoice, up to a new one in each partition. */
-  async function invoices(size: number): Promise<void> {
-    await settled('invoicing', size)
-    const orders = [...Array(Math.max(0, ...invoiced) + 13).keys()]
-    await until('that all orders have an invoice', () => orders.every(Set.prototype.has, new Set(invoiced)), {
-      explain,
-    })
-  }
-  try {
-    start('transactions.js')
-    await invoices(1)
-    for (let visit = 0; visit < 2; visit++) {
-      const visitor = start('transactions.js')
-      await invoices(2)
-      await prints(visitor, /^Invoiced/)
-      expect(await visitor.end('SIGTERM')).toBe(0)
-      await invoices(1)
-    }
-  } finally {
-    await reader.disconnect()
-  }
-  // The next owner of a partition may miss a commit that is milliseconds old. So each process is checked by itself.
-  for (const program of consumers) {
-    const batchStarts = linesOf(program, /^Invoiced/).map(line => line.split(' to ')[0])
-    expect(batchStarts).toEqual([...new Set(batchStarts)])
-  }
 })
 
 test('minimal.js: two processes share the topic, and leave on SIGINT', async () => {

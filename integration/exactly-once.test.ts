@@ -1,0 +1,73 @@
+/** The recipe for transactions while its processes fail. long/exactly-once.test.ts has the faults of brokers. */
+import { afterEach, expect, test } from '@jest/globals'
+import { type Invoicing, invoicePartitions, startInvoicing } from '../test/support/invoicing'
+import { sharedKafka } from '../test/support/shared-kafka'
+import { linesOf } from '../test/support/shutdown'
+import { until } from '../test/support/wait'
+
+let service: Invoicing
+afterEach(() => service?.close())
+
+test('each order has one invoice while processes come and go', async () => {
+  service = await startInvoicing(sharedKafka, 'visited')
+  let old = service.start()
+  await service.works(1)
+  for (let deploy = 0; deploy < 2; deploy++) {
+    const next = service.start()
+    // Orders keep coming, so that partitions move right after a commit.
+    await until('that the new process works', () => service.order().then(() => linesOf(next, /^Invoiced/).length > 0))
+    await service.order()
+    expect(await old.end('SIGTERM')).toBe(0)
+    await service.works(1)
+    old = next
+  }
+  await service.expectOneInvoiceForEachOrder()
+})
+
+test('a process that is frozen in a transaction, beyond its session, doubles no invoice', async () => {
+  service = await startInvoicing(sharedKafka, 'frozen')
+  const frozen = service.start('freeze after send()')
+  service.start()
+  await service.works(2)
+  await service.strike(frozen)
+  await service.works(1)
+  // A shutdown waits for the running handler, which tries to commit its transaction.
+  frozen.child.kill('SIGCONT')
+  await frozen.end('SIGTERM')
+  await service.expectOneInvoiceForEachOrder()
+})
+
+test('a process that is killed before its commit loses no invoice, and holds up no reader', async () => {
+  service = await startInvoicing(sharedKafka, 'killed')
+  const killed = service.start('kill before commit()')
+  service.start()
+  await service.works(2)
+  await service.strike(killed)
+  await service.works(1)
+  await service.expectOneInvoiceForEachOrder()
+})
+
+test('a process that cannot tell whether it has committed exits, and its successor doubles no invoice', async () => {
+  service = await startInvoicing(sharedKafka, 'unsure')
+  const unsure = service.start('lost response to commit()')
+  await service.works(1)
+  await service.strike(unsure)
+  expect(await until('that the process exits', () => unsure.child.exitCode ?? undefined)).toBe(1)
+  service.start()
+  await service.works(1)
+  await service.expectOneInvoiceForEachOrder()
+})
+
+test('a send() that is retried after the topic has gained partitions doubles no invoice', async () => {
+  service = await startInvoicing(sharedKafka, 'grown')
+  const program = service.start('lost response to send()')
+  await service.works(1)
+  const { admin, invoices } = service
+  const count = 2 * invoicePartitions
+  await admin.createPartitions({ topicPartitions: [{ topic: invoices, count }] })
+  await until('that the topic has grown', async () => (await admin.fetchTopicOffsets(invoices)).length === count)
+  // This partition's invoices belong in another partition from now on, but its producer learns that only in the retry.
+  await service.strike(program, [invoicePartitions])
+  await service.works(1)
+  await service.expectOneInvoiceForEachOrder()
+})

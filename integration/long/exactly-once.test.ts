@@ -1,0 +1,50 @@
+/** The recipe for transactions on three brokers, while the leaders of its output move. */
+import { afterAll, afterEach, beforeAll, test } from '@jest/globals'
+import { type Change, type Invoicing, invoicePartitions, startInvoicing } from '../../test/support/invoicing'
+import { type RunningKafka, startKafka } from '../../test/support/kafka'
+import { fewThreads } from '../../test/support/kafka/properties'
+import { until } from '../../test/support/wait'
+
+let kafka: RunningKafka
+let service: Invoicing
+
+beforeAll(async () => {
+  kafka = await startKafka({ nodes: 3, properties: fewThreads })
+})
+afterEach(() => service?.close())
+afterAll(() => kafka?.remove())
+
+/** Moves each of the `moving` partitions to a single broker, which then leads it. Each `turn` chooses the next broker. */
+async function moveLeaders({ admin, invoices }: Invoicing, turn: number, moving: number[]) {
+  const partitionAssignment = moving.map(partition => ({ partition, replicas: [1 + ((partition + turn) % 3)] }))
+  await admin.alterPartitionReassignments({ topics: [{ topic: invoices, partitionAssignment }] })
+  await until('that the leaders have moved', async () => {
+    const { partitions } = (await admin.fetchTopicMetadata({ topics: [invoices] })).topics[0]!
+    const replicasOf = (id: number) => partitions.find(({ partitionId }) => partitionId === id)!.replicas
+    return partitionAssignment.every(({ partition, replicas }) => `${replicasOf(partition)}` === `${replicas}`)
+  })
+}
+
+/** The way to choose other partitions that docs/recipes.md describes. */
+const ownPartitioning: Change = [
+  "await transaction.send({ topic: 'invoices', messages: messages.map(toInvoice) })",
+  `const all = messages.map((message, i) => ({ ...toInvoice(message), partition: i % ${invoicePartitions} }))
+  for (const target of new Set(all.map(invoice => invoice.partition)))
+    await transaction.send({ topic: 'invoices', messages: all.filter(invoice => invoice.partition === target) })`,
+]
+
+test.each([
+  ['unchanged', []],
+  ['repartitioned', [ownPartitioning]],
+])('%s: no invoice is lost if a leader moves to a broker that leads another partition', async (name, changes) => {
+  service = await startInvoicing(kafka, name, changes)
+  await moveLeaders(service, 0, [0, 1, 2])
+  service.start()
+  await service.works(1)
+  for (const turn of [1, 2, 3, 4]) {
+    // The producers are idle meanwhile, so their next send() goes to the old leader.
+    await moveLeaders(service, turn, [0])
+    await service.works(1)
+  }
+  await service.expectOneInvoiceForEachOrder()
+})
