@@ -92,8 +92,34 @@ function scriptsFor(plansOnly: boolean): Scripts {
       sim.expect({ duplicates: 0, unhandled: 0, crashes: 0 })
     }
 
+  /**
+   * The group's offset changes at the very end of each call, as when the recipe for transactions fences a previous owner
+   * that has just committed. The second call is for a partition that comes back after a visit to another member.
+   */
+  const offsetChangesInTheCall: Script = async testbed => {
+    const why = 'another client commits'
+    const sim = testbed({ partitions: 2, breaks: { lost: why, skipped: why, repeatedAfterCommit: why } })
+    let gains = 0
+    const service = serviceWith(sim, async (_, ids) => {
+      await sleep(1000)
+      for (const id of ids) {
+        gains++
+        sim.send(id, 5)
+        sim.commit(id, sim.partition(id).end)
+      }
+    })
+    await service.start({ autoCommit: false })
+    const visitor = await sleep(5000).then(() => sim.start({}, quick))
+    await sleep(10_000).then(() => visitor.consumer.disconnect())
+    await sleep(10_000).then(() => sim.fill(1))
+    await sleep(5000)
+    sim.check('gains', gains, count => count > 2)
+    sim.expect({ handled: 2 })
+  }
+
   return {
     'seeks to stored offsets': ownOffsets(() => {}, 0),
+    'fences the previous owner ends before the committed offset is read': offsetChangesInTheCall,
     'throws once skips no record': ownOffsets(storeIsAway, 1),
     'takes 20 s skips no record': ownOffsets(() => sleep(20_000), 0),
     'outlasts the session skips no record': ownOffsets(() => sleep(100_000), 0),
