@@ -1,9 +1,10 @@
-/** The recipe for transactions on three brokers, while the leaders of its output move. */
+/** The recipe for transactions on three brokers, while the leaders of its output move, and with many partitions. */
 import { afterAll, afterEach, beforeAll, test } from '@jest/globals'
 import { type Change, type Invoicing, invoicePartitions, startInvoicing } from '../../test/support/invoicing'
 import { type RunningKafka, startKafka } from '../../test/support/kafka'
 import { fewThreads } from '../../test/support/kafka/properties'
-import { until } from '../../test/support/wait'
+import { linesOf } from '../../test/support/shutdown'
+import { now, say, seconds, until } from '../../test/support/wait'
 
 let kafka: RunningKafka
 let service: Invoicing
@@ -37,7 +38,7 @@ test.each([
   ['unchanged', []],
   ['repartitioned', [ownPartitioning]],
 ])('%s: no invoice is lost if a leader moves to a broker that leads another partition', async (name, changes) => {
-  service = await startInvoicing(kafka, name, changes)
+  service = await startInvoicing(kafka, name, { changes })
   await moveLeaders(service, 0, [0, 1, 2])
   service.start()
   await service.works(1)
@@ -46,5 +47,19 @@ test.each([
     await moveLeaders(service, turn, [0])
     await service.works(1)
   }
+  await service.expectOneInvoiceForEachOrder()
+})
+
+// This test also prints the price that docs/recipes.md quotes.
+test.each([1, 100])('one process invoices each order of %i partitions once', async orderPartitions => {
+  service = await startInvoicing(kafka, `of${orderPartitions}`, { orderPartitions })
+  await service.order()
+  const [startedAt, program] = [now(), service.start()]
+  await until('the first invoice', () => linesOf(program, /^Invoiced/).length > 0)
+  const firstMs = now() - startedAt
+  await service.works(1)
+  program.child.kill('SIGHUP')
+  const sockets = await until('the number of sockets', () => linesOf(program, /^\d+ sockets/)[0])
+  say(`${orderPartitions} partitions: ${sockets}, and the first invoice after ${seconds(firstMs)}`)
   await service.expectOneInvoiceForEachOrder()
 })

@@ -3,7 +3,7 @@ import { ok } from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from '@jest/globals'
-import { Partitioners } from 'kafkajs'
+import { type Message, Partitioners } from 'kafkajs'
 import { cooperativeStickyAssignor } from '../../src'
 import { adminOf, clientOf, stableOwners } from './broker-view'
 import { compile } from './compile'
@@ -15,7 +15,6 @@ import { createTopics } from './topics'
 import type { Fault } from './transaction-faults'
 import { until } from './wait'
 
-const orderPartitions = 4
 export const invoicePartitions = 3
 
 /** A piece of the example's text, and what a test puts in its place. */
@@ -38,7 +37,11 @@ function copyExample(name: string, changes: Change[]): string {
 export type Invoicing = Awaited<ReturnType<typeof startInvoicing>>
 
 /** @param name the prefix of the topics and the group, which must be valid in a JavaScript identifier. */
-export async function startInvoicing(kafka: KafkaAddress, name: string, changes: Change[] = []) {
+export async function startInvoicing(
+  kafka: KafkaAddress,
+  name: string,
+  { changes = [] as Change[], orderPartitions = 4 } = {},
+) {
   const [orders, invoices, groupId] = [`${name}_orders`, `${name}_invoices`, `${name}_invoicing`]
   const file = copyExample(name, changes)
   const admin = adminOf(kafka)
@@ -50,24 +53,26 @@ export async function startInvoicing(kafka: KafkaAddress, name: string, changes:
   await admin.connect()
   await createTopics(admin, { [orders]: orderPartitions, [invoices]: invoicePartitions })
 
-  /** Uses a new producer, which knows the present leaders and partitions. */
-  async function send(topic: string, messages: { partition: number; key?: string; value: string }[]) {
-    const producer = client.producer({ createPartitioner: Partitioners.DefaultPartitioner })
-    await producer.connect()
-    await producer.send({ topic, messages }).finally(() => producer.disconnect())
+  /** Writes one partition at a time, and idempotently, so that a retry neither loses nor repeats a record. */
+  async function send(topic: string, partitions: number[], messagesFor: (partition: number) => Message[]) {
+    const producer = client.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner })
+    try {
+      await producer.connect()
+      for (const partition of partitions)
+        await producer.send({ topic, messages: messagesFor(partition).map(message => ({ ...message, partition })) })
+    } finally {
+      await producer.disconnect()
+    }
+  }
+
+  function newOrders(partition: number, length = 10) {
+    endOffsets[partition]! += length
+    const numbers = Array.from({ length }, () => ordered++)
+    return numbers.map(order => ({ key: `customer-${order}`, value: JSON.stringify({ order }) }))
   }
 
   /** Sends a batch of new orders to each of these partitions. */
-  async function order(partitions = [...endOffsets.keys()]) {
-    const messages = partitions.flatMap(partition =>
-      Array.from({ length: 10 }, () => {
-        const order = ordered++
-        endOffsets[partition]!++
-        return { partition, key: `customer-${order}`, value: JSON.stringify({ order }) }
-      }),
-    )
-    await send(orders, messages)
-  }
+  const order = (partitions = [...endOffsets.keys()]) => send(orders, partitions, newOrders)
 
   async function hasCaughtUp() {
     const [committed] = await admin.fetchOffsets({ groupId, topics: [orders] })
@@ -77,10 +82,7 @@ export async function startInvoicing(kafka: KafkaAddress, name: string, changes:
   /** Reads with `read_committed`, up to a last record that it appends to each partition. Returns the orders' numbers. */
   async function readInvoices() {
     const { partitions } = (await admin.fetchTopicMetadata({ topics: [invoices] })).topics[0]!
-    await send(
-      invoices,
-      partitions.map(({ partitionId }) => ({ partition: partitionId, value: '{}' })),
-    )
+    await send(invoices, [...partitions.keys()], () => [{ value: '{}' }])
     const invoiced: number[] = []
     let ends = 0
     // Plain kafkajs would deliver some aborted records, because the transactions of several producers overlap.

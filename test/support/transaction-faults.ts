@@ -1,5 +1,6 @@
 /**
  * Preloaded into examples/transactions.js. After a SIGUSR2, the fault that FAULT names hits the next transaction.
+ * A SIGHUP prints the number of open sockets.
  * Sessions are short. Transactions time out later than a test's waits, so a test fails if nobody ends an open one.
  */
 import { writeSync } from 'node:fs'
@@ -32,6 +33,11 @@ process.once('SIGUSR2', () => {
     return response
   }
   console.log('The fault is armed')
+})
+
+process.on('SIGHUP', () => {
+  const sockets = process.getActiveResourcesInfo().filter(type => type === 'TCPSocketWrap')
+  console.log(`${sockets.length} sockets`)
 })
 
 const { consumer, producer } = Kafka.prototype
