@@ -1,5 +1,5 @@
 /** Members that share a host. Their sessions outlast every wait, so a test that waits for a session timeout fails. */
-import { appendFileSync, readdirSync, readFileSync, utimesSync } from 'node:fs'
+import { appendFileSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import type { MemberProcess } from '../../test/support/member-process'
@@ -23,11 +23,8 @@ async function kill(
     stateFiles().find(name => isWritten(readFileSync(join(directory, name), 'utf8'))),
   )
   await member.kill()
-  // A kill during a later write leaves an unfinished file, which a starting member deletes only once the file is stale.
-  // So that the moment of the kill does not matter, every kill leaves such a file, and the file is stale at once.
-  const unfinished = join(directory, stateFile.replace(/note$/, 'new'))
-  appendFileSync(unfinished, '')
-  utimesSync(unfinished, 0, 0)
+  // A kill during a later write leaves an unfinished file. So that the moment does not matter, every kill leaves one.
+  appendFileSync(join(directory, stateFile.replace(/note$/, 'new')), '')
 }
 
 test('two killed members come back one after the other, each to the partitions of one, and stop without a trace', async () => {

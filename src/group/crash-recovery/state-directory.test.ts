@@ -89,6 +89,14 @@ describe('a process that is gone leaves the proof behind', () => {
     expect(fs.readdirSync(folder)).toEqual([])
   })
 
+  test('and taking its state file also deletes the file that it was writing', async () => {
+    await killed()
+    fs.writeFileSync(unready(), '')
+    const [stateFile] = await open().findDead()
+    await stateFile!.take()
+    expect(fs.readdirSync(folder)).toEqual([])
+  })
+
   test('and others see the label of its state file', async () => {
     await killed()
     const [before] = await open().findDead()

@@ -180,7 +180,7 @@ async function readIfDead(base: string, kind: string): Promise<DeadStateFile[]> 
     },
     async take() {
       const isFirst = await succeeds(fs.unlink(path))
-      if (isFirst) await succeeds(fs.unlink(socket))
+      if (isFirst) await Promise.all([socket, `${base}.new`].map(leftover => succeeds(fs.unlink(leftover))))
       return isFirst
     },
   }
