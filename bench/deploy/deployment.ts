@@ -179,7 +179,7 @@ export class Deployment {
     mkdirSync(stateDirectory, { recursive: true })
     const command = ['env', `HOSTNAME=${name}`, 'KUBERNETES_SERVICE_HOST=127.0.0.1', ...this.command]
     const topics = [...Object.keys(this.group.options.topics), ...this.addedTopics]
-    return this.group.addWith(name, { topics, options: { stateDirectory } }, command)
+    return this.group.addWith(name, { topics, options: { ...this.group.options.options, stateDirectory } }, command)
   }
 
   private async remove(name: string): Promise<void> {

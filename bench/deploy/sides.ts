@@ -7,7 +7,9 @@ export interface Side {
   title: string
   /** The command line of a pod. */
   command: string[]
-  config: Partial<Pick<MemberConfig, 'assigner' | 'withoutWarmUp' | 'handOver' | 'pausesToLoad' | 'properties'>>
+  config: Partial<
+    Pick<MemberConfig, 'assigner' | 'options' | 'withoutWarmUp' | 'handOver' | 'pausesToLoad' | 'properties'>
+  >
 }
 
 export function kafkajsSides(node = process.execPath): Record<'stock' | 'ours', Side> {
@@ -41,6 +43,11 @@ export async function allSides(): Promise<Record<string, Side>> {
   const command = await confluentMember()
   return {
     stock,
+    'ours-plans-only': {
+      ...ours,
+      title: '`stickyAssignor({ plansOnly: true })`',
+      config: { assigner: 'sticky', options: { plansOnly: true }, withoutWarmUp: true, handOver: false },
+    },
     'ours-plain': { ...ours, title: 'this package', config: { ...ours.config, withoutWarmUp: true, handOver: false } },
     'ours-hand-over': {
       ...ours,
