@@ -5,6 +5,7 @@ import { sum } from './helpers'
 /** The deliberate differences. A script names one as its `difference`, and its `expect` is then the ceiling. */
 export const deliberate = {
   rebalance: 'kept partitions continue at their position, and a partition that moves waits for a second round',
+  'lowest partitions': 'a member keeps its lowest partition numbers, in every topic',
   prefetch: 'records are fetched while handlers work, so batches end elsewhere',
   turns: 'eachMessage switches to a waiting partition after 100 ms',
   'handler errors': 'only the failing partition backs off, and only consecutive errors count',
