@@ -1,5 +1,5 @@
 # An image with the programs of examples/orders, this package as built from the sources, and what they need to run.
-ARG NODE_IMAGE=node:20-bookworm-slim
+ARG NODE_IMAGE=node:24-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /app

@@ -42,7 +42,7 @@ services:
     build:
       context: .
       args:
-        NODE_IMAGE: ${NODE_IMAGE:-node:20-bookworm-slim}
+        NODE_IMAGE: ${NODE_IMAGE:-node:24-bookworm-slim}
     command: examples/orders/topics.js
     environment: &environment
       BROKERS: kafka:19092

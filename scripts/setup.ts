@@ -2,8 +2,9 @@
 // packages are installed only when this runs as root on Debian, and without `--no-system-setup`. Otherwise, the tests
 // that need a missing program are skipped.
 import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { cached } from '../test/support/cache'
+import { installNodeRelease, nodeImage } from '../test/support/node-releases'
 import { findPostgres } from '../test/support/postgres'
 import { root } from '../test/support/root'
 import { output, run } from './run'
@@ -36,8 +37,8 @@ export async function setUp() {
   await Promise.all([ensurePrometheus(), ensurePostgres(), needsEngine && startEngine()])
   if (process.env.KAFKA_BROKER === 'process' || !hasEngine()) return
   await Promise.all([
-    ensureImage('KAFKA_IMAGE', 'apache/kafka:4.3.1', 'kafka'),
-    ensureImage('NODE_IMAGE', 'node:20-bookworm-slim', 'node'),
+    ensureImage('KAFKA_IMAGE', { official: 'apache/kafka:4.3.1', standIn: 'localhost/kafka:4.3.1' }, 'kafka'),
+    ensureImage('NODE_IMAGE', nodeImage, 'node'),
   ])
 }
 
@@ -99,18 +100,22 @@ async function ensurePostgres() {
   })
 }
 
+type Image = Record<'official' | 'standIn', string>
+
 /**
  * Sets the environment variable named `variable` to the image that tests should use: the `official` image if Docker has
  * or can pull it, and otherwise a substitute that .ci/images/build.sh builds.
  */
-async function ensureImage(variable: string, official: string, kind: 'kafka' | 'node') {
+async function ensureImage(variable: string, { official, standIn }: Image, kind: 'kafka' | 'node') {
   if (process.env[variable]) return console.log(`${kind} image: ${process.env[variable]}, because ${variable} says so`)
   const isPresent = output('docker', ['image', 'inspect', official]) !== undefined
   if (isPresent || output('docker', ['pull', official], { timeout: 600_000 }) !== undefined) {
     process.env[variable] = official
     return console.log(`${kind} image: ${official}`)
   }
-  const standIn = `localhost/${/(\w+:[\d.]+)/.exec(official)![1]}`
   console.log(`${kind} image: a stand-in, ${standIn}, because ${official} is not here and cannot be pulled`)
-  if ((await run('bash', ['.ci/images/build.sh', kind, standIn])) === 0) process.env[variable] = standIn
+  // The stand-in gets the `node` on PATH, which has to be the version that the image's name says.
+  const node = kind === 'node' ? await installNodeRelease(nodeImage.release) : process.execPath
+  const env = { PATH: [dirname(node), process.env.PATH].join(delimiter) }
+  if ((await run('bash', ['.ci/images/build.sh', kind, standIn], { env })) === 0) process.env[variable] = standIn
 }

@@ -3,7 +3,7 @@
 # container registry. It is made of the machine's own programs, and is rebuilt only if its inputs have changed.
 #
 #   build.sh kafka IMAGE   for apache/kafka: a broker that KAFKA_* variables configure
-#   build.sh node IMAGE    for node:20-bookworm-slim; its npm installs the packages of package-lock.json offline
+#   build.sh node IMAGE    for node:24-bookworm-slim: the `node` on PATH, and an npm that installs package-lock.json offline
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kind=$1 image=$2

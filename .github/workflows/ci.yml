@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
+        node: [20, 22, 24, 26]
     env:
       KAFKA_BROKER: container
       KAFKA_IMAGE: apache/kafka:4.3.1

@@ -1,6 +1,7 @@
 import { javaMember, javaMissing } from './java-member'
 import { containers, startKafka } from './kafka'
 import { fewThreads } from './kafka/properties'
+import { nodeImage } from './node-releases'
 import { findPostgres } from './postgres'
 import { installExample } from './program'
 
@@ -23,7 +24,7 @@ export default async function globalSetup(): Promise<void> {
   process.env.KAFKA_BROKER = network ? 'container' : 'process'
   if (!network) return
   const { NODE_IMAGE } = process.env
-  const images = NODE_IMAGE ? [NODE_IMAGE] : ['node:20-bookworm-slim', 'localhost/node:20']
+  const images = NODE_IMAGE ? [NODE_IMAGE] : [nodeImage.official, nodeImage.standIn]
   process.env.NODE_IMAGE = (await containers().findImage(images)) ?? ''
   process.env.KAFKA_IMAGE = network.image
 }

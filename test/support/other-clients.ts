@@ -2,12 +2,13 @@
 import { delimiter, dirname, join } from 'node:path'
 import { installed } from './cache'
 import { compile } from './compile'
+import { installNodeRelease, nodeReleases } from './node-releases'
 
 /** Platformatic's client needs Node 22, and Confluent's is compiled for it. */
-export const versions = { node: '22.23.3', confluent: '1.11.1', platformatic: '2.15.0' }
+export const versions = { node: nodeReleases[22], confluent: '1.11.1', platformatic: '2.15.0' }
 
 /** Returns the path of the `node` program that runs the other clients. */
-export const installNode = async () => join(await installed('node', versions.node), 'bin/node')
+export const installNode = () => installNodeRelease(versions.node)
 
 /** Returns the folder of Platformatic's client. */
 export const installPlatformatic = () => installed('@platformatic/kafka', versions.platformatic)
