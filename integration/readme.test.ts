@@ -21,7 +21,9 @@ const variants = {
   'readme-laptop': example,
   'readme-crash': example,
   'readme-rethrow': example.replace('process.exit(1)', 'throw payload.error'),
-  'readme-plans-only': example.replace('Assignor()', 'Assignor({ plansOnly: true })'),
+  'readme-plans-only': example
+    .replace('{ cooperativeStickyAssignor }', '{ stickyAssignor }')
+    .replace('cooperativeStickyAssignor()', /\[(.+)\]/.exec(codeBlocks('README.md', 'js')[0]!)![1]!),
 }
 
 const programs: Program[] = []
@@ -76,7 +78,7 @@ test('outside Kubernetes, Ctrl-C makes the example leave its group without waiti
   expect((await sharedAdmin.describeGroups(['readme-laptop'])).groups[0]!.members).toEqual([])
 })
 
-test("the example also runs with plansOnly in a Deployment's pod", async () => {
+test("the example also runs with the README's plain assigner, in a Deployment's pod", async () => {
   await startTraffic('readme-plans-only')
   const program = start('readme-plans-only', pod('readme-5d4f8c7b9-x2k8p'))
   await prints(program, record)

@@ -253,12 +253,18 @@ test("examples/minimal.js is the README's example, with require() and BROKERS", 
 
 const withoutTimes = (text: string) => text.replace(/\d+\.\d s/g, '…')
 
-test('the README shows the line that a rebalance logs', () => {
+test('the README shows the line that a rebalance logs, as text and as a record of pino', () => {
   const three = new ReportedGroup('sticky')
   three.round(['orders-1', 'orders-2'], { orders: 12 })
   three.round(['orders-1', 'orders-2', 'orders-3'], { orders: 12 }, { stableAt: now() })
-  const { message } = three.lines.findLast(({ fields }) => fields.event === 'rebalance')!
+  const { message, fields } = three.lines.findLast(({ fields }) => fields.event === 'rebalance')!
   expect(withoutTimes(read('README.md'))).toContain(`[StickyAssignor] ${withoutTimes(message)}\n`)
+
+  const { code } = codeBlocks.find(({ page, language }) => page === 'README.md' && language === 'json')!
+  const { level, time, msg, ...shown } = JSON.parse(code)
+  const varying = { groupId: expect.any(String), generation: expect.any(Number), durationMs: expect.any(Number) }
+  expect(shown).toEqual({ ...fields, ...varying, strategy: 'cooperative-sticky' })
+  expect(withoutTimes(msg)).toBe(withoutTimes(message))
 })
 
 test('the page on deploys shows the line that a hand-over logs', () => {
