@@ -16,9 +16,9 @@ function createProducer(partition) {
     message.partition ??= partition % partitionMetadata.length
     return message.partition
   }
+  // Transactions are always idempotent. The option `idempotent` would only add requests to connect().
   return kafka.producer({
     transactionalId: `${groupId}-orders-${partition}`,
-    idempotent: true,
     maxInFlightRequests: 1,
     createPartitioner: () => partitioner,
   })
