@@ -2,9 +2,10 @@
 // Writes exactly one invoice for each order. A batch's invoices and its offset are committed in one Kafka transaction.
 // docs/recipes.md explains the rules, and what they cost. Run it with: BROKERS=host:port node examples/transactions.js
 const { hostname } = require('node:os')
-const { Kafka } = require('kafkajs')
+const { Kafka, KafkaJSMetadataNotLoaded, KafkaJSNonRetriableError } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
+const INVOICES_PER_SEND = 500 // together they must fit into the topic's max.message.bytes
 const groupId = 'invoicing'
 const clientId = `${hostname()}-${process.pid}`
 const kafka = new Kafka({ clientId, brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
@@ -14,6 +15,8 @@ function createProducer(partition) {
   // Write to one partition, also in a retry: kafkajs can lose or repeat records when it retries a send() to several.
   function partitioner({ message, partitionMetadata }) {
     message.partition ??= partition % partitionMetadata.length
+    // kafkajs would silently drop a record for a partition that outdated metadata lacks.
+    if (message.partition >= partitionMetadata.length) throw new KafkaJSMetadataNotLoaded('The partition is unknown')
     return message.partition
   }
   // Transactions are always idempotent. The option `idempotent` would only add requests to connect().
@@ -57,15 +60,18 @@ const toInvoice = ({ key, value }) => ({ key, value: JSON.stringify({ invoiceFor
 async function eachBatch({ batch }) {
   const { topic, partition, messages } = batch
   const partitions = [{ partition, offset: String(BigInt(batch.lastOffset()) + 1n) }]
-  const transaction = await producers.get(partition).transaction()
+  const invoices = messages.map(toInvoice)
   try {
-    await transaction.send({ topic: 'invoices', messages: messages.map(toInvoice) })
+    const transaction = await producers.get(partition).transaction()
+    while (invoices.length > 0) {
+      await transaction.send({ topic: 'invoices', messages: invoices.splice(0, INVOICES_PER_SEND) })
+    }
     await transaction.sendOffsets({ consumerGroupId: groupId, topics: [{ topic, partitions }] })
-  } catch (error) {
-    await transaction.abort()
-    throw error
+    await transaction.commit()
+  } catch (cause) {
+    // Restart the consumer instead of retrying. The partition's next producer then ends this transaction.
+    throw new KafkaJSNonRetriableError(`The transaction has failed: ${cause.message}`, { cause })
   }
-  await transaction.commit()
   console.log(`Invoiced partition ${partition}, offsets ${messages[0].offset} to ${batch.lastOffset()}`)
 }
 

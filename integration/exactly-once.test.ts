@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from '@jest/globals'
 import { type Invoicing, invoicePartitions, startInvoicing } from '../test/support/invoicing'
 import { sharedKafka } from '../test/support/shared-kafka'
-import { linesOf } from '../test/support/shutdown'
+import { linesOf, prints } from '../test/support/shutdown'
 import { until } from '../test/support/wait'
 
 let service: Invoicing
@@ -47,14 +47,44 @@ test('a process that is killed before its commit loses no invoice, and holds up 
   await service.expectOneInvoiceForEachOrder()
 })
 
-test('a process that cannot tell whether it has committed exits, and its successor doubles no invoice', async () => {
+test('a process that cannot tell whether it has committed doubles no invoice', async () => {
   service = await startInvoicing(sharedKafka, 'unsure')
-  const unsure = service.start('lost response to commit()')
+  const program = service.start('lost response to commit()')
   await service.works(1)
-  await service.strike(unsure)
-  expect(await until('that the process exits', () => unsure.child.exitCode ?? undefined)).toBe(1)
+  await service.strike(program)
+  await service.works(1)
+  await service.expectOneInvoiceForEachOrder()
+})
+
+test('offsets of a failed transaction that arrive during a later one double no invoice', async () => {
+  service = await startInvoicing(sharedKafka, 'late')
+  const program = service.start('late sendOffsets()')
+  await service.works(1)
+  await service.strike(program, [0])
+  await prints(program, /^Invoiced partition 0, offsets 10 to 19/)
+  await service.order([0])
+  await prints(program, /The late request has arrived/)
+  expect(await program.end('SIGTERM')).toBe(0)
   service.start()
   await service.works(1)
+  await service.expectOneInvoiceForEachOrder()
+})
+
+test('a send() that is retried with outdated metadata loses no invoice', async () => {
+  service = await startInvoicing(sharedKafka, 'outdated')
+  const program = service.start('old metadata in a retry')
+  await service.works(1)
+  await service.strike(program, [1])
+  await service.works(1)
+  await service.expectOneInvoiceForEachOrder()
+})
+
+test("a backlog is invoiced although a fetched batch's invoices exceed max.message.bytes", async () => {
+  service = await startInvoicing(sharedKafka, 'backlog', { orderPartitions: 1 })
+  // A fetch of 1 MB is nearly filled by these small batches, and an invoice is a few bytes longer than its order.
+  await service.order(Array(120).fill(0), { count: 100, keyBytes: 100 })
+  const program = service.start()
+  await prints(program, /^Invoiced .* to 11999/)
   await service.expectOneInvoiceForEachOrder()
 })
 

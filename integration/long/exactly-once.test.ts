@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, test } from '@jest/globals'
 import { type Change, type Invoicing, invoicePartitions, startInvoicing } from '../../test/support/invoicing'
 import { type RunningKafka, startKafka } from '../../test/support/kafka'
 import { fewThreads } from '../../test/support/kafka/properties'
-import { linesOf } from '../../test/support/shutdown'
+import { linesOf, prints } from '../../test/support/shutdown'
 import { now, say, seconds, until } from '../../test/support/wait'
 
 let kafka: RunningKafka
@@ -28,8 +28,8 @@ async function moveLeaders({ admin, invoices }: Invoicing, turn: number, moving:
 
 /** The way to choose other partitions that docs/recipes.md describes. */
 const ownPartitioning: Change = [
-  "await transaction.send({ topic: 'invoices', messages: messages.map(toInvoice) })",
-  `const all = messages.map((message, i) => ({ ...toInvoice(message), partition: i % ${invoicePartitions} }))
+  "await transaction.send({ topic: 'invoices', messages: invoices.splice(0, INVOICES_PER_SEND) })",
+  `const all = invoices.splice(0, INVOICES_PER_SEND).map((invoice, i) => ({ ...invoice, partition: i % ${invoicePartitions} }))
   for (const target of new Set(all.map(invoice => invoice.partition)))
     await transaction.send({ topic: 'invoices', messages: all.filter(invoice => invoice.partition === target) })`,
 ]
@@ -55,7 +55,7 @@ test.each([1, 100])('one process invoices each order of %i partitions once', asy
   service = await startInvoicing(kafka, `of${orderPartitions}`, { orderPartitions })
   await service.order()
   const [startedAt, program] = [now(), service.start()]
-  await until('the first invoice', () => linesOf(program, /^Invoiced/).length > 0)
+  await prints(program, /^Invoiced/)
   const firstMs = now() - startedAt
   await service.works(1)
   program.child.kill('SIGHUP')

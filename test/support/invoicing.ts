@@ -10,7 +10,7 @@ import { compile } from './compile'
 import type { KafkaAddress } from './kafka'
 import { type Program, startProgram } from './program'
 import { root } from './root'
-import { linesOf } from './shutdown'
+import { prints } from './shutdown'
 import { createTopics } from './topics'
 import type { Fault } from './transaction-faults'
 import { until } from './wait'
@@ -65,14 +65,15 @@ export async function startInvoicing(
     }
   }
 
-  function newOrders(partition: number, length = 10) {
+  function newOrders(partition: number, length: number, keyBytes: number) {
     endOffsets[partition]! += length
     const numbers = Array.from({ length }, () => ordered++)
-    return numbers.map(order => ({ key: `customer-${order}`, value: JSON.stringify({ order }) }))
+    return numbers.map(order => ({ key: `customer-${order}`.padEnd(keyBytes), value: JSON.stringify({ order }) }))
   }
 
   /** Sends a batch of new orders to each of these partitions. */
-  const order = (partitions = [...endOffsets.keys()]) => send(orders, partitions, newOrders)
+  const order = (partitions = [...endOffsets.keys()], { count = 10, keyBytes = 0 } = {}) =>
+    send(orders, partitions, partition => newOrders(partition, count, keyBytes))
 
   async function hasCaughtUp() {
     const [committed] = await admin.fetchOffsets({ groupId, topics: [orders] })
@@ -128,11 +129,10 @@ export async function startInvoicing(
 
     /** Sends orders, and waits until the fault of `program` has hit one of their transactions. */
     async strike(program: Program, partitions?: number[]) {
-      const prints = (line: RegExp) => until(`a line ${line}`, () => linesOf(program, line).length > 0, { explain })
       program.child.kill('SIGUSR2')
-      await prints(/The fault is armed/)
+      await prints(program, /The fault is armed/)
       await order(partitions)
-      await prints(/The fault strikes/)
+      await prints(program, /The fault strikes/)
     },
 
     async expectOneInvoiceForEachOrder() {

@@ -22,7 +22,7 @@ function untilOutput(program: Program, what: string, condition: () => boolean) {
   return until(what, probe, { explain: explain(program) })
 }
 
-const prints = (program: Program, pattern: RegExp) =>
+export const prints = (program: Program, pattern: RegExp) =>
   untilOutput(program, `a line that matches ${pattern}`, () => linesOf(program, pattern).length > 0)
 
 /** Waits until `program` has exited and its output is read. Returns its exit status. */

@@ -4,40 +4,91 @@
  * Sessions are short. Transactions time out later than a test's waits, so a test fails if nobody ends an open one.
  */
 import { writeSync } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
 import { Kafka, KafkaJSError } from 'kafkajs'
+
+type Request = Record<string, unknown>
+type Send = (request?: Request) => Promise<unknown>
 
 const Broker = require('kafkajs/src/broker')
 
-/** For each fault, the request after whose response the fault happens. */
+/** Lets `action` handle the next request of kafkajs' method `Broker#name` that `matches`. `send` really sends it. */
+function atNext(name: string, action: (send: Send, request: Request) => unknown, matches = (_: Request) => true) {
+  const original = Broker.prototype[name]
+  Broker.prototype[name] = async function (request: Request) {
+    if (!matches(request)) return original.call(this, request)
+    Broker.prototype[name] = original
+    return action((sent = request) => original.call(this, sent), request)
+  }
+}
+
+const report = (line: string) => writeSync(1, `${line}\n`)
+
+/** Calls `strike` when a broker has carried out the next request of the method `name`. */
+function afterNext(name: string, strike: () => unknown) {
+  atNext(name, async send => {
+    // The broker may still be finishing the previous transaction. kafkajs then retries.
+    const response = await send().catch(error => {
+      afterNext(name, strike)
+      throw error
+    })
+    report('The fault strikes')
+    strike()
+    return response
+  })
+}
+
+/** Fails as kafkajs does if a connection breaks before a response has come. */
+function breakConnection(): never {
+  throw Object.assign(new KafkaJSError('The connection has broken'), { name: 'KafkaJSConnectionError' })
+}
+
+/** The next metadata come from a broker that has not heard yet of any partition but the first. */
+function outdateMetadata() {
+  atNext('metadata', async send => {
+    const metadata = (await send()) as { topicMetadata: { partitionMetadata: { partitionId: number }[] }[] }
+    for (const topic of metadata.topicMetadata)
+      topic.partitionMetadata = topic.partitionMetadata.filter(({ partitionId }) => partitionId === 0)
+    return metadata
+  })
+}
+
+/** The producer gives up on a request, which then reaches the broker right after the request with the next offset. */
+function delayOffsets() {
+  atNext('txnOffsetCommit', (_, late) => {
+    async function overtake(send: Send) {
+      await send()
+      await send(late).catch(() => {})
+      report('The late request has arrived')
+    }
+    atNext('txnOffsetCommit', overtake, ({ topics }) => !isDeepStrictEqual(topics, late.topics))
+    report('The fault strikes')
+    breakConnection()
+  })
+}
+
 const faults = {
-  'freeze after send()': { request: 'produce', strike: () => process.kill(process.pid, 'SIGSTOP') },
-  'kill before commit()': { request: 'txnOffsetCommit', strike: () => process.kill(process.pid, 'SIGKILL') },
-  'lost response to send()': { request: 'produce', strike: () => lose('Produce') },
-  'lost response to commit()': { request: 'endTxn', strike: () => lose('EndTxn') },
+  'freeze after send()': () => afterNext('produce', () => process.kill(process.pid, 'SIGSTOP')),
+  'kill before commit()': () => afterNext('txnOffsetCommit', () => process.kill(process.pid, 'SIGKILL')),
+  'lost response to send()': () => afterNext('produce', breakConnection),
+  'lost response to commit()': () => afterNext('endTxn', breakConnection),
+  'late sendOffsets()': delayOffsets,
+  'old metadata in a retry': () =>
+    afterNext('addPartitionsToTxn', () => {
+      outdateMetadata()
+      breakConnection()
+    }),
 }
 export type Fault = keyof typeof faults
 
-/** Fails as kafkajs does if a connection breaks after the broker has carried a request out. */
-function lose(api: string): never {
-  throw Object.assign(new KafkaJSError(`The response to ${api} is lost`), { name: 'KafkaJSConnectionError' })
-}
-
 process.once('SIGUSR2', () => {
-  const { request, strike } = faults[process.env.FAULT as Fault]
-  const original = Broker.prototype[request]
-  Broker.prototype[request] = async function (...args: unknown[]) {
-    const response = await original.apply(this, args)
-    Broker.prototype[request] = original
-    writeSync(1, 'The fault strikes\n')
-    strike()
-    return response
-  }
-  console.log('The fault is armed')
+  faults[process.env.FAULT as Fault]()
+  report('The fault is armed')
 })
 
 process.on('SIGHUP', () => {
   const sockets = process.getActiveResourcesInfo().filter(type => type === 'TCPSocketWrap')
-  console.log(`${sockets.length} sockets`)
+  report(`${sockets.length} sockets`)
 })
 
 const { consumer, producer } = Kafka.prototype
