@@ -1,38 +1,51 @@
 'use strict'
-// Writes exactly one invoice for each order. A batch's invoices and its offset are committed in one Kafka transaction.
-// docs/recipes.md explains the rules, and what they cost. Run it with: BROKERS=host:port node examples/transactions.js
+// Writes one invoice for each order. A batch's invoices and its offset are committed in one Kafka transaction.
+// docs/recipes.md explains the rules, and their limits. Run it with: BROKERS=host:port node examples/transactions.js
 const { hostname } = require('node:os')
-const { Kafka, KafkaJSMetadataNotLoaded, KafkaJSNonRetriableError } = require('kafkajs')
+const { Kafka, KafkaJSMetadataNotLoaded, KafkaJSNonRetriableError, Partitioners } = require('kafkajs')
 const { cooperativeStickyAssignor } = require('kafkajs-sticky-assignor')
 
-const INVOICES_PER_SEND = 500 // together they must fit into the topic's max.message.bytes
+const MESSAGES_PER_SEND = 500 // together they must fit into the topic's max.message.bytes
 const groupId = 'invoicing'
 const clientId = `${hostname()}-${process.pid}`
 const kafka = new Kafka({ clientId, brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
-const producers = new Map() // one for each assigned partition
 
-function createProducer(partition) {
-  // Write to one partition, also in a retry: kafkajs can lose or repeat records when it retries a send() to several.
-  function partitioner({ message, partitionMetadata }) {
-    message.partition ??= partition % partitionMetadata.length
-    // kafkajs would silently drop a record for a partition that outdated metadata lacks.
-    if (message.partition >= partitionMetadata.length) throw new KafkaJSMetadataNotLoaded('The partition is unknown')
-    return message.partition
-  }
-  // Transactions are always idempotent. The option `idempotent` would only add requests to connect().
-  return kafka.producer({
-    transactionalId: `${groupId}-orders-${partition}`,
-    maxInFlightRequests: 1,
-    createPartitioner: () => partitioner,
-  })
+const partitionByKey = Partitioners.DefaultPartitioner()
+const metadataByTopic = new Map() // the partitions of each output topic, as the last send() saw them
+
+function partitioner({ topic, partitionMetadata, message }) {
+  metadataByTopic.set(topic, partitionMetadata)
+  // A retry must go to the same partition, even if the topic has gained partitions meanwhile.
+  message.partition ??= partitionByKey({ topic, partitionMetadata, message })
+  // kafkajs would silently drop a message for a partition that its metadata lacks.
+  if (!partitionMetadata[message.partition]) throw new KafkaJSMetadataNotLoaded('The partition is unknown')
+  return message.partition
 }
 
-async function openProducers({ partitions }) {
-  for (const partition of partitions.orders) {
-    if (!producers.has(partition)) producers.set(partition, createProducer(partition))
+// Each send() writes to one partition, because kafkajs can lose or repeat messages when it retries a send() to several.
+async function sendByKey(transaction, topic, [first, ...others]) {
+  await transaction.send({ topic, messages: [first] }) // alone, so that the partitioner sees the topic's metadata
+  const partitionMetadata = metadataByTopic.get(topic)
+  const queues = partitionMetadata.map(() => [])
+  for (const message of others) queues[partitioner({ topic, partitionMetadata, message })].push(message)
+  for (const queue of queues) {
+    while (queue.length > 0) await transaction.send({ topic, messages: queue.splice(0, MESSAGES_PER_SEND) })
   }
-  for (const partition of partitions.orders) {
-    const producer = producers.get(partition)
+}
+
+const producers = new Map() // one for each assigned partition, by its transactional id
+const idOf = (topic, partition) => `${groupId}-${topic}-${partition}`
+const idsOf = partitions => Object.entries(partitions).flatMap(([topic, list]) => list.map(each => idOf(topic, each)))
+
+// Transactions are always idempotent. The option `idempotent` would only add requests to connect().
+const createProducer = transactionalId =>
+  kafka.producer({ transactionalId, maxInFlightRequests: 1, createPartitioner: () => partitioner })
+
+async function openProducers({ partitions }) {
+  const ids = idsOf(partitions)
+  for (const id of ids) if (!producers.has(id)) producers.set(id, createProducer(id))
+  for (const id of ids) {
+    const producer = producers.get(id)
     if (!producer) continue // The partition has moved meanwhile, and its new owner must not be fenced.
     await producer.connect()
     // A producer's first transaction fences the partition's previous owner, and ends that owner's open transaction.
@@ -42,8 +55,9 @@ async function openProducers({ partitions }) {
 }
 
 async function closeProducers({ partitions }) {
-  const closing = partitions.orders.map(partition => producers.get(partition))
-  for (const partition of partitions.orders) producers.delete(partition)
+  const ids = idsOf(partitions)
+  const closing = ids.map(id => producers.get(id))
+  for (const id of ids) producers.delete(id)
   await Promise.all(closing.map(producer => producer.disconnect()))
 }
 
@@ -55,24 +69,24 @@ const assignor = cooperativeStickyAssignor({
 })
 const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor] })
 
+// Return [] for an order that gets no invoice.
 const toInvoice = ({ key, value }) => ({ key, value: JSON.stringify({ invoiceFor: JSON.parse(value).order }) })
 
 async function eachBatch({ batch }) {
   const { topic, partition, messages } = batch
   const partitions = [{ partition, offset: String(BigInt(batch.lastOffset()) + 1n) }]
-  const invoices = messages.map(toInvoice)
+  const invoices = messages.flatMap(toInvoice)
+  if (invoices.length === 0) return // The partition's next transaction commits a later offset.
   try {
-    const transaction = await producers.get(partition).transaction()
-    while (invoices.length > 0) {
-      await transaction.send({ topic: 'invoices', messages: invoices.splice(0, INVOICES_PER_SEND) })
-    }
+    const transaction = await producers.get(idOf(topic, partition)).transaction()
+    await sendByKey(transaction, 'invoices', invoices)
     await transaction.sendOffsets({ consumerGroupId: groupId, topics: [{ topic, partitions }] })
     await transaction.commit()
   } catch (cause) {
     // Restart the consumer instead of retrying. The partition's next producer then ends this transaction.
     throw new KafkaJSNonRetriableError(`The transaction has failed: ${cause.message}`, { cause })
   }
-  console.log(`Invoiced partition ${partition}, offsets ${messages[0].offset} to ${batch.lastOffset()}`)
+  console.log(`Invoiced ${topic}-${partition}, offsets ${messages[0].offset} to ${batch.lastOffset()}`)
 }
 
 // kafkajs does not restart the consumer after some errors, as when a producer has been fenced.

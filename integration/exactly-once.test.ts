@@ -1,12 +1,67 @@
 /** The recipe for transactions while its processes fail. long/exactly-once.test.ts has the faults of brokers. */
 import { afterEach, expect, test } from '@jest/globals'
-import { type Invoicing, invoicePartitions, startInvoicing } from '../test/support/invoicing'
+import { clientOf } from '../test/support/broker-view'
+import { type Change, type Invoicing, invoicePartitions, partitionOf, startInvoicing } from '../test/support/invoicing'
 import { sharedKafka } from '../test/support/shared-kafka'
 import { linesOf, prints } from '../test/support/shutdown'
 import { until } from '../test/support/wait'
 
 let service: Invoicing
 afterEach(() => service?.close())
+
+/** Options for orders that all have one key, for which `holds` is true. */
+function withKey(holds: (key: string) => boolean) {
+  const key = [...'abcdefghijklmnopqrstuvwxyz'].find(holds)!
+  expect(key).toBeDefined()
+  return { keyOf: () => key }
+}
+
+test('each invoice is in the partition that a plain kafkajs producer chooses for its key', async () => {
+  service = await startInvoicing(sharedKafka, 'keyed')
+  await service.order(undefined, { count: 50, keyOf: order => `customer-${order % 20}` })
+  service.start()
+  await service.works(1)
+  const invoiced = await service.expectOneInvoiceForEachOrder()
+  // The check above computes each key's partition, so ask a real producer with default options too.
+  const producer = clientOf(sharedKafka).producer()
+  await producer.connect()
+  try {
+    for (const [key, partition] of new Map(invoiced.map(({ key, partition }) => [key, partition])))
+      expect(await producer.send({ topic: service.invoices, messages: [{ key, value: '{}' }] })).toMatchObject([
+        { partition },
+      ])
+  } finally {
+    await producer.disconnect()
+  }
+})
+
+test('each record of two input topics has one invoice while a process comes and goes', async () => {
+  const changes: Change[] = [["topics: ['orders']", "topics: ['orders', 'renewals']"]]
+  // With three partitions and two processes, one partition number has a different owner in each topic.
+  service = await startInvoicing(sharedKafka, 'two', { changes, inputs: ['orders', 'renewals'], orderPartitions: 3 })
+  const first = service.start()
+  await service.works(1)
+  service.start()
+  await service.works(2)
+  expect(await first.end('SIGTERM')).toBe(0)
+  await service.works(1)
+  await service.expectOneInvoiceForEachOrder()
+})
+
+test('a batch without invoices ends neither the consumer nor its process', async () => {
+  const skip = "(order => order.value ? toInvoice(order) : (console.log('Skipped an order'), []))"
+  service = await startInvoicing(sharedKafka, 'invalid', { changes: [['(toInvoice)', skip]], orderPartitions: 1 })
+  const program = service.start('busy coordinator')
+  await service.works(1)
+  await service.arm(program)
+  await service.order([0], { isValid: false })
+  await prints(program, /Skipped an order/)
+  await service.order()
+  await prints(program, /The fault strikes/)
+  await prints(program, /^Invoiced .* to 29/)
+  expect(linesOf(program, /Crash/)).toEqual([])
+  await service.expectOneInvoiceForEachOrder()
+})
 
 test('each order has one invoice while processes come and go', async () => {
   service = await startInvoicing(sharedKafka, 'visited')
@@ -61,7 +116,7 @@ test('offsets of a failed transaction that arrive during a later one double no i
   const program = service.start('late sendOffsets()')
   await service.works(1)
   await service.strike(program, [0])
-  await prints(program, /^Invoiced partition 0, offsets 10 to 19/)
+  await prints(program, /^Invoiced \w+-0, offsets 10 to 19/)
   await service.order([0])
   await prints(program, /The late request has arrived/)
   expect(await program.end('SIGTERM')).toBe(0)
@@ -74,15 +129,20 @@ test('a send() that is retried with outdated metadata loses no invoice', async (
   service = await startInvoicing(sharedKafka, 'outdated')
   const program = service.start('old metadata in a retry')
   await service.works(1)
-  await service.strike(program, [1])
+  await service.strike(
+    program,
+    [1],
+    withKey(key => partitionOf(key) > 0),
+  )
   await service.works(1)
   await service.expectOneInvoiceForEachOrder()
 })
 
 test("a backlog is invoiced although a fetched batch's invoices exceed max.message.bytes", async () => {
   service = await startInvoicing(sharedKafka, 'backlog', { orderPartitions: 1 })
-  // A fetch of 1 MB is nearly filled by these small batches, and an invoice is a few bytes longer than its order.
-  await service.order(Array(120).fill(0), { count: 100, keyBytes: 100 })
+  // A fetch of 1 MB is nearly filled by these small batches, and an invoice is a few bytes longer than its order. All
+  // orders have one key, so their invoices go to one partition.
+  await service.order(Array(120).fill(0), { count: 100, keyOf: () => 'customer'.padEnd(100) })
   const program = service.start()
   await prints(program, /^Invoiced .* to 11999/)
   await service.expectOneInvoiceForEachOrder()
@@ -96,8 +156,13 @@ test('a send() that is retried after the topic has gained partitions doubles no 
   const count = 2 * invoicePartitions
   await admin.createPartitions({ topicPartitions: [{ topic: invoices, count }] })
   await until('that the topic has grown', async () => (await admin.fetchTopicOffsets(invoices)).length === count)
-  // This partition's invoices belong in another partition from now on, but its producer learns that only in the retry.
-  await service.strike(program, [invoicePartitions])
+  // This key's invoices belong in a new partition from now on, but their producer learns that only in the retry.
+  await service.strike(
+    program,
+    [0],
+    withKey(key => partitionOf(key, count) >= invoicePartitions),
+  )
   await service.works(1)
-  await service.expectOneInvoiceForEachOrder()
+  const invoiced = await service.expectOneInvoiceForEachOrder([invoicePartitions, count])
+  expect(invoiced.some(({ partition }) => partition >= invoicePartitions)).toBe(true)
 })

@@ -1,6 +1,6 @@
 /** The recipe for transactions on three brokers, while the leaders of its output move, and with many partitions. */
 import { afterAll, afterEach, beforeAll, test } from '@jest/globals'
-import { type Change, type Invoicing, invoicePartitions, startInvoicing } from '../../test/support/invoicing'
+import { type Invoicing, startInvoicing } from '../../test/support/invoicing'
 import { type RunningKafka, startKafka } from '../../test/support/kafka'
 import { fewThreads } from '../../test/support/kafka/properties'
 import { linesOf, prints } from '../../test/support/shutdown'
@@ -26,19 +26,8 @@ async function moveLeaders({ admin, invoices }: Invoicing, turn: number, moving:
   })
 }
 
-/** The way to choose other partitions that docs/recipes.md describes. */
-const ownPartitioning: Change = [
-  "await transaction.send({ topic: 'invoices', messages: invoices.splice(0, INVOICES_PER_SEND) })",
-  `const all = invoices.splice(0, INVOICES_PER_SEND).map((invoice, i) => ({ ...invoice, partition: i % ${invoicePartitions} }))
-  for (const target of new Set(all.map(invoice => invoice.partition)))
-    await transaction.send({ topic: 'invoices', messages: all.filter(invoice => invoice.partition === target) })`,
-]
-
-test.each([
-  ['unchanged', []],
-  ['repartitioned', [ownPartitioning]],
-])('%s: no invoice is lost if a leader moves to a broker that leads another partition', async (name, changes) => {
-  service = await startInvoicing(kafka, name, { changes })
+test('no invoice is lost if a leader moves to a broker that leads another partition', async () => {
+  service = await startInvoicing(kafka, 'moved')
   await moveLeaders(service, 0, [0, 1, 2])
   service.start()
   await service.works(1)
@@ -50,7 +39,7 @@ test.each([
   await service.expectOneInvoiceForEachOrder()
 })
 
-// This test also prints the price that docs/recipes.md quotes.
+// This test also prints the figures of docs/benchmarks.md.
 test.each([1, 100])('one process invoices each order of %i partitions once', async orderPartitions => {
   service = await startInvoicing(kafka, `of${orderPartitions}`, { orderPartitions })
   await service.order()

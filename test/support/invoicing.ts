@@ -3,7 +3,7 @@ import { ok } from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from '@jest/globals'
-import { type Message, Partitioners } from 'kafkajs'
+import { type Message, Partitioners, type PartitionMetadata } from 'kafkajs'
 import { cooperativeStickyAssignor } from '../../src'
 import { adminOf, clientOf, stableOwners } from './broker-view'
 import { compile } from './compile'
@@ -16,6 +16,12 @@ import type { Fault } from './transaction-faults'
 import { until } from './wait'
 
 export const invoicePartitions = 3
+
+/** The partition in which a plain kafkajs producer puts `key`, if the topic has `count` partitions. */
+export function partitionOf(key: string, count = invoicePartitions): number {
+  const partitionMetadata = Array.from({ length: count }, (_, partitionId) => ({ partitionId }) as PartitionMetadata)
+  return Partitioners.DefaultPartitioner()({ topic: '', partitionMetadata, message: { key, value: null } })
+}
 
 /** A piece of the example's text, and what a test puts in its place. */
 export type Change = [from: string, to: string]
@@ -30,28 +36,47 @@ function copyExample(name: string, changes: Change[]): string {
   const folder = join(root, 'build/programs')
   const file = join(folder, `${name}.js`)
   mkdirSync(folder, { recursive: true })
-  writeFileSync(file, text.replace(/\b(orders|invoices|invoicing)\b/g, `${name}_$1`))
+  writeFileSync(file, text.replace(/\b(orders|renewals|invoices|invoicing)\b/g, `${name}_$1`))
   return file
+}
+
+interface OrderOptions {
+  /** The number of orders in each batch. */
+  count?: number
+  keyOf?: (order: number) => string
+  isValid?: boolean
+}
+
+interface Invoice {
+  order: number
+  key: string
+  partition: number
 }
 
 export type Invoicing = Awaited<ReturnType<typeof startInvoicing>>
 
-/** @param name the prefix of the topics and the group, which must be valid in a JavaScript identifier. */
+/**
+ * @param name the prefix of the topics and the group, which must be valid in a JavaScript identifier.
+ * @param options.inputs the topics that get orders. The example reads `renewals` only if one of `changes` says so.
+ */
 export async function startInvoicing(
   kafka: KafkaAddress,
   name: string,
-  { changes = [] as Change[], orderPartitions = 4 } = {},
+  { changes = [] as Change[], orderPartitions = 4, inputs = ['orders'] as ('orders' | 'renewals')[] } = {},
 ) {
-  const [orders, invoices, groupId] = [`${name}_orders`, `${name}_invoices`, `${name}_invoicing`]
+  const topics = inputs.map(input => `${name}_${input}`)
+  const [invoices, groupId] = [`${name}_invoices`, `${name}_invoicing`]
   const file = copyExample(name, changes)
   const admin = adminOf(kafka)
   const client = clientOf(kafka, { retry: { retries: 10 } })
   const programs: Program[] = []
   const explain = () => programs.flatMap(({ output }) => output.slice(-10)).join('\n')
   const endOffsets = Array<number>(orderPartitions).fill(0)
-  let ordered = 0
+  /** The topic and partition of each valid order, by the order's number. */
+  const origins: string[] = []
   await admin.connect()
-  await createTopics(admin, { [orders]: orderPartitions, [invoices]: invoicePartitions })
+  const counts = Object.fromEntries(topics.map(topic => [topic, orderPartitions]))
+  await createTopics(admin, { ...counts, [invoices]: invoicePartitions })
 
   /** Writes one partition at a time, and idempotently, so that a retry neither loses nor repeats a record. */
   async function send(topic: string, partitions: number[], messagesFor: (partition: number) => Message[]) {
@@ -65,26 +90,29 @@ export async function startInvoicing(
     }
   }
 
-  function newOrders(partition: number, length: number, keyBytes: number) {
-    endOffsets[partition]! += length
-    const numbers = Array.from({ length }, () => ordered++)
-    return numbers.map(order => ({ key: `customer-${order}`.padEnd(keyBytes), value: JSON.stringify({ order }) }))
+  /** Sends a batch of new orders to each of these partitions, in each input topic. An invalid order has no value. */
+  async function order(partitions = [...endOffsets.keys()], options: OrderOptions = {}) {
+    const { count = 10, keyOf = (order: number) => `customer-${order}`, isValid = true } = options
+    function newOrder(origin: string): Message {
+      if (!isValid) return { value: null }
+      const order = origins.push(origin) - 1
+      return { key: keyOf(order), value: JSON.stringify({ order }) }
+    }
+    for (const partition of partitions) endOffsets[partition]! += count
+    for (const topic of topics)
+      await send(topic, partitions, partition => Array.from({ length: count }, () => newOrder(`${topic}-${partition}`)))
   }
-
-  /** Sends a batch of new orders to each of these partitions. */
-  const order = (partitions = [...endOffsets.keys()], { count = 10, keyBytes = 0 } = {}) =>
-    send(orders, partitions, partition => newOrders(partition, count, keyBytes))
 
   async function hasCaughtUp() {
-    const [committed] = await admin.fetchOffsets({ groupId, topics: [orders] })
-    return committed!.partitions.every(({ partition, offset }) => Number(offset) === endOffsets[partition])
+    const committed = (await admin.fetchOffsets({ groupId, topics })).flatMap(({ partitions }) => partitions)
+    return committed.every(({ partition, offset }) => Number(offset) === endOffsets[partition])
   }
 
-  /** Reads with `read_committed`, up to a last record that it appends to each partition. Returns the orders' numbers. */
+  /** Reads with `read_committed`, up to a last record that it appends to each partition. */
   async function readInvoices() {
     const { partitions } = (await admin.fetchTopicMetadata({ topics: [invoices] })).topics[0]!
     await send(invoices, [...partitions.keys()], () => [{ value: '{}' }])
-    const invoiced: number[] = []
+    const invoiced: Invoice[] = []
     let ends = 0
     // Plain kafkajs would deliver some aborted records, because the transactions of several producers overlap.
     const partitionAssigners = [cooperativeStickyAssignor()]
@@ -93,10 +121,10 @@ export async function startInvoicing(
       await reader.connect()
       await reader.subscribe({ topic: invoices, fromBeginning: true })
       await reader.run({
-        async eachMessage({ message }) {
+        async eachMessage({ partition, message }) {
           const { invoiceFor } = JSON.parse(String(message.value))
           if (invoiceFor === undefined) ends++
-          else invoiced.push(invoiceFor)
+          else invoiced.push({ order: invoiceFor, key: String(message.key), partition })
         },
       })
       await until('that no open transaction holds the reader up', () => ends === partitions.length, { explain })
@@ -106,10 +134,17 @@ export async function startInvoicing(
     return invoiced
   }
 
+  /** Lets the fault of `program` hit its next transaction. */
+  async function arm(program: Program) {
+    program.child.kill('SIGUSR2')
+    await prints(program, /The fault is armed/)
+  }
+
   return {
     admin,
     invoices,
     order,
+    arm,
 
     /** Starts a process, which `strike()` can hit with `fault`. */
     start(fault?: Fault): Program {
@@ -122,25 +157,40 @@ export async function startInvoicing(
 
     /** Waits for a stable group of `size` processes, and lets them invoice a batch in each partition. */
     async works(size: number) {
-      await stableOwners(admin, groupId, size, [orders], explain)
+      await stableOwners(admin, groupId, size, topics, explain)
       await order()
       await until('that the offsets of all orders are committed', hasCaughtUp, { explain })
     },
 
     /** Sends orders, and waits until the fault of `program` has hit one of their transactions. */
-    async strike(program: Program, partitions?: number[]) {
-      program.child.kill('SIGUSR2')
-      await prints(program, /The fault is armed/)
-      await order(partitions)
+    async strike(program: Program, partitions?: number[], options?: OrderOptions) {
+      await arm(program)
+      await order(partitions, options)
       await prints(program, /The fault strikes/)
     },
 
-    async expectOneInvoiceForEachOrder() {
-      const counts = Array<number>(ordered).fill(0)
-      for (const order of await readInvoices()) counts[order]!++
-      const lost = counts.filter(count => count === 0).length
-      const doubled = counts.filter(count => count > 1).length
-      expect({ lost, doubled }).toEqual({ lost: 0, doubled: 0 })
+    /**
+     * Expects one invoice for each valid order, in its key's partition and in the sequence of the orders, and returns
+     * the invoices. `partitionCounts` lists the numbers of partitions that the topic `invoices` has had.
+     */
+    async expectOneInvoiceForEachOrder(partitionCounts = [invoicePartitions]) {
+      const invoiced = await readInvoices()
+      const unique = new Set(invoiced.map(({ order }) => order)).size
+      const isMisplaced = ({ key, partition }: Invoice) => partitionCounts.every(n => partitionOf(key, n) !== partition)
+      const lastOrders = new Map<string, number>()
+      let reordered = 0
+      for (const { order, partition } of invoiced) {
+        const route = `${origins[order]} to ${partition}`
+        if (order < (lastOrders.get(route) ?? 0)) reordered++
+        lastOrders.set(route, order)
+      }
+      expect({
+        lost: origins.length - unique,
+        doubled: invoiced.length - unique,
+        misplaced: invoiced.filter(isMisplaced).length,
+        reordered,
+      }).toEqual({ lost: 0, doubled: 0, misplaced: 0, reordered: 0 })
+      return invoiced
     },
 
     close: () => Promise.all([admin.disconnect(), ...programs.map(program => program.end('SIGKILL'))]),

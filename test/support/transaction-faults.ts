@@ -11,6 +11,9 @@ type Request = Record<string, unknown>
 type Send = (request?: Request) => Promise<unknown>
 
 const Broker = require('kafkajs/src/broker')
+const { createErrorFromCode } = require('kafkajs/src/protocol/error')
+
+const CONCURRENT_TRANSACTIONS = 51
 
 /** Lets `action` handle the next request of kafkajs' method `Broker#name` that `matches`. `send` really sends it. */
 function atNext(name: string, action: (send: Send, request: Request) => unknown, matches = (_: Request) => true) {
@@ -67,7 +70,20 @@ function delayOffsets() {
   })
 }
 
+/** The coordinator refuses the next transaction's first request, as it does while it finishes the previous one. */
+function refuseFirstRequest() {
+  let hasRefused = false
+  for (const name of ['addPartitionsToTxn', 'addOffsetsToTxn'])
+    atNext(name, send => {
+      if (hasRefused) return send()
+      hasRefused = true
+      report('The fault strikes')
+      throw createErrorFromCode(CONCURRENT_TRANSACTIONS)
+    })
+}
+
 const faults = {
+  'busy coordinator': refuseFirstRequest,
   'freeze after send()': () => afterNext('produce', () => process.kill(process.pid, 'SIGSTOP')),
   'kill before commit()': () => afterNext('txnOffsetCommit', () => process.kill(process.pid, 'SIGKILL')),
   'lost response to send()': () => afterNext('produce', breakConnection),
