@@ -24,14 +24,14 @@ jobs:
       KAFKA_BROKER: container
       KAFKA_IMAGE: apache/kafka:4.3.1
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: sudo apt-get update # `verify` downloads Prometheus with apt-get, and PostgreSQL if it is missing
       - run: npm run verify
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: verify-node-${{ matrix.node }}

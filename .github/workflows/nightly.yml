@@ -42,15 +42,15 @@ jobs:
       SEED: ${{ github.run_number }}00000
       KAFKA_IMAGE: apache/kafka:4.3.1
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
           cache: npm
       - run: sudo apt-get update
       - run: npm run build
       - run: ${{ matrix.run }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: ${{ matrix.name }}
