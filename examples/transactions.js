@@ -11,10 +11,9 @@ const clientId = `${hostname()}-${process.pid}`
 const kafka = new Kafka({ clientId, brokers: (process.env.BROKERS ?? '127.0.0.1:9092').split(',') })
 
 const partitionByKey = Partitioners.DefaultPartitioner()
-const metadataByTopic = new Map() // the partitions of each output topic, as the last send() saw them
 
 function partitioner({ topic, partitionMetadata, message }) {
-  metadataByTopic.set(topic, partitionMetadata)
+  message.partitionMetadata = partitionMetadata // for sendByKey(), as a kafkajs producer shows its metadata only here
   // A retry must go to the same partition, even if the topic has gained partitions meanwhile.
   message.partition ??= partitionByKey({ topic, partitionMetadata, message })
   // kafkajs would silently drop a message for a partition that its metadata lacks.
@@ -23,9 +22,11 @@ function partitioner({ topic, partitionMetadata, message }) {
 }
 
 // Each send() writes to one partition, because kafkajs can lose or repeat messages when it retries a send() to several.
-async function sendByKey(transaction, topic, [first, ...others]) {
-  await transaction.send({ topic, messages: [first] }) // alone, so that the partitioner sees the topic's metadata
-  const partitionMetadata = metadataByTopic.get(topic)
+async function sendByKey(transaction, topic, messages) {
+  const [first, ...others] = messages.map(message => ({ ...message })) // copies, because the partitioner changes them
+  if (!first) return
+  await transaction.send({ topic, messages: [first] }) // alone, to learn which partitions the topic has
+  const { partitionMetadata } = first
   const queues = partitionMetadata.map(() => [])
   for (const message of others) queues[partitioner({ topic, partitionMetadata, message })].push(message)
   for (const queue of queues) {
@@ -69,21 +70,23 @@ const assignor = cooperativeStickyAssignor({
 })
 const consumer = kafka.consumer({ groupId, partitionAssigners: [assignor] })
 
-// Return [] for an order that gets no invoice.
-const toInvoice = ({ key, value }) => ({ key, value: JSON.stringify({ invoiceFor: JSON.parse(value).order }) })
+// If your orders can be invalid, catch the error here, log it, and return [].
+const toInvoices = ({ key, value }) => [{ key, value: JSON.stringify({ invoiceFor: JSON.parse(value).order }) }]
 
 async function eachBatch({ batch }) {
   const { topic, partition, messages } = batch
   const partitions = [{ partition, offset: String(BigInt(batch.lastOffset()) + 1n) }]
-  const invoices = messages.flatMap(toInvoice)
-  if (invoices.length === 0) return // The partition's next transaction commits a later offset.
+  const invoices = messages.flatMap(toInvoices)
+  // Return here only if there is nothing to send to any topic: the next transaction commits past this batch.
+  if (invoices.length === 0) return
   try {
     const transaction = await producers.get(idOf(topic, partition)).transaction()
     await sendByKey(transaction, 'invoices', invoices)
     await transaction.sendOffsets({ consumerGroupId: groupId, topics: [{ topic, partitions }] })
     await transaction.commit()
   } catch (cause) {
-    // Restart the consumer instead of retrying. The partition's next producer then ends this transaction.
+    // Do not retry with this producer. kafkajs restarts the consumer if `cause` is retriable, and otherwise the process
+    // exits. The partition's next producer then ends this transaction.
     throw new KafkaJSNonRetriableError(`The transaction has failed: ${cause.message}`, { cause })
   }
   console.log(`Invoiced ${topic}-${partition}, offsets ${messages[0].offset} to ${batch.lastOffset()}`)

@@ -2,18 +2,19 @@
 import { afterEach, expect, test } from '@jest/globals'
 import { clientOf } from '../test/support/broker-view'
 import { type Change, type Invoicing, invoicePartitions, partitionOf, startInvoicing } from '../test/support/invoicing'
+import type { Program } from '../test/support/program'
 import { sharedKafka } from '../test/support/shared-kafka'
 import { linesOf, prints } from '../test/support/shutdown'
+import { createTopics } from '../test/support/topics'
 import { until } from '../test/support/wait'
 
 let service: Invoicing
 afterEach(() => service?.close())
 
-/** Options for orders that all have one key, for which `holds` is true. */
-function withKey(holds: (key: string) => boolean) {
+function findKey(holds: (key: string) => boolean) {
   const key = [...'abcdefghijklmnopqrstuvwxyz'].find(holds)!
   expect(key).toBeDefined()
-  return { keyOf: () => key }
+  return key
 }
 
 test('each invoice is in the partition that a plain kafkajs producer chooses for its key', async () => {
@@ -48,9 +49,24 @@ test('each record of two input topics has one invoice while a process comes and 
   await service.expectOneInvoiceForEachOrder()
 })
 
+test.each([
+  ['the same invoices', 'copied', 'invoices'],
+  ['an empty list', 'empty', '[]'],
+])('sending %s to a second topic misplaces no invoice', async (_, name, messages) => {
+  const audit = `${name}_audit`
+  const changes: Change[] = [
+    ['await sendByKey(', `await sendByKey(transaction, '${audit}', ${messages}); await sendByKey(`],
+  ]
+  service = await startInvoicing(sharedKafka, name, { changes, orderPartitions: 1 })
+  await createTopics(service.admin, { [audit]: invoicePartitions - 1 })
+  await service.order()
+  await prints(service.start(), /^Invoiced/)
+  await service.expectOneInvoiceForEachOrder()
+})
+
 test('a batch without invoices ends neither the consumer nor its process', async () => {
-  const skip = "(order => order.value ? toInvoice(order) : (console.log('Skipped an order'), []))"
-  service = await startInvoicing(sharedKafka, 'invalid', { changes: [['(toInvoice)', skip]], orderPartitions: 1 })
+  const skip = "(order => order.value ? toInvoices(order) : (console.log('Skipped an order'), []))"
+  service = await startInvoicing(sharedKafka, 'invalid', { changes: [['(toInvoices)', skip]], orderPartitions: 1 })
   const program = service.start('busy coordinator')
   await service.works(1)
   await service.arm(program)
@@ -129,11 +145,8 @@ test('a send() that is retried with outdated metadata loses no invoice', async (
   service = await startInvoicing(sharedKafka, 'outdated')
   const program = service.start('old metadata in a retry')
   await service.works(1)
-  await service.strike(
-    program,
-    [1],
-    withKey(key => partitionOf(key) > 0),
-  )
+  const key = findKey(key => partitionOf(key) > 0)
+  await service.strike(program, [1], { keyOf: () => key })
   await service.works(1)
   await service.expectOneInvoiceForEachOrder()
 })
@@ -148,21 +161,40 @@ test("a backlog is invoiced although a fetched batch's invoices exceed max.messa
   await service.expectOneInvoiceForEachOrder()
 })
 
+const grownCount = 2 * invoicePartitions
+
+/**
+ * Adds partitions to `invoices`, and lets the fault hit ten orders whose key belongs in a new partition from now on.
+ * Their producer learns that only when it retries a send(). Returns the key.
+ */
+async function growAndStrike(program: Program) {
+  const { admin, invoices } = service
+  await admin.createPartitions({ topicPartitions: [{ topic: invoices, count: grownCount }] })
+  await until('that the topic has grown', async () => (await admin.fetchTopicOffsets(invoices)).length === grownCount)
+  const key = findKey(key => partitionOf(key, grownCount) >= invoicePartitions)
+  await service.strike(program, [0], { keyOf: () => key })
+  return key
+}
+
 test('a send() that is retried after the topic has gained partitions doubles no invoice', async () => {
   service = await startInvoicing(sharedKafka, 'grown')
   const program = service.start('lost response to send()')
   await service.works(1)
-  const { admin, invoices } = service
-  const count = 2 * invoicePartitions
-  await admin.createPartitions({ topicPartitions: [{ topic: invoices, count }] })
-  await until('that the topic has grown', async () => (await admin.fetchTopicOffsets(invoices)).length === count)
-  // This key's invoices belong in a new partition from now on, but their producer learns that only in the retry.
-  await service.strike(
-    program,
-    [0],
-    withKey(key => partitionOf(key, count) >= invoicePartitions),
-  )
+  await growAndStrike(program)
   await service.works(1)
-  const invoiced = await service.expectOneInvoiceForEachOrder([invoicePartitions, count])
-  expect(invoiced.some(({ partition }) => partition >= invoicePartitions)).toBe(true)
+  await service.expectOneInvoiceForEachOrder([invoicePartitions, grownCount])
+})
+
+test("a key's invoices go to its new partition, although a concurrent batch still has the old metadata", async () => {
+  const changes: Change[] = [['autoCommit: false', 'autoCommit: false, partitionsConsumedConcurrently: 2']]
+  service = await startInvoicing(sharedKafka, 'concurrent', { changes })
+  const program = service.start('slow retry of send()')
+  await service.works(1)
+  const key = await growAndStrike(program)
+  await prints(program, /The retry is waiting/)
+  await service.order([1])
+  await service.works(1)
+  const invoiced = await service.expectOneInvoiceForEachOrder([invoicePartitions, grownCount])
+  // Only the retried invoice stays in the key's old partition.
+  expect(invoiced.filter(each => each.key === key && each.partition < invoicePartitions)).toHaveLength(1)
 })

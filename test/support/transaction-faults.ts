@@ -82,11 +82,25 @@ function refuseFirstRequest() {
     })
 }
 
+/** A send() loses its response. The response to its retry comes only when another producer sends. */
+function overlapRetry() {
+  afterNext('produce', () => {
+    atNext('produce', async send => {
+      const response = await send()
+      report('The retry is waiting')
+      await new Promise(resolve => atNext('produce', other => other().finally(() => resolve(undefined))))
+      return response
+    })
+    breakConnection()
+  })
+}
+
 const faults = {
   'busy coordinator': refuseFirstRequest,
   'freeze after send()': () => afterNext('produce', () => process.kill(process.pid, 'SIGSTOP')),
   'kill before commit()': () => afterNext('txnOffsetCommit', () => process.kill(process.pid, 'SIGKILL')),
   'lost response to send()': () => afterNext('produce', breakConnection),
+  'slow retry of send()': overlapRetry,
   'lost response to commit()': () => afterNext('endTxn', breakConnection),
   'late sendOffsets()': delayOffsets,
   'old metadata in a retry': () =>
