@@ -1,56 +1,97 @@
 /** Checks how many partitions move when members join, are killed, freeze beyond their session timeout, and stop. */
 import { expect, test } from '@jest/globals'
+import { AssignerProtocol } from 'kafkajs'
+import type { GroupDriver } from '../test/support/driver'
+import { partitionKeys } from '../test/support/ledger'
 import { startGroup } from '../test/support/shared-kafka'
+import { until } from '../test/support/wait'
 import { changeOverAndBack } from './versions/scenarios'
 
-test.each(['sticky', 'cooperative-sticky'] as const)(
-  '%s: each change moves the fewest partitions, and logs it',
+const Decoder = require('kafkajs/src/protocol/decoder')
+
+/** Reads the partitions in the userData of Kafka's StickyAssignor, with kafkajs' decoder instead of this package's. */
+function partitionsIn(userData: Buffer | null): Record<string, number[]> {
+  if (!userData?.length) return {}
+  const decoder = new Decoder(userData)
+  return Object.fromEntries(
+    decoder.readArray(() => [decoder.readString(), decoder.readArray(() => decoder.readInt32())]),
+  )
+}
+
+const assigners = ['sticky', 'cooperative-sticky'] as const
+
+/** Returns a function that waits for a stable group, and expects that `moved` of its 12 partitions have moved. */
+const movesOf = (group: GroupDriver) => async (moved: number) => {
+  const rebalance = { members: group.running.length, moved, kept: 12 - moved }
+  expect(await group.settled()).toMatchObject({ moved, rebalance })
+}
+
+test.each(assigners)('%s: each change moves the fewest partitions, and logs it', async name => {
+  // The handlers take their time, so that many rebalances meet one that is running.
+  const group = await startGroup({ topics: { [`membership-${name}`]: 12 }, assigner: name, handlerDelayMs: 20 })
+  const expectMoved = movesOf(group)
+  const [a] = await group.add('a')
+  expect((await group.settled()).rebalance).toMatchObject({ members: 1, partitions: 12, moved: 0, kept: 0 })
+  const [b] = await group.add('b')
+  await expectMoved(6)
+  const [c] = await group.add('c')
+  await expectMoved(4)
+  await a!.kill()
+  await expectMoved(4)
+  b!.pause()
+  await expectMoved(6)
+  b!.resume()
+  await expectMoved(6)
+  await c!.terminate()
+  await expectMoved(6)
+  await group.everyRecordOnce()
+  expect(b!.crashes).toEqual([])
+})
+
+test.each(assigners)(
+  '%s with plansOnly: each added or killed member moves the fewest partitions, and logs it',
   async name => {
-    // The handlers take their time, so that many rebalances meet one that is running.
-    const group = await startGroup({ topics: { [`membership-${name}`]: 12 }, assigner: name, handlerDelayMs: 20 })
-    async function expectMoved(moved: number): Promise<void> {
-      const rebalance = { members: group.running.length, moved, kept: 12 - moved }
-      expect(await group.settled()).toMatchObject({ moved, rebalance })
-    }
-    const [a] = await group.add('a')
-    expect((await group.settled()).rebalance).toMatchObject({ members: 1, partitions: 12, moved: 0, kept: 0 })
-    const [b] = await group.add('b')
+    const group = await startGroup({
+      topics: { [`plans-only-${name}`]: 12 },
+      assigner: name,
+      options: { plansOnly: true },
+    })
+    const expectMoved = movesOf(group)
+    const [leader] = await group.add('a')
+    await group.settled()
+    const [follower] = await group.add('b')
     await expectMoved(6)
-    const [c] = await group.add('c')
+    await group.add('c')
     await expectMoved(4)
-    await a!.kill()
+    await group.add('d')
+    await expectMoved(3)
+    await follower!.kill()
+    await expectMoved(3)
+    await leader!.kill()
     await expectMoved(4)
-    b!.pause()
-    await expectMoved(6)
-    b!.resume()
-    await expectMoved(6)
-    await c!.terminate()
-    await expectMoved(6)
-    await group.everyRecordOnce()
-    expect(b!.crashes).toEqual([])
+    await group.add('e')
+    await expectMoved(4)
   },
 )
 
-test('plansOnly: each member that is added or killed moves the fewest partitions, and the log says so', async () => {
-  const group = await startGroup({ topics: { 'membership-plans-only': 12 }, options: { plansOnly: true } })
-  async function expectMoved(moved: number): Promise<void> {
-    const rebalance = { members: group.running.length, moved, kept: 12 - moved }
-    expect(await group.settled()).toMatchObject({ moved, rebalance })
-  }
-  const [leader] = await group.add('a')
+test("the plain assigner's subscriptions carry each member's partitions in userData", async () => {
+  const group = await startGroup({ topics: { 'user-data': 12 }, assigner: 'sticky', options: { plansOnly: true } })
+  await group.add('a', 'b')
   await group.settled()
-  const [follower] = await group.add('b')
-  await expectMoved(6)
   await group.add('c')
-  await expectMoved(4)
-  await group.add('d')
-  await expectMoved(3)
-  await follower!.kill()
-  await expectMoved(3)
-  await leader!.kill()
-  await expectMoved(4)
-  await group.add('e')
-  await expectMoved(4)
+  expect(await group.settled()).toMatchObject({ protocol: 'sticky', moved: 4 })
+
+  // The broker keeps the subscriptions of the last rebalance, which name what each member owned before that rebalance.
+  // kafkajs sometimes rebalances once more, so the comparison may have to be repeated.
+  await until('that each userData has the previous assignment', async () => {
+    const { members } = (await group.admin.describeGroups([group.groupId])).groups[0]!
+    const claimed = members.map(({ clientId, memberMetadata }) => {
+      const keys = partitionKeys(partitionsIn(AssignerProtocol.MemberMetadata.decode(memberMetadata)!.userData))
+      expect(keys).toEqual(partitionKeys(group.member(clientId).joins.at(-2)?.assignment ?? {}))
+      return keys
+    })
+    return claimed.flat().length > 0
+  })
 })
 
 test('a group changes from stock kafkajs to this package and back, one member at a time', async () => {
