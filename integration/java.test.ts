@@ -80,6 +80,23 @@ withJava(`beside Java members${javaMissing ? ` (${javaMissing})` : ''}`, () => {
     await group.everyRecordOnce()
   })
 
+  // kafka-console-consumer has Java's default assignors. Once in the group, it commits the records that it prints.
+  test.each<[AssignerName, 'joins' | 'is refused']>([
+    ['cooperative-sticky', 'joins'],
+    ['range', 'joins'],
+    ['sticky', 'is refused'],
+    ['roundrobin', 'is refused'],
+    ['stock', 'is refused'],
+  ])("in a %s group, a consumer with Java's default assignors %s", async (assigner, outcome) => {
+    const group = await startGroup({ topics: { [`java-defaults-${assigner}`]: 4 }, assigner, traffic: 0 })
+    await add(group, 'service', 'ours')
+    await group.settled()
+    const { joins, crashes } = await add(group, 'tool', 'java', { assigner: 'stock' })
+    await until('that the broker answers', () => joins.length + crashes.length > 0)
+    const refusal = expect.objectContaining({ error: expect.stringContaining('InconsistentGroupProtocolException') })
+    expect(crashes).toEqual(outcome === 'joins' ? [] : [refusal])
+  })
+
   test('in a KIP-848 group, our member revokes the partitions that a Java member gets, and regains them', async () => {
     const group = await startGroup({ topics: { 'kip-848': 6 }, observe: ['onPartitionsRevoked', 'onPartitionsLost'] })
     const ours = await add(group, 'ours', 'ours')

@@ -80,7 +80,9 @@ public final class Member extends Thread implements ConsumerRebalanceListener {
         if (!brokerAssigns) {
             all.put("session.timeout.ms", 6000);
             all.put("heartbeat.interval.ms", 500);
-            all.put("partition.assignment.strategy", List.of(assignors.get(config.get("assigner").asText())));
+            // The assigner "stock" keeps Java's default list.
+            String assigner = config.get("assigner").asText();
+            if (!assigner.equals("stock")) all.put("partition.assignment.strategy", List.of(assignors.get(assigner)));
         }
         for (var each : config.path("properties").properties()) all.put(each.getKey(), each.getValue().asText());
         return all;

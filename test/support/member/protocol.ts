@@ -3,7 +3,7 @@ import type { ConsumerConfig, ConsumerRunConfig, KafkaConfig } from 'kafkajs'
 import type { AssignorOptions, HandOverOptions, HandOverResult } from '../../../src'
 import type { Assignment, RecordAt } from '../ledger'
 
-/** A strategy of this package, `stock` for kafkajs' own round robin, or `malformed` for an undecodable subscription. */
+/** A strategy of this package, `stock` for the client's own default, or `malformed` for an undecodable subscription. */
 export type AssignerName = 'cooperative-sticky' | 'sticky' | 'range' | 'roundrobin' | 'stock' | 'malformed'
 
 export interface MemberConfig {

@@ -107,16 +107,19 @@ const doesNotAwait: Script = async testbed => {
   sim.check('lost', database.lost, onlyOurs)
 }
 
-/** The records are buffered for 10 s. `onPartitionsRevoked` discards those that `isDiscarded`. A second pod joins. */
-const discardsWhenRevoked = (isDiscarded: (row: Row, revoked: readonly number[]) => boolean, lost: number) =>
+type IsDiscarded = (row: Row, revoked: readonly number[]) => boolean
+const isRevoked: IsDiscarded = ({ partition }, revoked) => revoked.includes(partition)
+
+/** A new group buffers records for 10 s. `onPartitionsRevoked` discards those that `isDiscarded`. A second pod joins. */
+const discardsWhenRevoked = (isDiscarded: IsDiscarded, lost: number, { fromBeginning = true } = {}) =>
   withoutStock(async testbed => {
-    const { sim, database } = withDatabase(testbed, { partitions: 2, records: 50 })
+    const { sim, database } = withDatabase(testbed, { partitions: 2 })
     const start = () => {
       let buffer: Row[] = []
       const onPartitionsRevoked = ({ partitions }: PartitionsEvent) => {
         buffer = buffer.filter(row => !isDiscarded(row, partitions[topic]!))
       }
-      const service = withoutListeners(sim, { assignor: { onPartitionsRevoked } })
+      const service = withoutListeners(sim, { fromBeginning, assignor: { onPartitionsRevoked } })
       setInterval(() => {
         const rows = buffer.splice(0)
         database.write(...rows)
@@ -125,6 +128,7 @@ const discardsWhenRevoked = (isDiscarded: (row: Row, revoked: readonly number[])
       return service.start({ autoCommit: false, eachMessage: payload => buffer.push(rowOf(payload)) })
     }
     await start()
+    sim.fill(50)
     await sleep(2000).then(start)
     await settle(sim)
     sim.check('lost', database.lost, lost)
@@ -257,6 +261,18 @@ const readsTwoTopics: Script = async testbed => {
   sim.expect({ handled: 100 })
 }
 
+// ---- Events
+
+/** The consumer stops while `eachMessage` is in the middle of the partition's only batch. */
+const stopsWithinBatch: Script = async testbed => {
+  const sim = testbed({ records: 50, difference: 'prefetch' })
+  const service = await sim.start({ eachMessage: () => sleep(20) })
+  await sim.until(() => sim.handled.length >= 10)
+  await service.consumer.disconnect()
+  sim.expect({ unhandled: some })
+  sim.check('the last offsetLag is 0', service.emitted('END_BATCH_PROCESS').at(-1)!.offsetLag === '0', false)
+}
+
 const some = (count: number) => count > 0
 
 export default {
@@ -273,9 +289,11 @@ export default {
   'checklist: a handler that does not await its work loses records': doesNotAwait,
   'checklist: onPartitionsRevoked that clears the whole buffer loses records': discardsWhenRevoked(() => true, 50),
   "checklist: onPartitionsRevoked that discards its partitions' records loses nothing": discardsWhenRevoked(
-    ({ partition }, revoked) => revoked.includes(partition),
+    isRevoked,
     0,
   ),
+  "checklist: onPartitionsRevoked that discards its partitions' records loses them without fromBeginning":
+    discardsWhenRevoked(isRevoked, 50, { fromBeginning: false }),
   'checklist: it does not keep a quick topic from falling behind its retention': fallsBehindRetention,
   "checklist: it does not bring back the writes that a database's failover loses": failsOver,
 
@@ -291,4 +309,5 @@ export default {
   'duplicates: none of such a transaction if it is aborted at REBALANCING': spansCalls({ aborts: true }, 0),
 
   'differences: a quick topic overtakes a slow one': readsTwoTopics,
+  'differences: after a stop within a batch, END_BATCH_PROCESS reports a lag': stopsWithinBatch,
 } satisfies Scripts
