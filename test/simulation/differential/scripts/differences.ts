@@ -1,9 +1,10 @@
 // The examples whose figures docs/maintainers/offsets.md quotes. Each is followed by a test of the advice that
 // docs/differences.md gives.
-import type { EachBatch, EachMessage, Service, ServiceOptions } from '../../driver/service'
-import { aboveStock, at, atLeast, atMost, type Expected, fail, forever, range, sleep, topic } from '../helpers'
+import type { EachBatch, Service, ServiceOptions } from '../../driver/service'
+import { aboveStock, at, atLeast, atMost, type Expected, fail, range, sleep, topic } from '../helpers'
 import { type Script, type Scripts, withoutStock } from '../script'
-import type { Setup, Testbed } from '../testbed'
+import { supervise } from '../supervise'
+import type { Setup } from '../testbed'
 
 const belowStock = (ours: number, stock: number) => ours < stock
 const version = (name: string) => ({ assignor: { version: name } })
@@ -93,27 +94,14 @@ const setsAside =
     sim.check('attempts', Math.max(...attempts.values()), expect.attempts)
   }
 
-/** Runs a pod that dies at any record of partition 0, and is restarted on its host 2 s later. */
-async function supervise(sim: Testbed, host: string, options: ServiceOptions, isDeadly: () => boolean) {
-  while (true) {
-    const service = sim.service(options)
-    const eachMessage: EachMessage = async ({ partition }) => {
-      if (partition > 0 || !isDeadly()) return
-      sim.kill(service)
-      await forever()
-    }
-    void sim.spawn(service, { eachMessage }, host)
-    await sim.until(() => service.process.dead, Number.POSITIVE_INFINITY)
-    await sleep(2000)
-  }
-}
-
+/** Three pods die at any record of partition 0. */
 const killsEveryPod =
   (options: ServiceOptions, deaths: Expected, setup?: Setup): Script =>
   async testbed => {
     const sim = testbed({ partitions: 6, ...setup })
     let isDeadly = true
-    for (const host of ['a', 'b', 'c']) void supervise(sim, host, options, () => isDeadly)
+    for (const host of ['a', 'b', 'c'])
+      void supervise(sim, host, options, ({ partition }) => isDeadly && partition === 0)
     await sleep(10_000)
     const end = sim.stream(100)
     await sleep(55_000).then(end)

@@ -1,6 +1,7 @@
 // What `stickyAssignor({ plansOnly: true })` changes for a running service, as its checklist in docs/migrating.md says.
-import { forever, quick, range, sleep } from '../helpers'
+import { quick, range, sleep } from '../helpers'
 import type { Script, Scripts } from '../script'
+import { supervise } from '../supervise'
 
 const plain = { ...quick, assignor: { plansOnly: true } }
 
@@ -13,23 +14,13 @@ const diesAtEachStart: Script = async testbed => {
   for (const _ of range(2)) await sim.start({}, plain)
   sim.stream(200)
   await sleep(5000)
-  let deaths = 0
-  function startBroken() {
-    const broken = sim.service(plain)
-    const die = () => {
-      sim.kill(broken)
-      deaths++
-      sim.clock.at(sim.now + 2000, null, 3, startBroken)
-      return forever()
-    }
-    void sim.spawn(broken, { eachMessage: die })
-  }
-  startBroken()
-  await sim.until(() => deaths > 0)
+  void supervise(sim, 'broken', plain, () => true)
+  const deaths = () => sim.services.filter(({ process }) => process.dead).length
+  await sim.until(() => deaths() > 0)
   const before = sim.handled.length
   await sleep(180_000)
   const read = new Set(sim.handled.slice(before).map(({ partition }) => partition))
-  sim.check('deaths', deaths, count => count > 10)
+  sim.check('deaths', deaths(), count => count > 10)
   sim.check('partitions that were never read', 6 - read.size, 2)
 }
 
