@@ -38,8 +38,8 @@ export class Gains {
     // The leader's metadata may be newer than this member's.
     for (const { topic, partitions } of assigned)
       this.sizes.set(topic, Math.max(this.sizes.get(topic) ?? 0, (partitions.at(-1) ?? -1) + 1))
-    // In its first round a member cannot tell a move from a new group's first assignment, so the leader counts its
-    // gains.
+    // In its first round a member cannot tell a move from a new group's first assignment. Nor can it tell whether
+    // others have owned its claims while it was away. The leader counts both kinds of move (leader/owners.ts).
     return last && protocol !== stockName ? sizeOf(subtract(subtract(notNew, before), revoked)) : 0
   }
 }

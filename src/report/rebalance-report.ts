@@ -62,8 +62,8 @@ export interface RebalanceReport {
   readonly lostMembership: boolean
   /**
    * The number of partition moves that this member counts for the metrics: the partitions that it has gained from other
-   * members. A member that has just joined counts none, and the leader counts that member's moves instead. Add the
-   * values of all members and all reports to get the moves of the group.
+   * members. The leader adds `plan.ownerChangesCountedByLeader`. Add the values of all members and all reports to get
+   * the moves of the group.
    */
   readonly countedMoves: number
   /** Details of the assignment of the whole group. Null unless this member is the leader. */
@@ -116,8 +116,11 @@ export interface FinishedRebalance {
 export interface OwnerChanges {
   /** The number of partitions whose owner differs from their previous owner. */
   readonly ownerChanges: number
-  /** How many of the `ownerChanges` go to members that have just joined the group. */
-  readonly ownerChangesToNewcomers: number
+  /**
+   * How many of the `ownerChanges` the leader adds to its `countedMoves`, because their new owner cannot recognise them.
+   * These partitions go to a new member, or back to a member that has not noticed that others have owned them.
+   */
+  readonly ownerChangesCountedByLeader: number
   /** The number of partitions that are assigned for the first time since the group was empty. */
   readonly firstAssigned: number
 }

@@ -42,7 +42,8 @@ export const excuses = {
   'missed assignment': 'a member cannot claim what it has not received, or has received in an earlier process',
   'release under way': 'a release that has begun is finished, even if the partition is assigned back meanwhile',
 
-  'moves with faults': 'the log and the metrics count exactly only in runs without faults and stock members',
+  'moves with faults': 'after a kill, or a fault of a broker or a topic, the last owner of a partition may be unknown',
+  'other assigner': "nobody counts moves while the group uses kafkajs' protocol, or that of a third-party assigner",
   'unknown move':
     'a member that has missed a round, or forgotten one in a restart, cannot count its moves or tell a new leader',
 

@@ -34,7 +34,7 @@ test.each([
 
 test('a move is counted once although the new owner has missed its assignment', () => {
   const first = round([a, member('b', null)])
-  expect(first).toMatchObject({ ownerChanges: 2, ownerChangesToNewcomers: 2 })
+  expect(first).toMatchObject({ ownerChanges: 2, ownerChangesCountedByLeader: 2 })
   const again = round([member('a', 9, { owned: t(0, 1) }), member('b', null)], first.owners, 10)
   expect(again).toMatchObject({ ownerChanges: 0, firstAssigned: 0 })
 })
@@ -45,7 +45,12 @@ test('a partition that returns to an expelled member has moved twice', () => {
   expect([ownerChanges, back.ownerChanges]).toEqual([2, 2])
 })
 
-const none = { ownerChanges: 0, ownerChangesToNewcomers: 0, firstAssigned: 0 }
+test.each(['owned', 'released', 'revoked'])('the leader counts a move back to a member that claims it as %s', kind => {
+  const members = [member('a', 8, { released: t(0, 1, 2, 3) }), member('b', 6, { [kind]: t(3) })]
+  expect(count(members, { a: [0, 1], b: [2, 3] })).toMatchObject({ ownerChanges: 2, ownerChangesCountedByLeader: 1 })
+})
+
+const none = { ownerChanges: 0, ownerChangesCountedByLeader: 0, firstAssigned: 0 }
 
 /** Counts the changes of a plan that gives `shares` of the topic t, in which the partitions from `newFrom` are new. */
 function count(

@@ -1,6 +1,6 @@
-import { subtract } from '../../partition-lists'
+import { sizeOf, subtract } from '../../partition-lists'
 import { listsOf } from '../../planner/input/claims'
-import type { ClaimedPartitions, Plan, PlanMember } from '../../planner/types'
+import type { ClaimedPartitions, PartitionList, Plan, PlanMember } from '../../planner/types'
 import type { Work } from '../../planner/work'
 import type { OwnerChanges } from '../../report/rebalance-report'
 
@@ -52,18 +52,23 @@ export class LastOwners {
     isNew: (topic: string, id: number) => boolean,
   ): Work<OwnerChanges & { owners: LastOwners }> {
     const table = yield* this.before(generation, members, sizes, isNew)
-    const counts = { ownerChanges: 0, ownerChangesToNewcomers: 0, firstAssigned: 0 }
+    const counts = { ownerChanges: 0, ownerChangesCountedByLeader: 0, firstAssigned: 0 }
     for (const member of members) {
       const owner = { id: idOf(member), since: generation }
+      const moved: PartitionList[] = []
       for (const { topic, partitions } of plan.assignment(member.memberId)) {
         const owners = table.get(topic)!
+        const movedIds: number[] = []
         for (const id of partitions) {
           if (owners[id]?.id === owner.id) continue
-          counts[owners[id] ? 'ownerChanges' : 'firstAssigned']++
-          if (owners[id] && member.lastGeneration === null) counts.ownerChangesToNewcomers++
+          if (owners[id]) movedIds.push(id)
+          else counts.firstAssigned++
           owners[id] = owner
         }
+        if (movedIds.length > 0) moved.push({ topic, partitions: movedIds })
       }
+      counts.ownerChanges += sizeOf(moved)
+      counts.ownerChangesCountedByLeader += sizeOf(moved) - countedBy(member, moved)
       yield
     }
     return { ...counts, owners: new LastOwners(generation, table) }
@@ -120,6 +125,18 @@ export class LastOwners {
     }
     return table
   }
+}
+
+/**
+ * How many of the partitions that have `moved` to a member it counts by itself (see `Gains`). A member counts none in
+ * its first round. Nor does it count a partition that it claims, because it cannot know that another member has owned
+ * the partition meanwhile.
+ */
+function countedBy({ lastGeneration, owned, released, revoked }: MemberHistory, moved: PartitionList[]): number {
+  if (lastGeneration === null || moved.length === 0) return 0
+  return sizeOf(
+    [owned, released, revoked].reduce<PartitionList[]>((rest, claims) => subtract(rest, listsOf(claims)), moved),
+  )
 }
 
 /** Enters `owner` for the claimed partitions, except those on which another member has a newer claim. */

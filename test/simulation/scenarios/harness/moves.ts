@@ -1,5 +1,6 @@
-// Checks that without faults the moves in the log and in the metrics are the changes of owner at the coordinator.
+// Checks that the moves in the log and in the metrics are the changes of owner at the coordinator.
 import type { RebalanceMetrics } from '../../../../src'
+import { stockName } from '../../../../src/protocol'
 import { partitionsOf } from '../../kafka/protocol'
 import type { Member } from './member'
 import { subscriptionOf, topicOf } from './subscriptions'
@@ -9,8 +10,6 @@ import type { World } from './world'
 interface Move {
   generation: number
   to: Member
-  /** Whether the new owner has missed the assignment before, and so may think that it has had the partition all along. */
-  isBehind: boolean
   /** Whether a new leader has to guess what the new owner got in a round that it has not finished. */
   isGuessed: boolean
   leader: Member
@@ -30,6 +29,8 @@ export class Moves {
   private readonly topics = new Map<string | null, string[]>()
   /** For how many partitions a member could not learn the last owner. */
   private forgotten = 0
+  /** Whether the group has used a protocol that is not one of the package's, under which nobody counts moves. */
+  private hasUsedOtherAssigner = false
   private generation = -1
   private leader: Member | undefined
 
@@ -45,8 +46,8 @@ export class Moves {
     const { all, generation, protocol } = sim.group
     // When a static member takes its former place, the same assignment is stored again.
     if (generation === this.generation) return
-    const previous = this.generation
     this.generation = generation
+    this.hasUsedOtherAssigner ||= protocol === stockName || protocol === 'Foreign'
     const leader = sim.memberOf(sim.group.leader!)
     // If the leader and all who read a topic are new, the group was empty as far as that topic is concerned.
     const established = all.filter(
@@ -73,12 +74,12 @@ export class Moves {
     for (const entry of all) {
       const { id, instanceId, assignment } = entry
       const last = subscriptionOf(entry, protocol!).generation ?? Infinity
-      const [isBehind, isGuessed] = [last < previous, isNewLeader && last < generation - 1]
+      const isGuessed = isNewLeader && last < generation - 1
       const to = sim.memberOf(id)
       const owner = instanceId ?? to.name
       for (const key of partitionsOf(assignment)) {
         if ((this.owners.get(key) ?? owner) !== owner) {
-          this.moves.push({ generation, to, isBehind, isGuessed, leader })
+          this.moves.push({ generation, to, isGuessed, leader })
           sim.quote(`${key} moves from ${this.owners.get(key)} to ${owner}`)
         }
         this.owners.set(key, owner)
@@ -109,18 +110,18 @@ export class Moves {
   /** Call it when the group has converged. */
   check() {
     const { sim, total, inLog, inMetrics } = this
-    const hasStock = sim.members.some(({ usesStockLoop, assigners }) => usesStockLoop || assigners.includes('stock'))
     const hasMissed = ({ name }: Member, { generation }: Move) => !this.received.has(`${name} ${generation}`)
     const compare = (where: string, moves: number, isUncertain: (move: Move) => boolean) => {
       if (moves === total) return
       sim.fail(`wrong number of moves in the ${where}`, `${moves} instead of ${total}`, {
         unless: {
-          'moves with faults': sim.isAnyDisturbed(0) || hasStock,
+          'moves with faults': sim.members.some(({ killed }) => killed) || sim.clusterFaults.overlaps(0, sim.clock.now),
+          'other assigner': this.hasUsedOtherAssigner,
           'unknown move': Math.abs(moves - total) <= this.moves.filter(isUncertain).length + this.forgotten,
         },
       })
     }
     compare('log', inLog, move => move.isGuessed || (hasMissed(move.to, move) && move.nextLeader !== move.leader))
-    compare('metrics', inMetrics, move => move.isBehind || hasMissed(move.to, move) || hasMissed(move.leader, move))
+    compare('metrics', inMetrics, move => hasMissed(move.to, move) || hasMissed(move.leader, move))
   }
 }

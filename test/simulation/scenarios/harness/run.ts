@@ -42,7 +42,7 @@ class GroupSimulation extends World<Pod> {
         assignments.stored()
         recorder.saved()
         this.deploys.assigned()
-        if (this.judges('timing')) this.moves.stored()
+        if (this.judges('strict')) this.moves.stored()
       },
       expelled: (id, since) => {
         const member = this.memberOf(id)
@@ -167,7 +167,7 @@ class GroupSimulation extends World<Pod> {
     if (hasRecovered) await this.checkThatStallsEnd()
     this.deploys.checkMoves()
     for (const milestone of this.unreached.slice(0, 1)) this.fail('situation not reached', String(milestone))
-    if (this.judges('timing')) this.moves.check()
+    if (this.judges('strict')) this.moves.check()
   }
 
   /**
