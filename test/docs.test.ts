@@ -7,7 +7,7 @@ import * as client from 'prom-client'
 import { ReportedGroup } from '../src/group/testing/reported-group'
 import { notStarted } from '../src/health/status'
 import { requestedFallback } from '../src/modes/fallback'
-import { memberOptions } from '../src/options'
+import { memberOptions, ownLoopOptions } from '../src/options'
 import { handOverLine } from '../src/report/log-lines'
 import { prometheusMetrics } from '../src/report/prometheus'
 import { now } from '../src/timing'
@@ -65,6 +65,11 @@ test('the table of options has every option, and it and the sections give the de
     expect({ [name]: value ?? 'undefined' }).toEqual({ [name]: inspect(defaults[name]) })
     if (value) expect(api).toContain(`### \`${name}\`\n\nDefault: \`${value}\``)
   }
+})
+
+test('docs/api.md lists the options that plansOnly ignores', () => {
+  const [listed] = found(api, /These options have no effect: (.*?)\./gs)
+  expect(found(listed!, /`(\w+)`/g)).toEqual(ownLoopOptions.toSorted())
 })
 
 test('every export is named in docs/api.md, docs/reports.md or docs/planner.md', () => {

@@ -4,6 +4,7 @@
 
 import type { JoinGroupResponse } from '../cluster/requests'
 import { decodeAssignment, describeProblem, noAssignmentExtension, stockName } from '../protocol'
+import type { RoundTimes } from '../report/finished-rebalance'
 import type { Round, SyncedRound } from '../report/reporter'
 import { now } from '../timing'
 import type { GroupPlan } from './leader/leader'
@@ -12,7 +13,9 @@ import type { LastAssignment } from './subscription'
 import { reportSplitUnit } from './units'
 
 /** A JoinGroup response, with the reason and the timing of its request. */
-export interface JoinedRound extends JoinGroupResponse, Pick<Round, 'reason' | 'startedAt' | 'joinMs'> {
+export interface JoinedRound extends JoinGroupResponse, Pick<Round, 'reason' | 'joinMs'> {
+  /** When the request was sent, by `now()`. */
+  readonly startedAt: number
   /** The assignment that the member has claimed in that request. */
   readonly claimed: LastAssignment | null
 }
@@ -20,12 +23,12 @@ export interface JoinedRound extends JoinGroupResponse, Pick<Round, 'reason' | '
 /** If this member has made the plan, remembers and logs it. The plan is in effect even if the member stops now. */
 export function acceptPlan(
   { reporter }: Pick<Group, 'reporter'>,
-  { generationId: generation, groupProtocol: protocol, reason, startedAt }: JoinedRound,
+  { generationId: generation, groupProtocol: protocol, reason }: JoinedRound,
   plan: GroupPlan | null,
-  stableAt: number,
+  times: RoundTimes,
 ): SyncedRound {
   plan?.accepted()
-  return reporter.synced({ generation, protocol, reason, stableAt, startedAt, plan: plan?.report ?? null })
+  return reporter.synced({ generation, protocol, reason, ...times, plan: plan?.report ?? null })
 }
 
 /** Decodes an assignment. Only `received` can have topics to which the member has not subscribed. */
@@ -43,7 +46,7 @@ export function readAssignment({ subscription, reporter }: Pick<Group, 'subscrip
   return { received, assigned: subscription.subscribed(received), extension: { ...extension, added, incoming } }
 }
 
-interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'afterLoss'> {
+interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'isPlansOnly' | 'afterLoss'> {
   readonly joined: JoinedRound
   readonly synced: SyncedRound
   /** The member's previous round in the same `run()`. */
@@ -53,7 +56,7 @@ interface Outcome extends Pick<Round, 'assigned' | 'isCooperative' | 'afterLoss'
 /** Counts the moves to this member, and keeps its assignment as the claim for the next round. */
 export function keepAssignment(
   group: Pick<Group, 'subscription' | 'gains' | 'leader' | 'callbacks' | 'cluster' | 'reporter'>,
-  { joined, synced, previous, assigned, isCooperative, afterLoss }: Outcome,
+  { joined, synced, previous, assigned, isCooperative, isPlansOnly, afterLoss }: Outcome,
 ): Round {
   const { subscription, leader, callbacks } = group
   const { memberId, leaderId, joinMs } = joined
@@ -68,6 +71,7 @@ export function keepAssignment(
     memberId,
     leaderId,
     isCooperative,
+    isPlansOnly,
     durationMs: now() - joined.startedAt,
     joinMs,
     callbackMs: callbacks.takeSpentMs(),

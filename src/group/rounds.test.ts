@@ -41,7 +41,7 @@ test('a round is reported with its reason, its times and the assignment before i
   membership.lost()
   const first = await round(synced([...t(0, 1), { topic: 'other', partitions: [0] }]))
   expect(first).toMatchObject({
-    round: { reason: 'first join', afterLoss: true, before: [], assigned: t(0, 1), plan: null, startedAt: 0 },
+    round: { reason: 'first join', afterLoss: true, before: [], assigned: t(0, 1), plan: null, noticedAt: null },
     assignedTopics: ['other', 't'],
   })
   const second = await round(synced(t(1, 2)), { generationId: 2 })

@@ -1,5 +1,5 @@
 import { parseSwitch } from '../option-checks'
-import type { AssignorOptions } from '../options'
+import { type AssignorOptions, ownLoopOptions } from '../options'
 import { environment } from '../permissions'
 import type { Reporter } from '../report/reporter'
 
@@ -50,6 +50,17 @@ export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'war
     'fallback-to-kafkajs',
     fallback,
     `kafkajs runs its own consume loop, and this package only computes assignments: all partitions pause in a rebalance, there are no hand-overs, and groupInstanceId has no effect. ${explain(fallback)}`,
+  )
+}
+
+/** Warns once of options that kafkajs' loop ignores. They are no error, because a rollback sets `plansOnly` beside them. */
+export function warnOfIgnoredOptions(options: AssignorOptions, reporter: Pick<Reporter, 'warnOnce'>): void {
+  const ignored = ownLoopOptions.filter(name => options[name] !== undefined).join(', ')
+  if (!ignored) return
+  reporter.warnOnce(
+    'options-ignored',
+    { options: ignored },
+    `kafkajs runs its own consume loop (plansOnly), so these options have no effect: ${ignored}`,
   )
 }
 

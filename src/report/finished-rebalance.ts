@@ -1,13 +1,17 @@
 import { list } from './log-lines'
 import type { FinishedRebalance, GroupPlanReport, RebalanceReport } from './rebalance-report'
 
-/** One rebalance round, with the times that the leader needs to measure the rebalance. */
-export interface PlannedRound extends Pick<RebalanceReport, 'plan' | 'reason'> {
-  /** The last time (`now()` in timing.ts) at which this member knew that no rebalance was in progress; 0 if never. */
-  readonly stableAt: number
-  /** When this member began to join the round. */
-  readonly startedAt: number
+/** The times, by `now()`, from which the leader measures a rebalance. Each is null if this member does not know it. */
+export interface RoundTimes {
+  /** A time shortly before the round at which the group was still stable. */
+  readonly stableAt: number | null
+  /** A time shortly after the group began the round. */
+  readonly noticedAt: number | null
 }
+
+export const unknownTimes: RoundTimes = { stableAt: null, noticedAt: null }
+
+export interface PlannedRound extends RoundTimes, Pick<RebalanceReport, 'plan' | 'reason'> {}
 
 type Causes = Omit<FinishedRebalance, 'moved' | 'kept' | 'minimumMoves' | 'pausedMs' | 'durationMs'>
 
@@ -30,9 +34,9 @@ export class RebalanceCauses {
   private causes = noCauses
   /**
    * Set if the previous round assigned some `partitions` to nobody, so that their owners revoke them first. If an owner
-   * is slow, that takes several rounds. `startedAt` and `endedAt` are the times of the first of those rounds.
+   * is slow, that takes several rounds. `noticedAt` and `endedAt` are the times of the first of those rounds.
    */
-  private withheld: { partitions: number; startedAt: number; endedAt: number } | null = null
+  private withheld: { partitions: number; noticedAt: number | null; endedAt: number } | null = null
 
   /**
    * Records a round, and returns its summary. Returns null if this member was not the leader, or if the round moved
@@ -42,8 +46,8 @@ export class RebalanceCauses {
     const { plan, stableAt } = round
     const { withheld, causes: earlier } = this
     this.causes = noCauses
-    const { startedAt } = withheld ?? round
-    this.withheld = plan?.withheld ? { partitions: plan.withheld, startedAt, endedAt: withheld?.endedAt ?? now } : null
+    const { noticedAt } = withheld ?? round
+    this.withheld = plan?.withheld ? { partitions: plan.withheld, noticedAt, endedAt: withheld?.endedAt ?? now } : null
     if (!plan) return null
     const causes = withRound(earlier, plan, round.reason)
     const { ownerChanges: moved, firstAssigned, handOver } = plan
@@ -53,7 +57,6 @@ export class RebalanceCauses {
     const isUnfinished = plan.withheld > 0 || (onlyAnnounces && moved + firstAssigned === 0)
     if (isUnfinished) this.causes = causes
     if (isUnfinished && moved === 0) return null
-    const unreadSince = withheld?.endedAt ?? stableAt
     // The pause cannot be measured if a previous owner is gone, because nobody knows when that member stopped reading.
     // If it was killed, that was at least a session timeout ago.
     const isOwnerGone = causes.left.length > 0 || plan.unclaimed - firstAssigned > (withheld?.partitions ?? 0)
@@ -63,8 +66,8 @@ export class RebalanceCauses {
       moved,
       kept: plan.partitions - plan.withheld - firstAssigned - moved,
       minimumMoves: Math.max(0, moved - avoidable),
-      durationMs: now - startedAt,
-      pausedMs: moved > 0 && unreadSince > 0 && !isOwnerGone ? now - unreadSince : null,
+      durationMs: noticedAt === null || round.noticedAt === null ? null : now - noticedAt,
+      pausedMs: moved > 0 && stableAt !== null && !isOwnerGone ? now - (withheld?.endedAt ?? stableAt) : null,
     }
   }
 }

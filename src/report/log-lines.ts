@@ -51,17 +51,18 @@ export function rebalanceLine(
   }
   const wasAvoidable = minimumMoves < moved
   const least = wasAvoidable ? ` (least possible ${minimumMoves})` : ''
+  const took = durationMs === null ? '' : `; the rebalance took ${seconds(durationMs)}`
   return {
     ...group,
     moved,
     kept,
     ...(wasAvoidable && { minimumMoves }),
-    durationMs,
+    ...(durationMs !== null && { durationMs }),
     ...unlessEmpty({ joined, left, handedOver, ...problems }),
     message:
       partitions > 0 && moved + kept === 0
         ? `First assignment: ${counted(partitions, 'partition')} to ${counted(members, 'member')}`
-        : `${cause}: moved ${moved} of ${counted(partitions, 'partition')}${least}; the rebalance took ${seconds(durationMs)}`,
+        : `${cause}: moved ${moved} of ${counted(partitions, 'partition')}${least}${took}`,
   }
 }
 

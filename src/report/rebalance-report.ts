@@ -94,14 +94,17 @@ export interface FinishedRebalance {
   /**
    * Milliseconds from the leader's JoinGroup request to the end of this round. If an earlier round revoked the moved
    * partitions, the time counts from the JoinGroup request of that round.
+   *
+   * Null if the leader cannot know when the rebalance began: if the leader rebalances eagerly, as it does with
+   * `plansOnly`, or if it was not in the group before.
    */
-  readonly durationMs: number
+  readonly durationMs: number | null
   /**
    * Milliseconds from the revocation of the moved partitions to their assignment. Their records also wait for the new
    * owner's `onPartitionsAssigned`, which is not included.
    *
    * Null if nothing moved, or if the leader cannot know when the previous owner stopped reading. That is so if a member
-   * has left the group, or if the leader has just joined.
+   * has left the group, if the leader has just joined, and with `plansOnly`.
    */
   readonly pausedMs: number | null
   /**

@@ -55,6 +55,15 @@ test('a cooperative rebalance logs one line with the moves of all its rounds', (
   expect(group.reports.at(-1)!.finished).toMatchObject({ rounds: 2, joined: [b], left: [], pausedMs: 100 })
 })
 
+test.each([1, 2])('a rebalance has no time if the leader does not know when its round %d began', unknown => {
+  const group = pair()
+  for (const round of [1, 2]) group.round([a, b, c], topics, { noticedAt: round === unknown ? null : now })
+  const { message, fields } = group.takeLines().at(-1)!
+  expect(message).toBe('orders-3 joined: moved 4 of 12 partitions')
+  expect(fields).not.toHaveProperty('durationMs')
+  expect(group.reports.at(-1)!.finished!.durationMs).toBeNull()
+})
+
 test('no line, report or metric claims to know the pause of a member that has left, and may have been killed', () => {
   const { group, metrics } = measured()
   group.round([a, b], topics)

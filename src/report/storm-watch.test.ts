@@ -36,7 +36,7 @@ test('names a partition that moves more often than the limit', () => {
 })
 
 test.each([
-  ['lost memberships', lost, /lost its membership 3 times/],
+  ['lost memberships', lost, /lost its membership 3 times.*maxPollIntervalMs/],
   ['members that come and go', planned(['x', 'y'], ['z']), /6 joined, 3 left/],
   ['unreadable metadata', planned([], [], [{ memberId: 'odd' }]), /metadata of odd cannot be read/],
   ['nothing known', report(), /not known to this member/],

@@ -32,7 +32,7 @@ export class StormWatch {
   private silentUntil = Number.NEGATIVE_INFINITY
 
   /** Records a report. Returns the warning if a limit is exceeded, but at most once per `windowMs`. */
-  observe(report: RebalanceReport, now: number, limits: StormLimits = {}): LogLine | null {
+  observe(report: RebalanceReport, now: number, limits: StormLimits = {}, isPlansOnly = false): LogLine | null {
     const { rebalances: maxRebalances = 50, moves: maxMoves = 10, windowMs = 600_000 } = limits
     this.seen = this.seen.filter(({ at }) => at > now - windowMs)
     const handOver = report.plan?.handOver
@@ -43,7 +43,7 @@ export class StormWatch {
     const rebalances = this.seen.filter(({ isCounted }) => isCounted).length
     if (rebalances <= maxRebalances && !partition) return null
     this.silentUntil = now + windowMs
-    const cause = this.cause()
+    const cause = this.cause(isPlansOnly)
     const what = partition
       ? `${partition} was assigned or revoked ${moves} times`
       : `The group rebalanced ${rebalances} times`
@@ -64,14 +64,14 @@ export class StormWatch {
   }
 
   /** The likely cause of the frequent rebalances, as text for the log. Inferred from this member's own reports only. */
-  private cause(): string {
+  private cause(isPlansOnly: boolean): string {
     const sum = (of: (seen: RoundSummary) => number) => this.seen.reduce((total, seen) => total + of(seen), 0)
     const losses = sum(seen => Number(seen.lostMembership))
+    const limit = isPlansOnly
+      ? 'sessionTimeout or, in a rebalance, than rebalanceTimeout'
+      : 'maxPollIntervalMs or, in an eager group, than rebalanceTimeout'
     if (losses * 3 >= this.seen.length)
-      return (
-        `this member lost its membership ${losses} times: its process was paused, or its handlers take longer ` +
-        'than maxPollIntervalMs or, in an eager group, than rebalanceTimeout'
-      )
+      return `this member lost its membership ${losses} times: its process was paused, or its handlers take longer than ${limit}`
     const joined = sum(seen => seen.joined)
     const left = sum(seen => seen.left)
     if (joined + left > 0)

@@ -36,7 +36,8 @@ export class ReportedGroup {
     memberIds: readonly string[],
     topics: Record<string, number>,
     {
-      stableAt = 0,
+      stableAt = null as number | null,
+      noticedAt = (now() - 12) as number | null,
       afterLoss = false,
       leaderId = memberIds[0]!,
       protocol = this.strategy as string,
@@ -65,7 +66,7 @@ export class ReportedGroup {
       protocol,
       reason: 'the group is rebalancing',
       stableAt,
-      startedAt: now() - 12,
+      noticedAt,
       plan: leaderId === own ? report : null,
     })
     const reported = this.reporter.rebalanced({
@@ -73,6 +74,7 @@ export class ReportedGroup {
       memberId: own,
       leaderId,
       isCooperative: this.strategy === 'cooperative-sticky',
+      isPlansOnly: false,
       durationMs: 12,
       joinMs: 7,
       callbackMs: { revoke: 0, assign: 0 },

@@ -4,7 +4,6 @@ import { now } from '../../timing'
 
 /** Tells from kafkajs' heartbeats and commits whether a member is still in the generation of its last round. */
 export class Session {
-  #stableAt = now()
   /** When the last heartbeat or commit was sent that has renewed the session at the coordinator. */
   #renewedAt = now()
   #refusal: string | null = null
@@ -13,11 +12,6 @@ export class Session {
     private readonly generation: number,
     private readonly timeoutMs: number,
   ) {}
-
-  /** When the last successful heartbeat was sent, by `now()`. Any later round began after that. */
-  get stableAt(): number {
-    return this.#stableAt
-  }
 
   /** Why other members may own this member's partitions by now; null if they cannot. */
   get loss(): string | null {
@@ -29,13 +23,12 @@ export class Session {
    * Records the outcome of a request, and settles as `response` does. A request of another generation is ignored: a
    * handler that outlasts a round may still commit in the previous generation.
    */
-  async watch<Response>(kind: 'heartbeat' | 'commit', request: MemberIdentity, response: Promise<Response>) {
+  async watch<Response>(request: MemberIdentity, response: Promise<Response>) {
     if (request.groupGenerationId !== this.generation) return response
     const sentAt = now()
     try {
       const result = await response
       this.#renewedAt = sentAt
-      if (kind === 'heartbeat') this.#stableAt = sentAt
       return result
     } catch (error) {
       if (isRebalancing(error)) this.#renewedAt = sentAt

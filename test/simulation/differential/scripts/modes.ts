@@ -50,6 +50,8 @@ async function movedBy(sim: Testbed, change: () => Promise<unknown>): Promise<nu
 }
 
 function promisesIn({ options, warns }: Mode): Record<string, Script> {
+  const isOwnLoop = !warns && !options.assignor?.plansOnly
+
   /** A service in this mode, which notes its callbacks and reports. */
   function create(sim: Testbed, more: AssignorOptions = {}) {
     const told: string[] = []
@@ -232,7 +234,18 @@ function promisesIn({ options, warns }: Mode): Record<string, Script> {
       }
       sim.check('log', counts.log, [0, 6, 4, 4, 4, 4])
       sim.check('metrics', counts.metrics, [0, 6, 4, 4, 4, 4])
-      sim.check('hasPause', counts.hasPause, [false, true, true, false, true, false])
+      sim.check('hasPause', counts.hasPause, [false, isOwnLoop, isOwnLoop, false, isOwnLoop, false])
+    },
+
+    'one warning names the options that are set and have no effect': async testbed => {
+      const sim = testbed({ partitions: 2 })
+      const services = [
+        await create(sim, { groupInstanceId: 'pod-0', onWarmUp() {}, rackId: 'a' }).start(),
+        await create(sim, { version: undefined }).start(),
+      ]
+      await sleep(10_000)
+      const named = services.map(each => logged(each, 'options-ignored').map(line => `${line.label} ${line.options}`))
+      sim.check('warnings', named, [isOwnLoop ? [] : ['WARN groupInstanceId, onWarmUp'], []])
     },
 
     'a stock member joins, and only its share moves': stockMemberJoins([true, true, true]),

@@ -1,0 +1,159 @@
+// The numbers in the log, in the reports and in the metrics must be true, or else be left out.
+import type { RebalanceReport } from '../../../../src'
+import type { Service, ServiceOptions } from '../../driver/service'
+import { fail, quick, range, sleep, sum } from '../helpers'
+import { type Script, type Scripts, withoutStock } from '../script'
+import type { Testbed } from '../testbed'
+
+interface Kind extends ServiceOptions {
+  assigner: 'sticky' | 'cooperative'
+}
+
+const cooperative: Kind = { assigner: 'cooperative' }
+const plain: Kind = { assigner: 'sticky', assignor: { plansOnly: true } }
+const eagerKinds: Record<string, Kind> = {
+  'the plain assigner': plain,
+  stickyAssignor: { assigner: 'sticky' },
+  'cooperativeStickyAssignor with plansOnly': { ...plain, assigner: 'cooperative' },
+  'cooperativeStickyAssignor beside an eager assignor': { ...cooperative, alsoLists: ['sticky'] },
+}
+
+const slowMs = 12_000
+
+/** A group under traffic. Its `reports` and the members' logs begin when the first `size` members have settled. */
+async function settledGroup(testbed: Parameters<Script>[0], size: number, { assigner, ...options }: Kind) {
+  const sim = testbed({ assigner, partitions: 12 })
+  const reports: RebalanceReport[] = []
+  /** What a member's handler does for its next record. */
+  const nextCall = new Map<Service, () => unknown>()
+  function add() {
+    const service = sim.service({
+      ...options,
+      assignor: { ...options.assignor, onRebalance: each => reports.push(each) },
+    })
+    const eachMessage = () => {
+      const call = nextCall.get(service)
+      nextCall.delete(service)
+      return call?.()
+    }
+    return sim.spawn(service, { eachMessage }, service.name)
+  }
+  const endTraffic = sim.stream(50)
+  for (const _ of range(size)) await add().then(() => sleep(5000))
+  reports.length = 0
+  for (const { lines } of sim.services) lines.length = 0
+  return { sim, reports, nextCall, add, endTraffic, first: sim.services[0]!, last: sim.services.at(-1)! }
+}
+type Group = Awaited<ReturnType<typeof settledGroup>>
+
+const logged = (sim: Testbed, event: string) =>
+  sim.services.flatMap(({ lines }) => lines).filter(line => line.event === event)
+
+/** There must have been one rebalance, for which neither the log nor the report has a time. */
+function checkNoTime({ sim, reports }: Group): void {
+  const hasTime = logged(sim, 'rebalance').map(line => 'durationMs' in line || line.message.includes('took'))
+  sim.check('lines with a time', hasTime, [false])
+  const durations = reports.flatMap(({ finished }) => (finished ? [finished.durationMs] : []))
+  sim.check('finished.durationMs', durations, [null])
+}
+
+const slowLeader =
+  (kind: Kind): Script =>
+  async testbed => {
+    const group = await settledGroup(testbed, 2, kind)
+    const { sim, reports, nextCall, first } = group
+    nextCall.set(first, () => sleep(slowMs))
+    await sim.until(() => nextCall.size === 0)
+    const { lines } = await group.add()
+    await sleep(5000)
+    checkNoTime(group)
+    // docs/troubleshooting.md tells eager groups to look at these two numbers instead.
+    const isWholeWait = (ms: number) => Math.abs(ms - slowMs) < 500
+    sim.check(
+      'logged duration',
+      lines.find(({ message }) => message.includes('has joined the group'))?.duration,
+      isWholeWait,
+    )
+    sim.check('longest join phase', Math.max(...reports.map(({ phasesMs }) => phasesMs.join)), isWholeWait)
+  }
+
+const expelledLeader: Script = async testbed => {
+  const group = await settledGroup(testbed, 1, { ...cooperative, ...quick })
+  group.first.process.freeze(slowMs)
+  await sleep(slowMs + 5000)
+  checkNoTime(group)
+}
+
+/** The group has been waiting for a killed leader when its next leader arrives. */
+const newLeader: Script = async testbed => {
+  const group = await settledGroup(testbed, 1, { ...cooperative, ...quick })
+  group.sim.kill(group.first)
+  await group.add()
+  checkNoTime(group)
+}
+
+/** The group waits for a frozen member. Near the end, the leader's connection breaks, and it repeats its JoinGroup. */
+const brokenRound: Script = async testbed => {
+  const { sim, first, last, add } = await settledGroup(testbed, 2, cooperative)
+  last.process.freeze(slowMs)
+  first.atNext('JoinGroup', link => setTimeout(() => link.reset(true), slowMs - 2000))
+  await add()
+  await sleep(5000)
+  sim.check('durationMs', logged(sim, 'rebalance').at(-1)?.durationMs, ms => Math.abs(ms - slowMs) < 1500)
+}
+
+const absences: Record<string, (group: Group) => unknown> = {
+  "a handler's crash": ({ nextCall, last }) => nextCall.set(last, () => fail('the database is away')),
+  'an expulsion': async ({ endTraffic, last }) => {
+    // After the freeze, kafkajs' loop would still handle the records that it has fetched.
+    endTraffic()
+    await sleep(1000)
+    last.process.freeze(slowMs)
+  },
+  'stop() and run()': async ({ last }) => {
+    await last.consumer.stop()
+    await sleep(5000)
+    await last.run()
+  },
+}
+
+const returningMember =
+  (kind: Kind, absence: (group: Group) => unknown): Script =>
+  async testbed => {
+    const group = await settledGroup(testbed, 2, { ...kind, ...quick, retry: { retries: 0, initialRetryTime: 5000 } })
+    const { sim, reports } = group
+    await absence(group)
+    await sleep(30_000)
+    sim.check('log', sum(logged(sim, 'rebalance').map(({ moved }) => Number(moved))), 12)
+    sim.check('metric', sum(reports.map(({ countedMoves }) => countedMoves)), 12)
+  }
+
+const storm: Script = async testbed => {
+  const assignor = { ...plain.assignor, stormWatch: { rebalances: 2 } }
+  const { sim, nextCall, first } = await settledGroup(testbed, 1, { ...plain, ...quick, assignor })
+  for (const _ of range(3)) {
+    nextCall.set(first, () => sleep(slowMs))
+    await sleep(2 * slowMs)
+  }
+  const blamed = logged(sim, 'rebalance-storm').map(({ message }) => message.match(/sessionTimeout|maxPollIntervalMs/g))
+  sim.check('blamed', blamed, [['sessionTimeout']])
+}
+
+const scripts: Scripts = {
+  'a leader that was expelled logs no time': expelledLeader,
+  'a leader that has just joined logs no time': newLeader,
+  'a long cooperative rebalance is not logged as short because a request was repeated': brokenRound,
+  'the storm warning of the plain assigner blames sessionTimeout': storm,
+}
+for (const [name, kind] of Object.entries(eagerKinds))
+  scripts[`a rebalance that waits 12 s for its leader is not logged as 0.0 s, with ${name}`] = slowLeader(kind)
+for (const [name, kind] of Object.entries({ ...eagerKinds, cooperativeStickyAssignor: cooperative }))
+  for (const [cause, absence] of Object.entries(absences))
+    scripts[`the metric has all moves when a member returns after ${cause}, with ${name}`] = returningMember(
+      kind,
+      absence,
+    )
+
+export default Object.fromEntries(
+  Object.entries(scripts).map(([name, script]) => [`reports: ${name}`, withoutStock(script)]),
+)
