@@ -42,6 +42,14 @@ browserTest('the first view compares a whole deploy, and its steps show who wait
   expect(states.slice(6).sort()).toEqual(['leaves · 9', 'leaves · 9', 'waits', 'waits', 'warms up', 'warms up'])
 })
 
+browserTest('the scores say what "too many" is compared with, also if that differs between strategies', async () => {
+  await open('')
+  await click('+ 1')
+  await page.getByText('21 too many').first().waitFor()
+  expect(await page.locator('.scores thead').textContent()).toMatch(/too many.*least possible.*own/)
+  await screenshot('different-minima')
+})
+
 browserTest('buttons and keys go to other steps, and update the URL', async () => {
   await open('#preset=there-and-back')
   await click('Step 2: c3 joins', 'Step back')

@@ -12,6 +12,10 @@ export function Scores() {
   const mostStopped = Math.max(1, ...rows.map(({ stopped }) => stopped))
   // Each strategy starts a step from its own last assignment, so their minima can differ.
   const minima = new Set(rows.flatMap(({ refusal, least }) => (refusal ? [] : least)))
+  const yardstick =
+    minima.size === 1
+      ? `least possible: ${[...minima]}`
+      : '“too many”: above the least possible from that strategy’s own previous assignments'
   const hasCrash = state.scenario.steps.flat().some(action => action.do === 'crash')
   const noticedAfter = hasCrash ? sessionTimeout : 0
   return (
@@ -20,7 +24,7 @@ export function Scores() {
         <thead>
           <tr>
             <th scope="col">All steps together</th>
-            <th scope="col">Partitions that moved {minima.size === 1 && `(least possible: ${[...minima]})`}</th>
+            <th scope="col">Partitions that moved ({yardstick})</th>
             <th scope="col">Partitions that stopped {hasCrash && `(${sessionTimeout} s to notice a crash)`}</th>
             <th scope="col" class="wide-only">
               Most on one consumer
