@@ -95,9 +95,23 @@ test('minimal.js: two processes share the topic, and leave on SIGINT', async () 
   expect(groups[0]!.state).toBe('Empty')
 })
 
+test('plain-assigner.js: pino gets the moves of a join and a stop, and both processes leave at a signal', async () => {
+  const first = start('plain-assigner.js')
+  await prints(first, /"msg":"order"/)
+  const second = start('plain-assigner.js')
+  await prints(first, /"strategy":"sticky".*"moved":6.*"msg":"\S+ joined: moved 6 of 12 partitions"/)
+  await prints(second, /"msg":"order"/)
+  expect(await first.end('SIGTERM')).toBe(0)
+  await prints(first, /"event":"left-group"/)
+  await prints(second, /"msg":"\S+ left: moved 6 of 12 partitions"/)
+  expect(await second.end('SIGINT')).toBe(0)
+  expect((await sharedAdmin.describeGroups(['plain-assigner'])).groups[0]!.state).toBe('Empty')
+})
+
 test.each([
   'exit-on-stall.js',
   'minimal.js',
+  'plain-assigner.js',
   'pino.js',
   'metrics.js',
   'cache.js',

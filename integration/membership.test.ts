@@ -49,7 +49,7 @@ test.each(assigners)('%s: each change moves the fewest partitions, and logs it',
 })
 
 test.each(assigners)(
-  '%s with plansOnly: each added or killed member moves the fewest partitions, and logs it',
+  '%s with plansOnly: each added or killed member moves the fewest partitions, logs it, and loses no record',
   async name => {
     const group = await startGroup({
       topics: { [`plans-only-${name}`]: 12 },
@@ -71,6 +71,7 @@ test.each(assigners)(
     await expectMoved(4)
     await group.add('e')
     await expectMoved(4)
+    await group.nothingLost()
   },
 )
 

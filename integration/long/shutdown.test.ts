@@ -7,6 +7,7 @@ import { installExample, type Program, startExampleTraffic, startProgram } from 
 import { root } from '../../test/support/root'
 import { sharedAdmin, sharedKafka } from '../../test/support/shared-kafka'
 import {
+  beforeTheJoin,
   expectCleanExit,
   expectFailureAtCrash,
   expectHandOver,
@@ -102,5 +103,9 @@ test.each([
   'signal-listeners.js',
   'terminus/server.js',
 ])(`%s: ${stopsDuringStart}`, file => expectStopDuringStart(starterOf(file)))
+
+// kafkajs' own loop sends no LeaveGroup if it is stopped during its first join.
+test('plain-assigner.js: a SIGTERM before the first join ends the process, and leaves no member', () =>
+  expectStopDuringStart(starterOf('plain-assigner.js'), beforeTheJoin))
 
 test(`Fastify: ${stopsDuringStart}`, () => expectStopDuringStart(starterOf(fastifyCommand())))

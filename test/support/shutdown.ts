@@ -51,12 +51,15 @@ export async function expectFailureAtCrash(start: (env: Record<string, string>) 
   expect(linesOf(program, /Crash: .*JSON/)).not.toEqual([])
 }
 
-const moments: Moment[] = ['during a slow connect()', 'during subscribe()', 'during the first join']
+export const beforeTheJoin: Moment[] = ['during a slow connect()', 'during subscribe()']
 
 export const stopsDuringStart = 'a SIGTERM during the start ends the process, and leaves no member'
 
-/** Lets `start` run an example once for each moment of early-signal.ts. Any exit status will do. */
-export async function expectStopDuringStart(start: (env: Record<string, string>) => Program): Promise<void> {
+/** Lets `start` run an example once for each of the `moments` of early-signal.ts. Any exit status will do. */
+export async function expectStopDuringStart(
+  start: (env: Record<string, string>) => Program,
+  moments: Moment[] = [...beforeTheJoin, 'during the first join'],
+): Promise<void> {
   const OWN_TOPIC = 'early-signal'
   await createTopics(sharedAdmin, { [OWN_TOPIC]: 1 })
   const NODE_OPTIONS = `--require "${compile('test/support/early-signal.ts')}"`
