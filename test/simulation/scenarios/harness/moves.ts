@@ -12,6 +12,8 @@ interface Move {
   to: Member
   /** Whether a new leader has to guess what the new owner got in a round that it has not finished. */
   isGuessed: boolean
+  /** Whether the new owner has missed the assignment before, and neither its leader nor the old owner can tell of it. */
+  isUnwitnessed: boolean
   leader: Member
   nextLeader?: Member
 }
@@ -46,6 +48,7 @@ export class Moves {
     const { all, generation, protocol } = sim.group
     // When a static member takes its former place, the same assignment is stored again.
     if (generation === this.generation) return
+    const previous = this.generation
     this.generation = generation
     this.hasUsedOtherAssigner ||= protocol === stockName || protocol === 'Foreign'
     const leader = sim.memberOf(sim.group.leader!)
@@ -71,6 +74,7 @@ export class Moves {
     ).length
     for (const { id, instanceId } of all) if (instanceId) this.topics.set(instanceId, sim.memberOf(id).topics)
     for (const move of this.moves) move.nextLeader ??= leader
+    const present = all.map(({ id, instanceId }) => instanceId ?? sim.memberOf(id).name)
     for (const entry of all) {
       const { id, instanceId, assignment } = entry
       const last = subscriptionOf(entry, protocol!).generation ?? Infinity
@@ -79,7 +83,8 @@ export class Moves {
       const owner = instanceId ?? to.name
       for (const key of partitionsOf(assignment)) {
         if ((this.owners.get(key) ?? owner) !== owner) {
-          this.moves.push({ generation, to, isGuessed, leader })
+          const isUnwitnessed = last < previous && isNewLeader && !present.includes(this.owners.get(key)!)
+          this.moves.push({ generation, to, isGuessed, isUnwitnessed, leader })
           sim.quote(`${key} moves from ${this.owners.get(key)} to ${owner}`)
         }
         this.owners.set(key, owner)
@@ -122,6 +127,10 @@ export class Moves {
       })
     }
     compare('log', inLog, move => move.isGuessed || (hasMissed(move.to, move) && move.nextLeader !== move.leader))
-    compare('metrics', inMetrics, move => hasMissed(move.to, move) || hasMissed(move.leader, move))
+    compare(
+      'metrics',
+      inMetrics,
+      move => move.isUnwitnessed || hasMissed(move.to, move) || hasMissed(move.leader, move),
+    )
   }
 }
