@@ -53,7 +53,7 @@ export function warnOfFallback(fallback: Fallback, reporter: Pick<Reporter, 'war
   )
 }
 
-/** Warns once of options that kafkajs' loop ignores. They are no error, because a rollback sets `plansOnly` beside them. */
+/** Warns once of options that kafkajs' loop ignores. They are no error, because a rollback leaves them set. */
 export function warnOfIgnoredOptions(options: AssignorOptions, reporter: Pick<Reporter, 'warnOnce'>): void {
   const ignored = ownLoopOptions.filter(name => options[name] !== undefined).join(', ')
   if (!ignored) return

@@ -120,8 +120,8 @@ export interface OwnerChanges {
   /** The number of partitions whose owner differs from their previous owner. */
   readonly ownerChanges: number
   /**
-   * How many of the `ownerChanges` the leader adds to its `countedMoves`, because their new owner cannot recognise them.
-   * These partitions go to a new member, or back to a member that has not noticed that others have owned them.
+   * How many of the `ownerChanges` the leader adds to its `countedMoves`, because their new owner cannot recognise
+   * them. These partitions go to a new member, or back to a member that has not noticed that others have owned them.
    */
   readonly ownerChangesCountedByLeader: number
   /** The number of partitions that are assigned for the first time since the group was empty. */

@@ -12,7 +12,7 @@ interface Move {
   to: Member
   /** Whether a new leader has to guess what the new owner got in a round that it has not finished. */
   isGuessed: boolean
-  /** Whether the new owner has missed the assignment before, and neither its leader nor the old owner can tell of it. */
+  /** Whether the new owner has missed the assignment before, the leader is new, and the old owner has left. */
   isUnwitnessed: boolean
   leader: Member
   nextLeader?: Member
