@@ -67,7 +67,7 @@ const slowLeader =
     const { lines } = await group.add()
     await sleep(5000)
     checkNoTime(group)
-    // docs/troubleshooting.md tells eager groups to look at these two numbers instead.
+    // docs/troubleshooting.md sends eager groups to the new pod's log instead. The reports show the wait too.
     const isWholeWait = (ms: number) => Math.abs(ms - slowMs) < 500
     sim.check(
       'logged duration',

@@ -2,6 +2,7 @@
 import type { RebalanceMetrics } from '../../../../src'
 import { stockName } from '../../../../src/protocol'
 import { partitionsOf } from '../../kafka/protocol'
+import type { GroupMember } from '../../kafka/roster'
 import type { Member } from './member'
 import { subscriptionOf, topicOf } from './subscriptions'
 import type { World } from './world'
@@ -51,15 +52,14 @@ export class Moves {
     const previous = this.generation
     this.generation = generation
     this.hasUsedOtherAssigner ||= protocol === stockName || protocol === 'Foreign'
+    const ownerOf = ({ id, instanceId }: GroupMember) => instanceId ?? sim.memberOf(id).name
     const leader = sim.memberOf(sim.group.leader!)
     // If the leader and all who read a topic are new, the group was empty as far as that topic is concerned.
     const established = all.filter(
       entry => leader === this.leader || subscriptionOf(entry, protocol!).generation !== null,
     )
     // A member that has received no assignment since it has started cannot tell a new leader what it has owned.
-    const silent = all
-      .filter(entry => !established.includes(entry))
-      .map(({ id, instanceId }) => instanceId ?? sim.memberOf(id).name)
+    const silent = all.filter(entry => !established.includes(entry)).map(ownerOf)
     this.forgotten += [...this.owners.values()].filter(owner => silent.includes(owner)).length
     const isNewLeader = leader !== this.leader
     this.leader = leader
@@ -74,13 +74,13 @@ export class Moves {
     ).length
     for (const { id, instanceId } of all) if (instanceId) this.topics.set(instanceId, sim.memberOf(id).topics)
     for (const move of this.moves) move.nextLeader ??= leader
-    const present = all.map(({ id, instanceId }) => instanceId ?? sim.memberOf(id).name)
+    const present = all.map(ownerOf)
     for (const entry of all) {
-      const { id, instanceId, assignment } = entry
+      const { id, assignment } = entry
       const last = subscriptionOf(entry, protocol!).generation ?? Infinity
       const isGuessed = isNewLeader && last < generation - 1
       const to = sim.memberOf(id)
-      const owner = instanceId ?? to.name
+      const owner = ownerOf(entry)
       for (const key of partitionsOf(assignment)) {
         if ((this.owners.get(key) ?? owner) !== owner) {
           const isUnwitnessed = last < previous && isNewLeader && !present.includes(this.owners.get(key)!)
