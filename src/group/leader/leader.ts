@@ -219,7 +219,8 @@ export class Leader {
       // A member that sent no generation has not said what it owned, so the planner gets its `remembered` assignment.
       const remembered = (claims.generation ?? -1) < 0 && this.remembered.get(instanceId ?? memberId)?.claims
       const lastGeneration = subscription.generationId ?? claims.generation
-      members.push({ memberId, topics, ...claims, instanceId, rackId, lastGeneration, ...remembered })
+      const history = { lastGeneration, ...(remembered && { ...remembered, isRemembered: true }) }
+      members.push({ memberId, topics, ...claims, instanceId, rackId, ...history })
       yield
     }
     return { members, unreadable, topics: allTopics }

@@ -8,6 +8,8 @@ import type { OwnerChanges } from '../../report/rebalance-report'
 export interface MemberHistory extends PlanMember {
   /** The generation of the last assignment that it has received, even an empty one. Null if this is its first round. */
   readonly lastGeneration: number | null
+  /** Whether `released` is an assignment that the leader remembers, and not a claim that the member has sent. */
+  readonly isRemembered?: boolean
 }
 
 interface Owner {
@@ -132,11 +134,11 @@ export class LastOwners {
  * its first round. Nor does it count a partition that it claims, because it cannot know that another member has owned
  * the partition meanwhile.
  */
-function countedBy({ lastGeneration, owned, released, revoked }: MemberHistory, moved: PartitionList[]): number {
+function countedBy(member: MemberHistory, moved: PartitionList[]): number {
+  const { lastGeneration, owned, released, revoked, isRemembered } = member
   if (lastGeneration === null || moved.length === 0) return 0
-  return sizeOf(
-    [owned, released, revoked].reduce<PartitionList[]>((rest, claims) => subtract(rest, listsOf(claims)), moved),
-  )
+  const sent = isRemembered ? [owned, revoked] : [owned, released, revoked]
+  return sizeOf(sent.reduce<PartitionList[]>((rest, claims) => subtract(rest, listsOf(claims)), moved))
 }
 
 /** Enters `owner` for the claimed partitions, except those on which another member has a newer claim. */
