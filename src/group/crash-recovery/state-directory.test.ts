@@ -298,8 +298,12 @@ test('close() leaves no file, also while a state file is being written, and noth
   expect([errors, fs.readdirSync(folder)]).toEqual([[], []])
 })
 
-test('the default directory is /dev/shm in Kubernetes, none on Windows, and else the temporary one', () => {
+test('the default directory is /dev/shm in Kubernetes, /tmp on macOS, none on Windows, and else the temporary one', () => {
   jest.replaceProperty(process, 'env', {})
+  jest.spyOn(os, 'tmpdir').mockReturnValue('/var/folders/k3/x7q2m9vw4zd5r8n1c6b0hjt80000gn/T')
+  jest.spyOn(os, 'platform').mockReturnValue('darwin')
+  expect(defaultStateDirectory()).toBe('/tmp')
+  jest.spyOn(os, 'platform').mockReturnValue('linux')
   expect(defaultStateDirectory()).toBe(os.tmpdir())
   process.env.KUBERNETES_SERVICE_HOST = '10.0.0.1'
   expect(defaultStateDirectory()).toBe('/dev/shm')
