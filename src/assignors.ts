@@ -57,6 +57,8 @@ export interface AssignorFactory {
  * Sticky assignment with incremental rebalancing (KIP-429), under Kafka's protocol name `cooperative-sticky`.
  * Partitions that do not move are consumed throughout a rebalance. Any client with this protocol can share the group.
  *
+ * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `plansOnly: true`.
+ *
  * Other entries in `partitionAssigners` can change how the consumer rebalances:
  * - With kafkajs' own `roundRobin` as the second assigner, the consumer stays cooperative.
  * - With one of this package's eager assignors, the consumer gives up all its partitions at each rebalance, like the
@@ -72,6 +74,9 @@ export const cooperativeStickyAssignor = factory('cooperativeStickyAssignor', 'c
  * `evenTopics` and racks allow. Rebalances are eager: every member stops consuming all its partitions until the
  * rebalance has ended. The wire format is Java's, so other clients can share the group.
  *
+ * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `plansOnly: true`.
+ * For a plain sticky assigner that keeps kafkajs' own, write `stickyAssignor({ plansOnly: true })`.
+ *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
 export const stickyAssignor = factory('stickyAssignor', 'sticky')
@@ -80,6 +85,8 @@ export const stickyAssignor = factory('stickyAssignor', 'sticky')
  * Kafka's range assignment under the protocol name `range`. Every member gets a contiguous range of each topic's
  * partitions, so that topics with equal partition counts are co-partitioned.
  *
+ * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `plansOnly: true`.
+ *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
 export const rangeAssignor = factory('rangeAssignor', 'range')
@@ -87,6 +94,8 @@ export const rangeAssignor = factory('rangeAssignor', 'range')
 /**
  * Kafka's round robin assignment under the protocol name `roundrobin`. It differs from kafkajs' built-in assigner,
  * which has the protocol name `RoundRobinAssigner` and ignores the other members' subscriptions.
+ *
+ * **This assignor replaces kafkajs' group membership and consume loop**, unless you pass `plansOnly: true`.
  *
  * @throws StickyAssignorError with code STICKY_ERR_INVALID_OPTION if an option is unknown or invalid.
  */
