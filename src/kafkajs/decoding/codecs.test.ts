@@ -2,6 +2,7 @@ import { deflateSync, gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals'
 import { timers, yieldToEventLoop } from '../../timing'
 import { budgetMs, codecLookup, maxInflatedBytes } from './codecs'
+import { isTransferable } from './testing/transfer'
 
 const compression = require('kafkajs/src/protocol/message/compression')
 const gzip = require('kafkajs/src/protocol/message/compression/gzip')
@@ -35,11 +36,15 @@ test('all partitions together inflate on the main thread for one budget in each 
   expect(decompress(zipped)).toEqual(records)
 })
 
-test("a handler can transfer a value of a small batch to a worker, because it is outside Node's buffer pool", async () => {
-  const [first, second] = [decompress(zipped) as Buffer, decompress(zipped) as Buffer]
-  structuredClone(first, { transfer: [first.buffer as ArrayBuffer] })
-  expect([first.length, second]).toEqual([0, records])
-})
+test.each([8, 64])(
+  "with a buffer pool of %i KiB, a handler can transfer a small batch to a worker if it can with kafkajs' codec",
+  async kib => {
+    jest.replaceProperty(Buffer, 'poolSize', kib * 1024)
+    const [first, second] = [decompress(zipped) as Buffer, decompress(zipped) as Buffer]
+    expect(isTransferable(first)).toBe(isTransferable(await gzip.decompress(zipped)))
+    expect(second).toEqual(records)
+  },
+)
 
 test('a small batch that inflates hugely goes to the thread pool, even if it ends with a small size', async () => {
   const size = 2 * maxInflatedBytes

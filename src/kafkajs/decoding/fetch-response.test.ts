@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { readFetchResponse } from './fetch-response'
+import { isTransferable } from './testing/transfer'
 
 const Encoder = require('kafkajs/src/protocol/encoder')
 const MessageSet = require('kafkajs/src/protocol/messageSet')
@@ -59,14 +60,6 @@ test('the next offset comes from the header of the last complete batch, even one
 test('batches after a change of the message format are left for the next Fetch', async () => {
   expect(partitionOf(legacyMessage(), await emptied(8))).toMatchObject({ nextOffset: 8n })
 })
-
-/** Node does not let a handler transfer the memory of a pooled buffer to a worker. */
-function isTransferable({ buffer }: Buffer): boolean {
-  try {
-    structuredClone(buffer, { transfer: [buffer as ArrayBuffer] })
-  } catch {}
-  return buffer.byteLength === 0
-}
 
 test("a partition's records can be transferred to a worker exactly if kafkajs' response can", () => {
   const small = response(11, legacyMessage())
