@@ -21,6 +21,9 @@ public final class Member extends Thread implements ConsumerRebalanceListener {
             "sticky", StickyAssignor.class,
             "cooperative-sticky", CooperativeStickyAssignor.class);
 
+    /** Java and Node can have different monotonic clocks, as on a Mac that has slept, but they share the wall clock. */
+    private static volatile double testClockAheadMs;
+
     private final JsonNode config;
     private final boolean brokerAssigns;
     private final KafkaConsumer<byte[], byte[]> consumer;
@@ -45,15 +48,19 @@ public final class Member extends Thread implements ConsumerRebalanceListener {
         Runtime.getRuntime().halt(1);
     }
 
+    private static double monotonicMs() {
+        return System.nanoTime() / 1000 / 1000.0;
+    }
+
     private static void report(String type, Map<String, ?> fields) {
-        // nanoTime reads the monotonic clock of Node's hrtime, so the test can compare this time in ms with its own.
-        double at = System.nanoTime() / 1000 / 1000.0;
+        double at = monotonicMs() + testClockAheadMs;
         ObjectNode line = json.valueToTree(fields);
         System.out.println(line.put("type", type).put("at", at));
     }
 
     private Member(JsonNode config) {
         this.config = config;
+        testClockAheadMs = System.currentTimeMillis() - monotonicMs() - config.get("wallClockAheadMs").asDouble();
         brokerAssigns = config.path("properties").has("group.protocol");
         delayMs = config.path("handlerDelayMs").asInt();
         consumer = new KafkaConsumer<>(properties(), new ByteArrayDeserializer(), new ByteArrayDeserializer());

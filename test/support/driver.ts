@@ -98,7 +98,7 @@ export class GroupDriver {
       ...changes,
     }
     const member = new MemberProcess(name, config, this.ledger, command)
-    await member.call('create', config)
+    await member.call('create', { ...config, wallClockAheadMs: Date.now() - now() })
     this.members.push(member)
     member.run()
     return member

@@ -44,7 +44,8 @@ export interface MemberConfig {
 }
 
 export interface Commands {
-  create(config: MemberConfig): void
+  /** `wallClockAheadMs` is `Date.now() - now()`, from which a member in another language can compute `now()`. */
+  create(config: MemberConfig & { wallClockAheadMs: number }): void
   run(): void
   stop(): void
   handOver(options: HandOverOptions): HandOverResult | Promise<HandOverResult>
