@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { createServer } from 'node:net'
+import { connect, createServer } from 'node:net'
 
 const taken = new Set<number>()
 
@@ -16,10 +16,19 @@ export async function freePort(): Promise<number> {
   }
 }
 
-/** Whether a server can listen on this port of 127.0.0.1. */
+/** Whether a server can listen on this port of 127.0.0.1, and no other server has that port of `localhost`. */
 export async function isFree(port: number): Promise<boolean> {
+  // Listening is not proof enough: macOS allows it beside a server that listens on every address.
+  if ((await accepts('127.0.0.1', port)) || (await accepts('::1', port))) return false
   const server = createServer().listen(port, '127.0.0.1')
   if (!(await once(server, 'listening').catch(() => false))) return false
   await once(server.close(), 'close')
   return true
+}
+
+async function accepts(host: string, port: number): Promise<boolean> {
+  const socket = connect(port, host)
+  // A firewall may drop the attempt instead of refusing it.
+  const connected = once(socket, 'connect', { signal: AbortSignal.timeout(1000) })
+  return connected.then(Boolean, () => false).finally(() => socket.destroy())
 }
