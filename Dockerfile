@@ -16,10 +16,11 @@ RUN npx tsc -p tsconfig.build.json && npm prune --omit=dev --ignore-scripts
 FROM ${NODE_IMAGE}
 WORKDIR /app
 ENV NODE_ENV=production
-COPY --from=build /app/package.json ./
+# These files have the modes of the clone, which may let only their owner read them. 1000 is the user `node`.
+COPY --from=build --chown=1000:1000 /app/package.json ./
 COPY --from=build /app/node_modules node_modules
 COPY --from=build /app/dist dist
-COPY examples/orders examples/orders
+COPY --chown=1000:1000 examples/orders examples/orders
 USER node
 # Run the image with `docker run --init`. As PID 1, node ignores a SIGTERM until the program has a listener.
 ENTRYPOINT ["node"]
